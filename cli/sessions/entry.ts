@@ -3,8 +3,8 @@ import { present } from "../../dsl/support/defined-fields.ts";
 import type { OpenSession } from "../../hosts/server/options/serve-options.ts";
 import { storedStall } from "../../hosts/server/state/stall.ts";
 import { listed } from "../../hosts/server/views.ts";
-import { NEVER, isOpen } from "../../hosts/server/state/head.ts";
-import type { Head } from "../../hosts/server/state/head.ts";
+import { NEVER, isOpen } from "../../hosts/server/state/manifest.ts";
+import type { Manifest } from "../../hosts/server/state/manifest.ts";
 import { openPrompts } from "../../hosts/server/state/inbox.ts";
 import { failureCause, outcomeOf } from "../../hosts/server/state/outcome.ts";
 import { withoutPasswords } from "../../runtime/session/journal/cause.ts";
@@ -50,37 +50,37 @@ export interface Entry extends Omit<OpenSession, "clients" | "waiting"> {
 const ID_FIELDS = ["id", "sub", "_id", "userId", "user_id", "uid"];
 const NAME_FIELDS = ["name", "username", "email"];
 
-export function stateOf(head: Head): State {
-  if (storedStall(head) !== undefined) return "stalled";
-  return isOpen(head) ? "open" : "ended";
+export function stateOf(manifest: Manifest): State {
+  if (storedStall(manifest) !== undefined) return "stalled";
+  return isOpen(manifest) ? "open" : "ended";
 }
 
-export function entryOf(id: string, head: Head, protocol: string | undefined): Entry {
+export function entryOf(id: string, manifest: Manifest, protocol: string | undefined): Entry {
   const {
     clients: _,
     waiting,
     stalled,
     running,
     ...rest
-  } = listed(id, { ...head, stall: storedStall(head) }, new Map());
-  const users = playersOf(head);
-  const { error } = isOpen(head) ? {} : outcomeOf(head, protocol ?? "");
+  } = listed(id, { ...manifest, stall: storedStall(manifest) }, new Map());
+  const users = playersOf(manifest);
+  const { error } = isOpen(manifest) ? {} : outcomeOf(manifest, protocol ?? "");
   const detail = error?.reason === "AbortStep" ? error.detail : undefined;
-  const cause = failureCause(head);
+  const cause = failureCause(manifest);
   return {
     ...rest,
     key: id,
     protocol,
-    state: stateOf(head),
+    state: stateOf(manifest),
     users,
-    waiting: merged(waiting.map((wait) => waitingOf(wait, head, users))),
+    waiting: merged(waiting.map((wait) => waitingOf(wait, manifest, users))),
     ...(stalled && { stalled: { ...stalled, cause: withoutPasswords(stalled.cause) } }),
     ...(running && {
       running: running.map((each) =>
         each.cause === undefined ? each : { ...each, cause: withoutPasswords(each.cause) },
       ),
     }),
-    ...(head.overAt !== undefined && { endedAt: new Date(head.overAt * 1000) }),
+    ...(manifest.overAt !== undefined && { endedAt: new Date(manifest.overAt * 1000) }),
     ...(error && {
       error: {
         code: error.code,
@@ -93,7 +93,7 @@ export function entryOf(id: string, head: Head, protocol: string | undefined): E
   };
 }
 
-export function playersOf({ start, seats }: Head): readonly Player[] {
+export function playersOf({ start, seats }: Manifest): readonly Player[] {
   const seated = seats.flatMap(({ id, roles, user, owner }) =>
     roles.map((role) => ({ role, party: id, user, owner })),
   );
@@ -116,7 +116,7 @@ function textOf(value: unknown): string | undefined {
 
 function waitingOf(
   wait: OpenSession["waiting"][number],
-  head: Head,
+  manifest: Manifest,
   users: readonly Player[],
 ): Waiting {
   const { step, roles, from: parties } = wait;
@@ -129,7 +129,7 @@ function waitingOf(
   const deadline = wait.deadline.getTime() < NEVER * 1000 ? wait.deadline : undefined;
   if (step === undefined) return { kind: "connection", step, from, deadline };
   if (parties.length === 0) return { kind: "timer", step, from, deadline };
-  const isPrompt = openPrompts(head).some(
+  const isPrompt = openPrompts(manifest).some(
     (each) => each.step === step && parties.includes(each.party),
   );
   return { kind: isPrompt ? "answer" : "message", step, from, deadline };

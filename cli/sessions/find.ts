@@ -24,7 +24,7 @@ export async function findSession(
         const stored = await service.read(key);
         const protocol = stored?.receipt?.protocol ?? (await service.protocol());
         if (stored !== undefined)
-          found.push({ ...stored, entry: entryOf(key, stored.head, protocol) });
+          found.push({ ...stored, entry: entryOf(key, stored.manifest, protocol) });
       } catch (error) {
         if (!(error instanceof ProtocolError)) throw error;
         failure ??= error;

@@ -1,6 +1,6 @@
 /** Counts a store's sessions, and keeps only the first of each state in memory. */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
-import type { Head } from "../../hosts/server/state/head.ts";
+import type { Manifest } from "../../hosts/server/state/manifest.ts";
 import type { ServiceReader } from "../../hosts/server/store/store-reader.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
 import { entryOf, playersOf, stateOf } from "./entry.ts";
@@ -26,11 +26,11 @@ export interface Listing {
 
 interface Found {
   readonly id: string;
-  readonly head: Head;
+  readonly manifest: Manifest;
   readonly protocol: string | undefined;
 }
 
-/** An entry stands in for its head, which may be large. */
+/** An entry stands in for its manifest, which may be large. */
 interface Ranked {
   readonly rank: number;
   readonly entry: Entry;
@@ -59,12 +59,12 @@ export async function listingOf(
       getOrMake(unreadable, found.code, () => ({ count: 0, error: found.message })).count += 1;
       continue;
     }
-    const group = groups.get(stateOf(found.head));
+    const group = groups.get(stateOf(found.manifest));
     if (group === undefined) continue;
     group.count += 1;
-    const rank = rankOf(found.head);
+    const rank = rankOf(found.manifest);
     if (rank >= group.cutOff) continue;
-    group.kept.push({ rank, entry: entryOf(found.id, found.head, found.protocol) });
+    group.kept.push({ rank, entry: entryOf(found.id, found.manifest, found.protocol) });
     if (group.kept.length <= 2 * filter.limit) continue;
     group.kept = first(group.kept);
     group.cutOff = group.kept.at(-1)?.rank ?? -Infinity;
@@ -82,20 +82,21 @@ async function* matching(
   filter: Filter,
 ): AsyncGenerator<Found | ProtocolError> {
   const { state = "ended", user: wanted } = filter;
-  const hasUser = (head: Head): boolean =>
-    wanted === undefined || playersOf(head).some(({ user, name }) => [user, name].includes(wanted));
+  const hasUser = (manifest: Manifest): boolean =>
+    wanted === undefined ||
+    playersOf(manifest).some(({ user, name }) => [user, name].includes(wanted));
   for (const service of services) {
     const protocol = await service.protocol();
     // A service whose protocol is unknown may be the one that is meant.
     if (protocol !== undefined && protocol !== (filter.protocol ?? protocol)) continue;
     for await (const row of service.sessions(state === "ended" ? "all" : "active"))
       if (row instanceof ProtocolError) yield row;
-      else if (hasUser(row.head)) yield { ...row, protocol };
+      else if (hasUser(row.manifest)) yield { ...row, protocol };
   }
 }
 
 /** The oldest come first, and of those that have ended the latest. */
-function rankOf(head: Head): number {
-  const { since, order = since * 1e6, overAt = since } = head;
-  return stateOf(head) === "ended" ? -overAt : order;
+function rankOf(manifest: Manifest): number {
+  const { since, order = since * 1e6, overAt = since } = manifest;
+  return stateOf(manifest) === "ended" ? -overAt : order;
 }

@@ -24,8 +24,8 @@ export async function showSession(
   { source = ".", out, force, port, open }: PageFlags,
   host: CommandHost,
 ): Promise<void> {
-  const { entry, head } = session;
-  const shown = sourceOf(entry.protocol, head.digest, source, host.cwd);
+  const { entry, manifest } = session;
+  const shown = sourceOf(entry.protocol, manifest.digest, source, host.cwd);
   const page = pageWith({ ...shown, runs: [storedRun(session, shown.steps, now)] });
   for (const doubt of shown.doubts) host.error(doubt);
   if (out !== undefined) {

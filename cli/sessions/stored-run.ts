@@ -1,5 +1,5 @@
 /** A stored session as a run of the explorer: its receipt, with the users and the waits that only the store knows. */
-import { NEVER } from "../../hosts/server/state/head.ts";
+import { NEVER } from "../../hosts/server/state/manifest.ts";
 import type { ShownRun, ShownStep, ShownWait } from "../explorer/model.ts";
 import { runOfReceipt, startOf } from "../explorer/signed-run.ts";
 import type { FoundSession } from "./find.ts";
@@ -29,14 +29,14 @@ export function storedRun(
 /** The inferred waits get their deadlines, and each open prompt is a wait of its own. */
 function currentWaits(
   { lanes, moments, waits }: ShownRun,
-  { entry: { waiting, state }, head }: FoundSession,
+  { entry: { waiting, state }, manifest }: FoundSession,
   start: number,
 ): readonly ShownWait[] {
   const last = moments.length - 1;
   if (state === "ended") return waits.map((wait) => ({ to: last, ...wait }));
   const untilOf = (step: string): number | undefined => {
     const deadline = waiting.find((wait) => wait.step === step)?.deadline;
-    const inner = head.waits?.find((wait) => wait.step === step)?.deadline ?? NEVER;
+    const inner = manifest.waits?.find((wait) => wait.step === step)?.deadline ?? NEVER;
     const second = deadline === undefined ? inner : deadline.getTime() / 1000;
     return second < NEVER ? Math.floor(second) - start : undefined;
   };

@@ -150,7 +150,7 @@ class ProtocolService implements WorkflowService {
     this.#detach =
       server &&
       route(server, subprotocolOf(served), path, {
-        upgrade: (request, stream, head) => this.#handshakes.upgrade(request, stream, head),
+        upgrade: (request, stream, manifest) => this.#handshakes.upgrade(request, stream, manifest),
         isExclusive: settings.exclusive === true,
         isClosing: () => this.#closing !== undefined,
       });

@@ -13,7 +13,7 @@ import { restore } from "../../runtime/value/snapshot.ts";
 import { fromWire } from "../../runtime/value/wire.ts";
 import { branchesOf, openAt } from "./state/choices.ts";
 import { vacancies } from "./state/gathering.ts";
-import { decodeParams, headOf } from "../wire/opening.ts";
+import { decodeParams, scriptHeaderOf } from "../wire/opening.ts";
 import type { OpenSession, ServedSession } from "./options/serve-options.ts";
 import type { ServiceContext } from "./options/context.ts";
 import type { SessionContext } from "./replica/session-context.ts";
@@ -25,8 +25,8 @@ import {
   isWorkflow,
   NEVER,
   ownParties,
-} from "./state/head.ts";
-import type { Head, Seat, Stall, StoredPrompt, Wait } from "./state/head.ts";
+} from "./state/manifest.ts";
+import type { Manifest, Seat, Stall, StoredPrompt, Wait } from "./state/manifest.ts";
 import { labelOf, openPrompts, promptIdOf } from "./state/inbox.ts";
 import { failureCause, outcomeOf } from "./state/outcome.ts";
 import type { ServedPrompt, SessionDetails } from "./options/workflow-types.ts";
@@ -38,7 +38,7 @@ type Users = ReadonlyMap<string, unknown>;
 /** The argument of the application's callbacks. Nothing, unless the ledger has the session's opening. */
 export function clientOf(
   { served, protocol, users: known }: SessionContext,
-  { session: id = "", seats, room, wasJoined, start }: Head,
+  { session: id = "", seats, room, wasJoined, start }: Manifest,
   ledger: Ledger,
 ): Client | undefined {
   const [record] = ledger.events({ session: id, step: openedStep }).map(readRecord);
@@ -67,11 +67,11 @@ export function clientOf(
 }
 
 /** @param now leaves out the prompts whose dates have passed by then */
-export function listed(id: string, head: Head, known: Users, now = -Infinity): OpenSession {
-  const { room, session, seats, since, stall, running = [], waits = [] } = head;
-  const prompts = openPrompts(head).filter(({ until }) => isInTime(now, until));
+export function listed(id: string, manifest: Manifest, known: Users, now = -Infinity): OpenSession {
+  const { room, session, seats, since, stall, running = [], waits = [] } = manifest;
+  const prompts = openPrompts(manifest).filter(({ until }) => isInTime(now, until));
   const rolesOf = (party: string): readonly string[] =>
-    [...ownParties(head), ...seats].find((each) => each.id === party)?.roles ?? [];
+    [...ownParties(manifest), ...seats].find((each) => each.id === party)?.roles ?? [];
   const shown = ({ step, from, deadline }: Wait): OpenSession["waiting"][number] => ({
     step,
     roles: [...new Set(from.flatMap(rolesOf))],
@@ -79,7 +79,7 @@ export function listed(id: string, head: Head, known: Users, now = -Infinity): O
     deadline: dateOf(deadline),
   });
   return {
-    id: head.start?.id ?? id,
+    id: manifest.start?.id ?? id,
     ...present({ session, room: room?.name, stalled: stall && shownStall(stall) }),
     ...(running.length > 0 && {
       running: running.map(({ step, attempt, retryAt, cause }) => ({
@@ -92,8 +92,8 @@ export function listed(id: string, head: Head, known: Users, now = -Infinity): O
     since: dateOf(since),
     clients: seats.map((seat) => ({ id: seat.id, roles: seat.roles, user: userOf(seat, known) })),
     waiting:
-      room !== undefined && isGathering(head)
-        ? [{ roles: vacancies(head), from: [], deadline: dateOf(room.deadline) }]
+      room !== undefined && isGathering(manifest)
+        ? [{ roles: vacancies(manifest), from: [], deadline: dateOf(room.deadline) }]
         : [
             ...prompts.map(({ step, role, party, deadline = NEVER }) => ({
               step,
@@ -101,28 +101,28 @@ export function listed(id: string, head: Head, known: Users, now = -Infinity): O
               from: [party],
               deadline: dateOf(deadline),
             })),
-            ...(!isOpen(head)
+            ...(!isOpen(manifest)
               ? []
-              : head.isDone
+              : manifest.isDone
                 ? clientWaits(seats)
-                : outerWaits(head, waits)
+                : outerWaits(manifest, waits)
             ).map(shown),
           ],
   };
 }
 
 /** In a workflow, the prompts stand for the waits of the server's parties for each other. If nothing else is left, the first to time out is shown. */
-function outerWaits(head: Head, waits: readonly Wait[]): readonly Wait[] {
-  if (!isWorkflow(head)) return waits;
-  const own = new Set(ownParties(head).map(({ id }) => id));
-  const asked = new Set(openPrompts(head).map(labelOf));
+function outerWaits(manifest: Manifest, waits: readonly Wait[]): readonly Wait[] {
+  if (!isWorkflow(manifest)) return waits;
+  const own = new Set(ownParties(manifest).map(({ id }) => id));
+  const asked = new Set(openPrompts(manifest).map(labelOf));
   const outer = waits.filter(({ step, from }) =>
     from.length === 0 ? !asked.has(step) : from.some((party) => !own.has(party)),
   );
   if (
-    outer.length + asked.size + (head.running?.length ?? 0) === 0 &&
-    head.wake !== 0 &&
-    !head.failures
+    outer.length + asked.size + (manifest.running?.length ?? 0) === 0 &&
+    manifest.wake !== 0 &&
+    !manifest.failures
   )
     return waits.toSorted((one, other) => one.deadline - other.deadline).slice(0, 1);
   return [...new Map(outer.map((wait) => [wait.step, wait])).values()];
@@ -131,19 +131,19 @@ function outerWaits(head: Head, waits: readonly Wait[]): readonly Wait[] {
 export function shownPrompt(
   { served, time }: ServiceContext,
   id: string,
-  head: Head,
+  manifest: Manifest,
   prompt: StoredPrompt,
 ): ServedPrompt {
   const { role, step, deadline } = prompt;
-  const valueAt = (at: number): unknown => restore(head.inbox?.values[at] ?? "null");
-  const assignee = assigneeAt(head, prompt);
+  const valueAt = (at: number): unknown => restore(manifest.inbox?.values[at] ?? "null");
+  const assignee = assigneeAt(manifest, prompt);
   const context = Object.fromEntries(prompt.context.map(([name, at]) => [name, valueAt(at)]));
   const { params } = context;
   // The prompt may be older than the current version's defaults. A callee has params of its own.
   const versions =
-    head.digest !== served.digest && !step.includes(".") ? served.versions : undefined;
+    manifest.digest !== served.digest && !step.includes(".") ? served.versions : undefined;
   return {
-    id: head.start?.id ?? id,
+    id: manifest.start?.id ?? id,
     promptId: promptIdOf(prompt),
     role,
     step,
@@ -157,14 +157,15 @@ export function shownPrompt(
 /** @param events are needed for the params of a client without a room */
 export async function detailsOf(
   { served }: ServiceContext,
-  head: Head,
+  manifest: Manifest,
   events: () => Promise<readonly SignedEvent[]>,
 ): Promise<SessionDetails<unknown, Participants, unknown, unknown>> {
-  const { start, room, digest, overAt } = head;
+  const { start, room, digest, overAt } = manifest;
   const hex = (start ?? room)?.params;
   const sent = hex === undefined ? paramsIn(await events()) : fromWire(decodeParams(fromHex(hex)));
   const version = sent === undefined ? undefined : versionFor(served, digest);
-  const own = version === undefined ? sent : parsedParams(headOf(version), sent, joinedParams);
+  const own =
+    version === undefined ? sent : parsedParams(scriptHeaderOf(version), sent, joinedParams);
   const versions = version === undefined || version === served ? undefined : served.versions;
   const named = start?.users ?? [];
   const users = [...new Map(named.map((each) => [each.role, each]))].map(([role, { isMember }]) => {
@@ -176,8 +177,8 @@ export async function detailsOf(
     users: Object.fromEntries(users),
     ...(overAt !== undefined && {
       endedAt: dateOf(overAt),
-      ...outcomeOf(head, served.name, served.scripts),
-      ...present({ cause: failureCause(head) }),
+      ...outcomeOf(manifest, served.name, served.scripts),
+      ...present({ cause: failureCause(manifest) }),
     }),
   };
 }

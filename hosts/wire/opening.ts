@@ -18,7 +18,7 @@ export type Roster = Omit<Frame<"roster">, "type">;
 
 /** @throws ProtocolError `InvalidInput` for params that the schema refuses or that cannot be sent */
 export function encodeParams(protocol: AnyProtocol, params: unknown): Uint8Array {
-  return encode(paramsToWire(headOf(protocol), openingParams(protocol, params)));
+  return encode(paramsToWire(scriptHeaderOf(protocol), openingParams(protocol, params)));
 }
 
 /** @throws ProtocolError for malformed bytes */
@@ -57,7 +57,7 @@ export function sessionOf(
   const keys = roster.parties.map(({ sealingKey = "" }) => sealingKey);
   const spec = {
     roster: { account: ledger.account, constitution: ledger.state.constitution },
-    script: headOf(protocol),
+    script: scriptHeaderOf(protocol),
     participants,
     nonce: roster.nonce ?? labelled("aura/web/opening/v1", ...keys),
     sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
@@ -65,6 +65,6 @@ export function sessionOf(
   return openWired(spec, decodeParams(roster.params), isJoined ? joinedParams : undefined);
 }
 
-export function headOf({ name, digest, scripts }: AnyProtocol): ScriptHead {
+export function scriptHeaderOf({ name, digest, scripts }: AnyProtocol): ScriptHead {
   return { ...Object.values(scripts)[0], protocol: name, digest };
 }

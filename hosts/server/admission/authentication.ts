@@ -11,7 +11,7 @@ import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
 import { fromWire } from "../../../runtime/value/wire.ts";
 import { credentialHash } from "../../wire/credential.ts";
-import { decodeParams, headOf } from "../../wire/opening.ts";
+import { decodeParams, scriptHeaderOf } from "../../wire/opening.ts";
 import * as refusals from "../state/refusals.ts";
 import type { Refusal } from "../state/refusals.ts";
 import type { Logins } from "./logins.ts";
@@ -77,7 +77,7 @@ export async function authenticate(
   return { protocol, room, clientRoles, user, seat, digest: protocol.digest, params };
 }
 
-/** Only the labels of the protocol are stored, so that a greeting cannot inflate the head. */
+/** Only the labels of the protocol are stored, so that a greeting cannot inflate the manifest. */
 function passedUndosOf(
   { passedUndos }: Frame<"hello">,
   { scripts }: AnyProtocol,
@@ -115,7 +115,7 @@ function roomFault(
   if (lacksKey || roles.length === 0 || roles.length !== hello.roles.length)
     return refusals.INVALID_GREETING;
   try {
-    if (hello.params) parsedParams(headOf(protocol), fromWire(decodeParams(hello.params)));
+    if (hello.params) parsedParams(scriptHeaderOf(protocol), fromWire(decodeParams(hello.params)));
     return undefined;
   } catch {
     return refusals.INVALID_GREETING;

@@ -45,10 +45,10 @@ export class Handshakes {
     this.#options = options;
   }
 
-  upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
+  upgrade(request: IncomingMessage, stream: Duplex, manifest: Buffer): void {
     if (this.#pending.size >= this.#options.limit)
       return refuseUpgrade(stream, "503 Service Unavailable");
-    this.#sockets.handleUpgrade(request, stream, head, (socket) => {
+    this.#sockets.handleUpgrade(request, stream, manifest, (socket) => {
       let bytes = 0;
       const count = ({ length }: Buffer): void =>
         void ((bytes += length) > MAX_FRAME_BYTES && socket.terminate());

@@ -12,7 +12,7 @@ import type { Frame } from "../../wire/web-frames.ts";
 import * as refusals from "../state/refusals.ts";
 import type { Refusal } from "../state/refusals.ts";
 import type { ServiceContext } from "../options/context.ts";
-import type { Seat } from "../state/head.ts";
+import type { Seat } from "../state/manifest.ts";
 import {
   COMPARABLE_USER,
   hadNoOwner,

@@ -16,8 +16,8 @@ import type { Refusal } from "../state/refusals.ts";
 import { seatOf } from "../state/gathering.ts";
 import { sizesOf } from "../state/room-sizes.ts";
 import type { ServiceContext } from "../options/context.ts";
-import { isOpen } from "../state/head.ts";
-import type { Room } from "../state/head.ts";
+import { isOpen } from "../state/manifest.ts";
+import type { Room } from "../state/manifest.ts";
 import { ownerTag } from "../state/owner.ts";
 import { awaitsVersion } from "../state/stall.ts";
 import type { ServerSession } from "../session/server-session.ts";
@@ -149,7 +149,7 @@ export class Reception {
     if (id === undefined) return undefined;
     const outcome = await this.#sessions.use<Outcome | Claim | "ended">(id, async (session) => {
       const { protocol, store, served, time } = session.context;
-      const { ending, seats, room } = session.head;
+      const { ending, seats, room } = session.manifest;
       if (!store.isDurable && ending !== undefined) return "ended";
       const seat = seatOf(seats, token);
       if (seat === undefined) return "ended";
@@ -160,7 +160,7 @@ export class Reception {
       if (isSeated !== true) return isSeated === false ? refusals.SEAT_TAKEN_OVER : undefined;
       if (isChecked && !(await session.keepCredential(seat, credentialHash(frame))))
         return undefined;
-      if (protocol === undefined && awaitsVersion(session.head, frame, time.epoch()))
+      if (protocol === undefined && awaitsVersion(session.manifest, frame, time.epoch()))
         return refusals.versionGone(served.name);
       session.attach(socket, token, frame.type === "resume" ? frame.have : 0, true);
       return "seated";
@@ -193,7 +193,7 @@ export class Reception {
     const outcome = await this.#sessions.use(id, async (session) => {
       const entry = await session.enter({ ...admitted, seat: this.#present(admitted) });
       if (entry === "seated") return this.#attach(session, socket, admitted);
-      return entry !== undefined && !isOpen(session.head) ? "over" : entry;
+      return entry !== undefined && !isOpen(session.manifest) ? "over" : entry;
     });
     return outcome === "over" ? undefined : outcome;
   }
@@ -205,7 +205,7 @@ export class Reception {
     if (room !== undefined && "code" in room) return room;
     const id = room === undefined ? seat.token : toHex(random(16));
     const outcome = await this.#sessions.create(id, protocol, {
-      head: () => {
+      manifest: () => {
         const seats = [room === undefined ? seat : this.#present(admitted)];
         const isWanted = socket.readyState === socket.OPEN;
         return isWanted ? { serverRoles: this.#context.roles, seats, room } : undefined;
@@ -219,7 +219,9 @@ export class Reception {
   /** A page that is reloaded after the end of a started session must not begin it again, with params of its own. */
   async #isReserved({ room }: Admitted): Promise<boolean> {
     if (this.#context.settings.invitedOnly === true) return true;
-    return room !== undefined && (await this.#sessions.store.head(startedId(room))) !== undefined;
+    return (
+      room !== undefined && (await this.#sessions.store.manifest(startedId(room))) !== undefined
+    );
   }
 
   #attach(session: ServerSession, socket: WebSocket, { seat, user }: Admitted): "seated" {

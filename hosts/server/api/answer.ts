@@ -27,8 +27,8 @@ import { askedSteps } from "../options/asked-steps.ts";
 import type { ServerSession } from "../session/server-session.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import { branchSteps, branchesOf, lacksRoutes, openAt, routeTo } from "../state/choices.ts";
-import { assigneeAt, ownParties } from "../state/head.ts";
-import type { Slot, StoredPrompt } from "../state/head.ts";
+import { assigneeAt, ownParties } from "../state/manifest.ts";
+import type { Slot, StoredPrompt } from "../state/manifest.ts";
 import {
   MAX_EARLY_ANSWERS,
   askedAt,
@@ -150,19 +150,19 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
   const where = { protocol: served.name, step: request.step };
   const ticket = ticketOf(session, request);
   const isStored = (): boolean => {
-    if (isRefused(session.head, ticket)) throw objection("late", where);
-    return session.head.inbox?.tickets.includes(ticket) === true;
+    if (isRefused(session.manifest, ticket)) throw objection("late", where);
+    return session.manifest.inbox?.tickets.includes(ticket) === true;
   };
   if (isStored()) return { stored: Promise.resolve(true) };
   const protocol = versionFor(session, request);
   const reply = { ...request, ticket, slots: slotsFor(session, protocol, request) };
   const at = time.epoch();
-  const guess = targetOf(session.head, reply, at);
+  const guess = targetOf(session.manifest, reply, at);
   // The prompt may be about to follow from the previous answer, or to close with a timer that has ended.
   if (session.isOverdue || guess === "closed" || guess === "late") await session.rested();
   if (typeof guess === "object" && "call" in guess && lacksRoutes(guess)) await session.wake();
   if (!session.isResident) return undefined;
-  const found = targetOf(session.head, reply, at);
+  const found = targetOf(session.manifest, reply, at);
   if (found === "repeat") return { stored: Promise.resolve(isStored()) };
   const [slot] = reply.slots;
   const isEffect =
@@ -190,17 +190,17 @@ function handledLater(stored: Promise<boolean>): Attempt {
 }
 
 /** A key belongs to the role's first user, so that a webhook's repeat counts once, whichever of the role's users it names. */
-function ticketOf({ head, context }: ServerSession, request: Request): string {
+function ticketOf({ manifest, context }: ServerSession, request: Request): string {
   const { step, owner = "", key, nonce } = request;
   if (key === undefined) return toHex(nonce);
   const { protocol = context.served, askedOf } = context;
-  const { start, reassignments = [] } = head;
+  const { start, reassignments = [] } = manifest;
   const tenure = [...(start?.users ?? []), ...reassignments.toReversed()].find(
     (each) =>
       each.owner === owner &&
       askedOf(protocol, each.role).some((asked) => [asked, ...branchSteps(asked)].includes(step)),
   );
-  const first = tenure === undefined ? owner : firstOwnerAt(head, tenure);
+  const first = tenure === undefined ? owner : firstOwnerAt(manifest, tenure);
   return toHex(labelled("aura/web/answer/v1", first, step, key).subarray(0, TICKET_BYTES.keyed));
 }
 
@@ -210,18 +210,19 @@ async function mayBeEffect(
   protocol: AnyProtocol,
   slot: Slot,
 ): Promise<boolean> {
-  const { head, context } = session;
+  const { manifest, context } = session;
   const hasPrompt =
-    askedAt(head, slot) !== undefined || context.askedOf(protocol, slot.role).includes(slot.step);
+    askedAt(manifest, slot) !== undefined ||
+    context.askedOf(protocol, slot.role).includes(slot.step);
   return hasPrompt && session.mayBeOnce(slot);
 }
 
 /** The version that checks the answer. A payment can arrive after its ended session's version has been dropped. */
-function versionFor({ head, context }: ServerSession, { step, key }: Request): AnyProtocol {
+function versionFor({ manifest, context }: ServerSession, { step, key }: Request): AnyProtocol {
   const { protocol, served, askedOf } = context;
   if (protocol !== undefined) return protocol;
-  if (takesAnswers(head)) throw new ProtocolError(versionGone(served.name));
-  const roles = ownParties(head).flatMap((party) => party.roles);
+  if (takesAnswers(manifest)) throw new ProtocolError(versionGone(served.name));
+  const roles = ownParties(manifest).flatMap((party) => party.roles);
   if (key !== undefined && roles.some((role) => askedOf(served, role).includes(step)))
     return served;
   throw objection("ended", { protocol: served.name });
@@ -229,28 +230,28 @@ function versionFor({ head, context }: ServerSession, { step, key }: Request): A
 
 /** Where this user may answer the step. */
 function slotsFor(
-  { head, context }: ServerSession,
+  { manifest, context }: ServerSession,
   protocol: AnyProtocol,
   request: Request,
 ): readonly Slot[] {
   const { step, owner } = request;
-  const all = ownParties(head).flatMap(({ id: party, roles }) =>
+  const all = ownParties(manifest).flatMap(({ id: party, roles }) =>
     roles.flatMap((role) =>
       context.askedOf(protocol, role).map((each) => ({ party, role, step: each })),
     ),
   );
   // A prompt may be older than a deployment that has given its step a function.
-  const slots = [...all, ...openPrompts(head)].filter(
+  const slots = [...all, ...openPrompts(manifest)].filter(
     (slot) => slot.step === step || (mayChoose(request) && branchSteps(slot.step).includes(step)),
   );
   const [first] = slots;
   if (first === undefined)
-    throw [...all, ...openPrompts(head)].some((slot) => branchSteps(slot.step).includes(step))
+    throw [...all, ...openPrompts(manifest)].some((slot) => branchSteps(slot.step).includes(step))
       ? objection("keyed", { protocol: protocol.name, step })
       : neverAsked(context.served, step, all);
-  const own = slots.filter((slot) => assigneeAt(head, slot)?.owner === owner);
+  const own = slots.filter((slot) => assigneeAt(manifest, slot)?.owner === owner);
   if (own.length > 0) return own.map(({ party, role }) => ({ party, role, step }));
-  const hasUser = assigneeAt(head, first) !== undefined;
+  const hasUser = assigneeAt(manifest, first) !== undefined;
   throw new ProtocolError({
     code: "NotAdmitted",
     what: hasUser

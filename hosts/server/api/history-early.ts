@@ -6,22 +6,22 @@ import { drive } from "../../../runtime/task.ts";
 import type { Parsed } from "../../../runtime/value/parse.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { askedSteps } from "../options/asked-steps.ts";
-import type { Head, StoredAnswer } from "../state/head.ts";
+import type { Manifest, StoredAnswer } from "../state/manifest.ts";
 import { askedAt } from "../state/inbox.ts";
 import { senderOf } from "../state/reassignments.ts";
 import type { ServedEntry } from "./history-users.ts";
 
 /** It is `undefined` if the step is no message, or its schema no longer takes the answer. */
 export async function earlyEntry(
-  head: Head,
+  manifest: Manifest,
   scripts: ScriptsByRole,
   answer: StoredAnswer,
   epochMs = 1000,
 ): Promise<ServedEntry | undefined> {
   const parsed = await valueOf(scripts, answer);
   if (parsed === undefined) return undefined;
-  const { role, step, party, at, turn = (askedAt(head, answer)?.turn ?? -1) + 1 } = answer;
-  const sender = senderOf(head, answer);
+  const { role, step, party, at, turn = (askedAt(manifest, answer)?.turn ?? -1) + 1 } = answer;
+  const sender = senderOf(manifest, answer);
   return {
     role,
     step,

@@ -3,15 +3,15 @@ import type { HistoryEntry } from "../../../dsl/application/history.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { Viewer } from "../../../runtime/session/history/status.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
-import { assigneeAt } from "../state/head.ts";
-import type { Head } from "../state/head.ts";
+import { assigneeAt } from "../state/manifest.ts";
+import type { Manifest } from "../state/manifest.ts";
 import { reassignmentsAt } from "../state/reassignments.ts";
 import type { StoredSession } from "../store/session-store.ts";
 
 export type ServedEntry = HistoryEntry & { readonly user?: unknown };
 
 /** A user from whom a role was reassigned reads none of it. */
-export function rolesOfUser({ start, seats }: Head, owner: string): readonly Viewer[] {
+export function rolesOfUser({ start, seats }: Manifest, owner: string): readonly Viewer[] {
   const onServer = (start?.users ?? []).flatMap(({ role, party, ...each }) =>
     each.owner === owner && party !== undefined ? { role, device: party } : [],
   );
@@ -24,10 +24,10 @@ export function rolesOfUser({ start, seats }: Head, owner: string): readonly Vie
 /** Returns a function that gives the user for whom an event was written, in a role of the outermost session. */
 export function sendersIn({
   record: { users: clients },
-  head,
+  manifest,
   events,
 }: StoredSession): (event: SignedEvent, role: string) => unknown {
-  const counts = new Map(Object.entries(head.dropped?.counts ?? {}));
+  const counts = new Map(Object.entries(manifest.dropped?.counts ?? {}));
   const ordinals = new Map<string, number>();
   for (const { author, hash } of events) {
     const count = (counts.get(author) ?? 0) + 1;
@@ -36,7 +36,7 @@ export function sendersIn({
   }
   return ({ author: party, epoch, hash }, role) => {
     // The ordinal of an event that precedes a stream's dropped segments is too high, but its time is right.
-    const former = reassignmentsAt(head, { party, role }).find(
+    const former = reassignmentsAt(manifest, { party, role }).find(
       (end) =>
         epoch < Math.floor(end.at) ||
         end.counts === undefined ||
@@ -44,8 +44,8 @@ export function sendersIn({
     );
     const { user } =
       former ??
-      assigneeAt(head, { party, role }) ??
-      head.seats.find(({ id }) => id === party) ??
+      assigneeAt(manifest, { party, role }) ??
+      manifest.seats.find(({ id }) => id === party) ??
       {};
     return clients.get(party) ?? (user === undefined ? undefined : restore(user));
   };

@@ -10,7 +10,7 @@ import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { versionFor } from "../../../runtime/session/open/versions.ts";
 import type { ServiceContext } from "../options/context.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
-import { ownParties } from "../state/head.ts";
+import { ownParties } from "../state/manifest.ts";
 import { isEarly } from "../state/inbox.ts";
 import type { StoredSession } from "../store/session-store.ts";
 import {
@@ -39,16 +39,16 @@ export async function historyOf(
   const role = "role" in fields ? requireRole(served, fields["role"]) : undefined;
   const stored = await sessions.lookUp(id, (rowId) => readSession(sessions, rowId));
   if (stored === undefined) throw unknownSession(id);
-  const { head } = stored;
-  const own = owner === undefined ? undefined : rolesOfUser(head, owner);
+  const { manifest } = stored;
+  const own = owner === undefined ? undefined : rolesOfUser(manifest, owner);
   const isShown = (viewer: Viewer): boolean =>
     viewer.role === (role ?? viewer.role) &&
     (own?.some((each) => each.role === viewer.role && each.device === viewer.device) ?? true);
-  const early = (head.inbox?.answers ?? []).filter(
+  const early = (manifest.inbox?.answers ?? []).filter(
     (answer) => isEarly(answer) && isShown({ role: answer.role, device: answer.party }),
   );
-  if (head.isOpened !== true && early.length === 0) return [];
-  const { scripts } = versionFor(served, head.digest) ?? unknownVersion(id);
+  if (manifest.isOpened !== true && early.length === 0) return [];
+  const { scripts } = versionFor(served, manifest.digest) ?? unknownVersion(id);
   const reading = { scripts, epochMs: time.epochMs };
   const entries = await sentMessages(
     stored,
@@ -56,7 +56,7 @@ export async function historyOf(
     (owner ?? role) === undefined ? undefined : isShown,
   );
   const waiting = await Promise.all(
-    early.map((answer) => earlyEntry(head, scripts, answer, time.epochMs)),
+    early.map((answer) => earlyEntry(manifest, scripts, answer, time.epochMs)),
   );
   return [...entries, ...waiting.filter((entry) => entry !== undefined)];
 }
@@ -67,10 +67,10 @@ async function sentMessages(
   reading: Pick<HistorySource, "scripts" | "epochMs">,
   isShown: ((viewer: Viewer) => boolean) | undefined,
 ): Promise<readonly ServedEntry[]> {
-  const { head } = stored;
-  if (head.isOpened !== true) return [];
+  const { manifest } = stored;
+  if (manifest.isOpened !== true) return [];
   const ledger = storedLedger(stored);
-  const session = sessionOn(ledger, head.session ?? "");
+  const session = sessionOn(ledger, manifest.session ?? "");
   if (session === undefined) return [];
   const reader = new HistoryReader({
     ...reading,
@@ -79,8 +79,9 @@ async function sentMessages(
     viewers: isShown && playersOf(session).filter(isShown),
     host: {
       // An earlier release stored no counts.
-      devices: head.stepCounts === undefined ? [] : ownParties(head).map((party) => party.id),
-      stepCounts: () => head.stepCounts ?? [],
+      devices:
+        manifest.stepCounts === undefined ? [] : ownParties(manifest).map((party) => party.id),
+      stepCounts: () => manifest.stepCounts ?? [],
       origin: "stored",
     },
     unseal: unsealer(stored),

@@ -10,7 +10,7 @@ import {
   unknownSession,
 } from "./arguments.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
-import type { Head } from "../state/head.ts";
+import type { Manifest } from "../state/manifest.ts";
 import { ownershipOf } from "../state/owner.ts";
 
 export async function leaveSession(
@@ -28,7 +28,7 @@ export async function leaveSession(
   const hasLeft = await sessions
     .lookUp(id, (rowId) =>
       sessions.use(rowId, (session) => {
-        const parties = partiesOf(session.head, user);
+        const parties = partiesOf(session.manifest, user);
         mayBeStored = true;
         return session.cancelMembers(parties, why);
       }),
@@ -44,7 +44,7 @@ export async function leaveSession(
 }
 
 /** A user can be a member of several families. */
-function partiesOf({ start }: Head, user: unknown): readonly string[] {
+function partiesOf({ start }: Manifest, user: unknown): readonly string[] {
   const { owner } = ownershipOf(user);
   const members = (start?.users ?? []).filter(({ isMember }) => isMember);
   const own = members.flatMap((member) => (member.owner === owner ? (member.party ?? []) : []));

@@ -12,10 +12,10 @@ import type { ListedSession, OpenSession } from "../options/serve-options.ts";
 import type { ServiceContext } from "../options/context.ts";
 import { detailsOf, shownPrompt } from "../views.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
-import { assigneeAt, hasLeft, isOpen } from "../state/head.ts";
+import { assigneeAt, hasLeft, isOpen } from "../state/manifest.ts";
 import { openPrompts, storedIdOf } from "../state/inbox.ts";
 import { ownersOf, promptList, sessionList, sessionPlace } from "../state/lists.ts";
-import type { HeadRow } from "../store/session-row.ts";
+import type { ManifestRow } from "../store/session-row.ts";
 import type { ServedPrompt } from "../options/workflow-types.ts";
 
 interface Filter {
@@ -44,13 +44,16 @@ export async function listPrompts(
       "the option after is no promptId",
       "Pass that of the last page's last prompt",
     );
-  const promptsOf = ({ id: rowId, head }: HeadRow, place?: string): readonly ServedPrompt[] =>
-    openPrompts(head, time.epoch())
+  const promptsOf = (
+    { id: rowId, manifest }: ManifestRow,
+    place?: string,
+  ): readonly ServedPrompt[] =>
+    openPrompts(manifest, time.epoch())
       .filter((prompt) => prompt.id === (place ?? prompt.id) && prompt.id > after)
-      .filter((prompt) => prompt.role === (role ?? prompt.role) && !hasLeft(head, prompt.party))
-      .filter((prompt) => owner === undefined || assigneeAt(head, prompt)?.owner === owner)
+      .filter((prompt) => prompt.role === (role ?? prompt.role) && !hasLeft(manifest, prompt.party))
+      .filter((prompt) => owner === undefined || assigneeAt(manifest, prompt)?.owner === owner)
       .toSorted((one, other) => (one.id < other.id ? -1 : 1))
-      .map((prompt) => shownPrompt(context, rowId, head, prompt));
+      .map((prompt) => shownPrompt(context, rowId, manifest, prompt));
   if (id === undefined)
     return collect(sessions, promptList(owner, role), { limit, after }, promptsOf);
   const row = await find(sessions, id);
@@ -61,7 +64,7 @@ export async function listPrompts(
 export async function listActive(sessions: ServedSessions): Promise<readonly OpenSession[]> {
   const byPlace = new Map<string, OpenSession>();
   for await (const row of sessions.store.active())
-    byPlace.set(sessionPlace(row.id, row.head), sessions.listed(row));
+    byPlace.set(sessionPlace(row.id, row.manifest), sessions.listed(row));
   return [...byPlace]
     .toSorted(([one], [other]) => (one < other ? -1 : 1))
     .map(([, session]) => session);
@@ -78,16 +81,16 @@ export async function listSessions(
   if (ended !== undefined && typeof ended !== "boolean")
     throw invalidArgument("the option ended is invalid", "Pass true or false");
   const isEnded = ended ?? (id === undefined ? false : undefined);
-  const entriesOf = async (row: HeadRow | undefined): Promise<readonly ListedSession[]> => {
-    if (row === undefined || isOpen(row.head) === isEnded) return [];
+  const entriesOf = async (row: ManifestRow | undefined): Promise<readonly ListedSession[]> => {
+    if (row === undefined || isOpen(row.manifest) === isEnded) return [];
     if (owner === undefined) return [await entryOf(context, sessions, row)];
-    if (!ownersOf(row.head).includes(owner)) return [];
+    if (!ownersOf(row.manifest).includes(owner)) return [];
     return [withoutCauses(await entryOf(context, sessions, row))];
   };
   if (id !== undefined) return after === undefined ? entriesOf(await find(sessions, id)) : [];
   const last = after === undefined ? undefined : await find(sessions, after);
   if (after !== undefined && last === undefined) throw unknownSession(after);
-  const range = { limit, after: last && sessionPlace(last.id, last.head), isReversed: ended };
+  const range = { limit, after: last && sessionPlace(last.id, last.manifest), isReversed: ended };
   await sessions.store.indexEarlier();
   return collect(sessions, sessionList(ended === true, owner), range, entriesOf);
 }
@@ -95,11 +98,11 @@ export async function listSessions(
 async function entryOf(
   context: ServiceContext,
   sessions: ServedSessions,
-  row: HeadRow,
+  row: ManifestRow,
 ): Promise<ListedSession> {
   const details = await detailsOf(
     context,
-    row.head,
+    row.manifest,
     async () => (await sessions.store.load(row.id))?.revision.events ?? [],
   );
   return { ...sessions.listed(row), ...details };
@@ -118,16 +121,16 @@ function filterOf(fields: Readonly<Record<string, unknown>>): Filter {
   };
 }
 
-function find(sessions: ServedSessions, id: string): Promise<HeadRow | undefined> {
-  return sessions.lookUp(id, (rowId) => sessions.store.head(rowId));
+function find(sessions: ServedSessions, id: string): Promise<ManifestRow | undefined> {
+  return sessions.lookUp(id, (rowId) => sessions.store.manifest(rowId));
 }
 
-/** The head decides what is listed. The index only finds it. Items must not refer to their head, which may be large. */
+/** The manifest decides what is listed. The index only finds it. Items must not refer to their manifest, which may be large. */
 async function collect<Item>(
   sessions: ServedSessions,
   list: string,
   range: Pick<Filter, "limit" | "after"> & { readonly isReversed?: boolean | undefined },
-  itemsOf: (row: HeadRow, place: string) => readonly Item[] | Promise<readonly Item[]>,
+  itemsOf: (row: ManifestRow, place: string) => readonly Item[] | Promise<readonly Item[]>,
 ): Promise<readonly Item[]> {
   const { limit, isReversed = false } = range;
   const items: Item[] = [];

@@ -8,7 +8,7 @@ import { fieldsOf, invalidArgument, quoted, requireText, unknownSession } from "
 import type { ServiceContext } from "../options/context.ts";
 import { CLOSED } from "../store/session-store.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
-import type { Head } from "../state/head.ts";
+import type { Manifest } from "../state/manifest.ts";
 import { isDecided, outcomeOf } from "../state/outcome.ts";
 
 const RETRY_SECONDS = 2;
@@ -23,9 +23,11 @@ export async function resultOf(
   const { signal } = fieldsOf("result", options, ["signal"]);
   if (signal !== undefined && !isSignal(signal))
     throw invalidArgument("the option signal is invalid", "Pass an AbortSignal");
-  const head = await sessions.lookUp(id, (rowId) => lastHead(context, sessions, rowId, signal));
-  if (head === undefined) throw unknownSession(id);
-  const outcome = outcomeOf(head, context.served.name, context.served.scripts);
+  const manifest = await sessions.lookUp(id, (rowId) =>
+    lastManifest(context, sessions, rowId, signal),
+  );
+  if (manifest === undefined) throw unknownSession(id);
+  const outcome = outcomeOf(manifest, context.served.name, context.served.scripts);
   if (outcome.error !== undefined) throw outcome.error;
   if ("result" in outcome) return outcome.result;
   throw new ProtocolError({
@@ -36,33 +38,36 @@ export async function resultOf(
 }
 
 /** Once the session is found, the wait outlasts a failing store. */
-async function lastHead(
+async function lastManifest(
   { time }: ServiceContext,
   sessions: ServedSessions,
   id: string,
   signal: AbortSignal | undefined,
-): Promise<Head | undefined> {
+): Promise<Manifest | undefined> {
   const changes = new Notifier();
-  const seen: { version: number; isStale: boolean; last?: Head } = { version: 0, isStale: false };
-  const hear = (version: number, head?: Head): void => {
+  const seen: { version: number; isStale: boolean; last?: Manifest } = {
+    version: 0,
+    isStale: false,
+  };
+  const hear = (version: number, manifest?: Manifest): void => {
     // A lower version may mean that the session was deleted.
-    if (head === undefined) seen.isStale ||= version !== seen.version;
+    if (manifest === undefined) seen.isStale ||= version !== seen.version;
     else seen.version = Math.max(seen.version, version);
-    if (head !== undefined && isDecided(head)) seen.last ??= head;
+    if (manifest !== undefined && isDecided(manifest)) seen.last ??= manifest;
     changes.notify();
   };
   const stop = sessions.watchers.add(id, hear);
   try {
     for (; seen.last === undefined; seen.isStale = false) {
-      const row = await sessions.store.head(id).catch((error: unknown) => {
+      const row = await sessions.store.manifest(id).catch((error: unknown) => {
         const isOutage = error instanceof ProtocolError && error.code === "Storage";
         if (seen.version === 0 || !isOutage) throw error;
         sessions.reportSeldom(error);
         return "failed" as const;
       });
       if (row === undefined) break;
-      if (row !== "failed" && isDecided(row.head)) return row.head;
-      if (row !== "failed") hear(row.version, row.head);
+      if (row !== "failed" && isDecided(row.manifest)) return row.manifest;
+      if (row !== "failed") hear(row.version, row.manifest);
       if (sessions.watchers.isClosed) throw new ProtocolError(CLOSED);
       const epoch = row === "failed" ? secondAfter(time, RETRY_SECONDS) : Infinity;
       const hasNews = (): boolean => seen.isStale || seen.last !== undefined;

@@ -9,7 +9,7 @@ import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import { requireRunnable } from "../../../runtime/session/run/preconditions.ts";
 import { canonicalText, sameValue } from "../../../runtime/value/canonical.ts";
 import { fromWire } from "../../../runtime/value/wire.ts";
-import { castOf, decodeParams, encodeParams, headOf } from "../../wire/opening.ts";
+import { castOf, decodeParams, encodeParams, scriptHeaderOf } from "../../wire/opening.ts";
 import { SERVER } from "../../wire/roles.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import {
@@ -23,7 +23,7 @@ import {
 import { TOO_MANY_SESSIONS } from "../state/refusals.ts";
 import type { ServiceContext } from "../options/context.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
-import type { Assignee, Head, Room, Start } from "../state/head.ts";
+import type { Assignee, Manifest, Room, Start } from "../state/manifest.ts";
 import { storedUser } from "../state/owner.ts";
 import { firstOwnerAt } from "../state/reassignments.ts";
 import { MAX_PARTIES, sizesOf } from "../state/room-sizes.ts";
@@ -67,9 +67,11 @@ async function attempt(
   isRepeated: boolean,
 ): Promise<boolean> {
   const id = startedId(request.id);
-  const earlier = startOf((await sessions.store.head(id))?.head);
+  const earlier = startOf((await sessions.store.manifest(id))?.manifest);
   if (earlier !== undefined) return requireSame(context, earlier, request).then(() => true);
-  if ((await sessions.lookUpMade(request.id, (rowId) => sessions.store.head(rowId))) !== undefined)
+  if (
+    (await sessions.lookUpMade(request.id, (rowId) => sessions.store.manifest(rowId))) !== undefined
+  )
     throw invalidArgument("the server has given this id to another session", "Pass another id");
   const start = { ...request, params: await encoded(context, request.params) };
   const room = await roomOf(context, start);
@@ -77,7 +79,7 @@ async function attempt(
   if (room !== undefined && isRepeated && ((await sessions.find("room", room.name)) ?? id) !== id)
     throw roomTaken(room.name);
   const outcome = await sessions.create(id, context.served, {
-    head: (key) => ({ ...ownRoles(context, start, key), seats: [], room }),
+    manifest: (key) => ({ ...ownRoles(context, start, key), seats: [], room }),
     // It returns before the write, so that the session can leave memory with that write.
     store: (session, secret) => ({ stored: session.start(secret) }),
   });
@@ -86,10 +88,13 @@ async function attempt(
 }
 
 /** With the owners that the first call has named. */
-function startOf(head: Head | undefined): Start | undefined {
-  if (head?.start === undefined) return undefined;
-  const users = head.start.users.map((user) => ({ ...user, owner: firstOwnerAt(head, user) }));
-  return { ...head.start, users };
+function startOf(manifest: Manifest | undefined): Start | undefined {
+  if (manifest?.start === undefined) return undefined;
+  const users = manifest.start.users.map((user) => ({
+    ...user,
+    owner: firstOwnerAt(manifest, user),
+  }));
+  return { ...manifest.start, users };
 }
 
 /** A member vetoes by leaving. Without a single role on the server, its first member decides the outcome, and must stay. */
@@ -141,7 +146,7 @@ function ownRoles(
   { served, roles }: ServiceContext,
   start: Start,
   key: ServerKey,
-): Pick<Head, "start" | "serverRoles"> {
+): Pick<Manifest, "start" | "serverRoles"> {
   const serverRoles = roles.filter((role) => served.roles[role] === "one");
   let members = 0;
   const users = start.users.map((user) => {
@@ -189,7 +194,10 @@ function requireFeasible({ served }: ServiceContext, start: Start, room: Room | 
     const length = room?.sizes.find((size) => size.role === role)?.max ?? Math.max(named, 1);
     return Array.from({ length }, (_, at) => ({ id: `${role}-${at}`, roles: [role] }));
   });
-  const params = parsedParams(headOf(served), fromWire(decodeParams(fromHex(start.params))));
+  const params = parsedParams(
+    scriptHeaderOf(served),
+    fromWire(decodeParams(fromHex(start.params))),
+  );
   const participants = castOf(served, parties);
   try {
     requireRunnable(Object.values(scripts), { protocol, digest, params, participants });

@@ -12,7 +12,7 @@ import { SERVER } from "../../wire/roles.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import { SEALING_SECRET } from "../roles/devices.ts";
 import { partiesOf } from "../state/gathering.ts";
-import { isOwnParty } from "../state/head.ts";
+import { isOwnParty } from "../state/manifest.ts";
 import { SessionSecrets } from "../store/session-secrets.ts";
 import type { StoredSession } from "../store/session-store.ts";
 
@@ -25,16 +25,16 @@ export async function readSession(
   if (own !== undefined) return own;
   const loaded = await store.load(rowId);
   if (loaded === undefined) return undefined;
-  const { head, events, secrets: edits } = loaded.revision;
+  const { manifest, events, secrets: edits } = loaded.revision;
   const secrets = new SessionSecrets(() => undefined);
   secrets.apply(edits);
-  return { record: loaded.record, head, events, sealingSecret: secrets.load(SEALING_SECRET) };
+  return { record: loaded.record, manifest, events, sealingSecret: secrets.load(SEALING_SECRET) };
 }
 
 /** The log has only admitted events, so their signatures are not verified again. */
-export function storedLedger({ record, head, events }: StoredSession): Ledger {
-  const { ledger } = new PartyLedger(partiesOf(head, record.key.signing.publicKey), SERVER);
-  ledger.hasGaps = head.dropped !== undefined;
+export function storedLedger({ record, manifest, events }: StoredSession): Ledger {
+  const { ledger } = new PartyLedger(partiesOf(manifest, record.key.signing.publicKey), SERVER);
+  ledger.hasGaps = manifest.dropped !== undefined;
   for (const event of events) {
     assumeSigned(event, ledger.state.member(event.author)?.signingKey);
     ledger.restore(event.bytes);
@@ -45,12 +45,12 @@ export function storedLedger({ record, head, events }: StoredSession): Ledger {
 /** Decrypts the messages that are sealed to the server's parties, until the session's end erases their key. */
 export function unsealer({
   record,
-  head,
+  manifest,
   sealingSecret: secret,
 }: StoredSession): HistorySource["unseal"] {
   return async ({ event: { step, iteration, author, payload }, node, scope, receivers }) => {
     const [to = ""] = receivers[0]?.devices ?? [];
-    if (secret === undefined || !isOwnParty(head, to)) return undefined;
+    if (secret === undefined || !isOwnParty(manifest, to)) return undefined;
     const keys = { id: to, random, signing: record.key.signing, erasable: memorySecrets() };
     const place = { session: scope.session, step, iteration, event: node.event, from: author, to };
     const device = withSealingSecret(keys, secret);

@@ -12,14 +12,14 @@ import type { ServiceContext } from "../options/context.ts";
 import type { OpenSession } from "../options/serve-options.ts";
 import type { SessionContext } from "../replica/session-context.ts";
 import { ServerSession } from "../session/server-session.ts";
-import type { Head } from "../state/head.ts";
+import type { Manifest } from "../state/manifest.ts";
 import { stallOf } from "../state/stall.ts";
 import type { DatabaseLocation } from "../store/database-location.ts";
 import { DatabaseStore } from "../store/database-store.ts";
 import { MemoryStore } from "../store/memory-store.ts";
 import type { ServerKey } from "../store/server-keys.ts";
 import { startedId } from "../store/session-row.ts";
-import type { HeadRow, Revision } from "../store/session-row.ts";
+import type { ManifestRow, Revision } from "../store/session-row.ts";
 import { CLOSED } from "../store/session-store.ts";
 import type { SessionRecord, SessionStore } from "../store/session-store.ts";
 import { listed } from "../views.ts";
@@ -29,9 +29,9 @@ import { SessionWatchers } from "./watchers.ts";
 
 interface NewSession<Result> {
   /** Nothing if the session is not wanted any more. */
-  readonly head: (
+  readonly manifest: (
     key: ServerKey,
-  ) => Pick<Head, "serverRoles" | "seats" | "room" | "start"> | undefined;
+  ) => Pick<Manifest, "serverRoles" | "seats" | "room" | "start"> | undefined;
   readonly store: (session: ServerSession, sealingSecret?: Uint8Array) => Result | Promise<Result>;
 }
 
@@ -83,8 +83,8 @@ export class ServedSessions {
   }
 
   async countOf(owner: string): Promise<number> {
-    const own = [...this.resident.values()].filter(({ head }) =>
-      head.seats.some((seat) => seat.owner === owner),
+    const own = [...this.resident.values()].filter(({ manifest }) =>
+      manifest.seats.some((seat) => seat.owner === owner),
     );
     // The user may just have cancelled one.
     await Promise.all(own.map((session) => session.flushed()));
@@ -97,10 +97,10 @@ export class ServedSessions {
   }
 
   /** The entry of `service.list`. */
-  listed({ id, head: stored, users = new Map() }: HeadRow): OpenSession {
+  listed({ id, manifest: stored, users = new Map() }: ManifestRow): OpenSession {
     const stall = stallOf(stored, this.#context.served);
-    const head = { ...stored, stall, ...this.resident.get(id)?.activity };
-    return listed(id, head, users, this.#context.time.epoch());
+    const manifest = { ...stored, stall, ...this.resident.get(id)?.activity };
+    return listed(id, manifest, users, this.#context.time.epoch());
   }
 
   /**
@@ -160,7 +160,7 @@ export class ServedSessions {
     // Other processes may have ended sessions.
     if (isFull()) await this.store.recount();
     const record = await this.store.create(id);
-    const own = record && making.head(record.key);
+    const own = record && making.manifest(record.key);
     const rival = this.resident.get(id);
     if (record === undefined || own === undefined || rival !== undefined)
       return rival?.refreshed().then(() => undefined);
@@ -169,7 +169,7 @@ export class ServedSessions {
     const { digest } = protocol;
     const since = time.epoch();
     const isDone = roles.length === 0;
-    const head = {
+    const manifest = {
       digest,
       since,
       order,
@@ -179,7 +179,7 @@ export class ServedSessions {
       stepCounts: [],
       ...own,
     };
-    const session = this.#add(record, head);
+    const session = this.#add(record, manifest);
     this.#unstored.add(session);
     return session.use(() => making.store(session, secret), true);
   }
@@ -236,15 +236,15 @@ export class ServedSessions {
     }
   }
 
-  #add(record: SessionRecord, first: Head | Revision): ServerSession {
+  #add(record: SessionRecord, first: Manifest | Revision): ServerSession {
     const { id } = record;
     this.cache.get(id)?.drop();
     const session: ServerSession = new ServerSession(first, {
-      context: this.#contextOf(record, "head" in first ? first.head : first),
+      context: this.#contextOf(record, "manifest" in first ? first.manifest : first),
       record,
-      onWritten: (version, head) => {
+      onWritten: (version, manifest) => {
         this.#unstored.delete(session);
-        this.watchers.tell(id, version, head);
+        this.watchers.tell(id, version, manifest);
       },
       onStoreError: (error) => {
         // Answers to cached sessions would all wait for the store, whereas a call that must load one fails at once.
@@ -269,7 +269,7 @@ export class ServedSessions {
     return session;
   }
 
-  #contextOf({ id, key, store, users }: SessionRecord, { digest }: Head): SessionContext {
+  #contextOf({ id, key, store, users }: SessionRecord, { digest }: Manifest): SessionContext {
     const { served, hasEffects } = this.#context;
     const protocol = versionsOf(served).find((version) => version.digest === digest);
     return {

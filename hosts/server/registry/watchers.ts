@@ -1,9 +1,9 @@
 /** Those who follow the writes to a session that need not be in memory. */
 import { getOrMake } from "../../../runtime/get-or-make.ts";
-import type { Head } from "../state/head.ts";
+import type { Manifest } from "../state/manifest.ts";
 
-/** It gets the head of this process's own writes, and the version `Infinity` if it must read again. */
-type Watcher = (version: number, head?: Head) => void;
+/** It gets the manifest of this process's own writes, and the version `Infinity` if it must read again. */
+type Watcher = (version: number, manifest?: Manifest) => void;
 
 export class SessionWatchers {
   /** No further write will be told. */
@@ -20,8 +20,8 @@ export class SessionWatchers {
     return () => void (watchers.delete(watcher) && watchers.size === 0 && this.#byId.delete(id));
   }
 
-  tell(id: string, version: number, head?: Head): void {
-    for (const watcher of this.#byId.get(id) ?? []) watcher(version, head);
+  tell(id: string, version: number, manifest?: Manifest): void {
+    for (const watcher of this.#byId.get(id) ?? []) watcher(version, manifest);
   }
 
   close(): void {

@@ -5,8 +5,8 @@ import { recordStep } from "../../../runtime/event/record.ts";
 import { PartyLedger } from "../../wire/ledger.ts";
 import { SERVER } from "../../wire/roles.ts";
 import { partiesOf } from "../state/gathering.ts";
-import { isOwnParty } from "../state/head.ts";
-import type { Head } from "../state/head.ts";
+import { isOwnParty } from "../state/manifest.ts";
+import type { Manifest } from "../state/manifest.ts";
 import { withSaveDone } from "../state/progress.ts";
 import { withoutCrashes } from "../state/stall.ts";
 import type { SessionReplica } from "./session-replica.ts";
@@ -24,17 +24,17 @@ export class LedgerFollower {
   #position = { count: 0, replacedAt: 0 };
 
   constructor(replica: SessionReplica, serverKey: Uint8Array) {
-    const { head } = (this.#replica = replica);
+    const { manifest } = (this.#replica = replica);
     // A role completes only after `save` has returned.
     const isCompletion = (event: SignedEvent): boolean =>
       event.author === SERVER && isRecord("completed", event, replica.draft);
-    this.party = new PartyLedger(partiesOf(head, serverKey), SERVER, (added) => {
+    this.party = new PartyLedger(partiesOf(manifest, serverKey), SERVER, (added) => {
       replica.append(added);
-      if (added.some(({ author }) => isOwnParty(head, author))) replica.update(withoutCrashes);
+      if (added.some(({ author }) => isOwnParty(manifest, author))) replica.update(withoutCrashes);
       if (added.some(isCompletion)) replica.update(withSaveDone);
     });
-    if (head.dropped !== undefined) this.party.ledger.hasGaps = true;
-    if (head.room !== undefined) this.party.expected = head.session;
+    if (manifest.dropped !== undefined) this.party.ledger.hasGaps = true;
+    if (manifest.room !== undefined) this.party.expected = manifest.session;
   }
 
   /** Whether the log has events that the ledger lacks. */
@@ -81,7 +81,7 @@ export class LedgerFollower {
   }
 
   get #replacedAt(): number {
-    return this.#replica.head.dropped?.version ?? 0;
+    return this.#replica.manifest.dropped?.version ?? 0;
   }
 
   /** The log has only admitted events, under the server's own encryption, so their signatures are not verified again. */
@@ -92,6 +92,10 @@ export class LedgerFollower {
 }
 
 /** Whether the event is such a record of the session itself, and not of one of its calls. */
-export function isRecord(kind: string, { session, step }: SignedEvent, head: Head): boolean {
-  return session === head.session && recordStep(step)?.kind === kind;
+export function isRecord(
+  kind: string,
+  { session, step }: SignedEvent,
+  manifest: Manifest,
+): boolean {
+  return session === manifest.session && recordStep(step)?.kind === kind;
 }

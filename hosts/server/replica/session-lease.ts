@@ -1,7 +1,7 @@
 /** How long this process may run a session's roles. `state/lease.ts` has the rules of the stored lease. */
 import { exactReadings, nowOf } from "../../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import type { Head } from "../state/head.ts";
+import type { Manifest } from "../state/manifest.ts";
 import { isHolder } from "../state/lease.ts";
 import type { SessionContext } from "./session-context.ts";
 
@@ -32,10 +32,10 @@ export class SessionLease {
     return this.end === Infinity || nowOf(this.#context.time) < (this.end ?? 0);
   }
 
-  /** Takes note of the head's lease, if this copy holds it. */
-  follow(head: Head, claim: "assumed" | "stored"): void {
-    if (!isHolder(head, this.#context)) return;
-    this.end = head.lease?.until;
+  /** Takes note of the manifest's lease, if this copy holds it. */
+  follow(manifest: Manifest, claim: "assumed" | "stored"): void {
+    if (!isHolder(manifest, this.#context)) return;
+    this.end = manifest.lease?.until;
     this.claim = claim;
   }
 

@@ -16,8 +16,8 @@ import { sessionOf } from "../../wire/opening.ts";
 import { SERVER } from "../../wire/roles.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import { partiesOf } from "../state/gathering.ts";
-import { isGathering, isOpen, ownParties, withSeat } from "../state/head.ts";
-import type { Ending } from "../state/head.ts";
+import { isGathering, isOpen, ownParties, withSeat } from "../state/manifest.ts";
+import type { Ending } from "../state/manifest.ts";
 import { withClientsAbort } from "../state/outcome.ts";
 import { isSaving } from "../state/phase.ts";
 import { withEvents, withOver } from "../state/progress.ts";
@@ -63,7 +63,7 @@ export class SessionLedger {
   get counts(): Readonly<Record<string, number>> {
     const { replica } = this.#options;
     const known = replica.allEvents.filter((event) => this.#main?.party.knows(event) === true);
-    return countsOf(known, replica.head.dropped?.counts);
+    return countsOf(known, replica.manifest.dropped?.counts);
   }
 
   /** Whether the roles have events yet to see. */
@@ -176,7 +176,7 @@ export class SessionLedger {
   #admit(id: string, frame: Frame<"events">): boolean {
     const { replica, context, onEnd } = this.#options;
     const seat = replica.draft.seats.find((each) => each.id === id);
-    if (isGathering(replica.head)) return frame.events.length === 0;
+    if (isGathering(replica.manifest)) return frame.events.length === 0;
     // Events that a client sent before it left still count.
     const { reason = "Disconnected" } = seat?.ending ?? replica.draft.ending ?? {};
     if (seat === undefined || reason !== "Disconnected") return true;
@@ -196,7 +196,7 @@ export class SessionLedger {
       replica.update(withSeat(id, { isDone: true }));
     const now = context.time.epoch();
     if (ended.length > 0 && replica.draft.isDone && this.areStepsOver(ledger))
-      replica.update((head) => withOver(head, now));
+      replica.update((manifest) => withOver(manifest, now));
     if (replica.hasStreams && seat.abortedAt === undefined && ends.every((end) => end.abort))
       replica.update(withSeat(id, { abortedAt: now }));
     return isValid;

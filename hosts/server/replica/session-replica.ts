@@ -1,6 +1,6 @@
 /**
- * This process's copy of a session: its head, events and secrets. Changes are committed together, and only if nobody else
- * has written since the last read. Otherwise they are applied again, to the newer head.
+ * This process's copy of a session: its manifest, events and secrets. Changes are committed together, and only if nobody else
+ * has written since the last read. Otherwise they are applied again, to the newer manifest.
  */
 import { CONTINUED } from "../../../runtime/event/continued.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
@@ -9,7 +9,7 @@ import { hasStream } from "../../../runtime/monitor/local-types.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { countsOf } from "../../wire/ledger.ts";
-import type { Change, Head } from "../state/head.ts";
+import type { Change, Manifest } from "../state/manifest.ts";
 import { dueTime } from "../state/lease.ts";
 import type { Report } from "../state/report.ts";
 import type { Revision } from "../store/session-row.ts";
@@ -22,10 +22,10 @@ interface ReplicaOptions extends Pick<RecordWriteOptions, "refusal"> {
   readonly record: SessionRecord;
   /** The draft or the status has changed. */
   readonly onChange: () => void;
-  /** Called after each write of this process, with the head before it if the session existed. */
-  readonly onWritten: (head: Head, before: Head | undefined) => void;
+  /** Called after each write of this process, with the manifest before it if the session existed. */
+  readonly onWritten: (manifest: Manifest, before: Manifest | undefined) => void;
   /** Called after each read, before the next write. */
-  readonly onRead: (head: Head, hasNews: boolean) => void;
+  readonly onRead: (manifest: Manifest, hasNews: boolean) => void;
   /** The session was deleted or set back in the store, its room is another session's, or a speculation has failed. */
   readonly onGone: () => void;
   /** The store has failed. The replica tries again. */
@@ -35,15 +35,15 @@ interface ReplicaOptions extends Pick<RecordWriteOptions, "refusal"> {
 const RETRY_SECONDS = 1;
 
 export class SessionReplica {
-  /** The stored events, in the order in which every process sends them. They are replaced whenever `head.dropped` changes. */
+  /** The stored events, in the order in which every process sends them. They are replaced whenever `manifest.dropped` changes. */
   readonly events: SignedEvent[] = [];
   readonly secrets = new SessionSecrets(() => this.touch());
   /** Whether old segments may be dropped. Otherwise a client could make some up, to get round its limit of bytes. */
   readonly hasStreams: boolean;
-  /** The stored head, or the first one until that is stored. */
-  head: Head;
-  /** The head with the changes that are not stored yet. */
-  draft: Head;
+  /** The stored manifest, or the first one until that is stored. */
+  manifest: Manifest;
+  /** The manifest with the changes that are not stored yet. */
+  draft: Manifest;
   /** 0 until the session is stored. */
   version = 0;
   readonly #options: ReplicaOptions;
@@ -61,11 +61,11 @@ export class SessionReplica {
   #isWriting = false;
   #io: "idle" | "busy" | "closed" = "idle";
 
-  constructor(first: Head | Revision, options: ReplicaOptions) {
+  constructor(first: Manifest | Revision, options: ReplicaOptions) {
     this.#options = options;
     this.hasStreams = Object.values(options.context.protocol?.scripts ?? {}).some(hasStream);
-    this.head = this.draft = "head" in first ? first.head : first;
-    if ("head" in first) this.#take(first);
+    this.manifest = this.draft = "manifest" in first ? first.manifest : first;
+    if ("manifest" in first) this.#take(first);
   }
 
   get status(): Report["replica"] {
@@ -192,11 +192,12 @@ export class SessionReplica {
     if (news === "lost") return onGone();
     if (news !== "current") {
       // Only this copy can have made a session of its id with this first seat.
-      const isForeign = this.version === 0 && news.head.seats[0]?.id !== this.head.seats[0]?.id;
+      const isForeign =
+        this.version === 0 && news.manifest.seats[0]?.id !== this.manifest.seats[0]?.id;
       if (this.#isSpeculative || isForeign) return onGone();
       this.#take(news);
     }
-    onRead(this.head, news !== "current");
+    onRead(this.manifest, news !== "current");
     this.#reads.done = wanted;
     this.#progress.notify();
   }
@@ -208,14 +209,14 @@ export class SessionReplica {
       writes: this.#writes.wanted,
       reads: this.#reads.wanted,
     };
-    const before = this.version === 0 ? undefined : this.head;
+    const before = this.version === 0 ? undefined : this.manifest;
     const { isWasteful } = this.secrets;
     const revision = this.#nextRevision();
-    const { version, head, secrets } = revision;
-    const erasesSecrets = secrets.length > 0 && (head.isErased === true || isWasteful);
+    const { version, manifest, secrets } = revision;
+    const erasesSecrets = secrets.length > 0 && (manifest.isErased === true || isWasteful);
     this.#isWriting = true;
     const isWritten = await record.write(revision, {
-      due: dueTime(head, context),
+      due: dueTime(manifest, context),
       erasesSecrets,
       before,
       refusal,
@@ -227,9 +228,9 @@ export class SessionReplica {
     if (erasesSecrets) this.secrets.forgetWaste();
     this.#writes.done = covered.writes;
     this.#reads.done = covered.reads;
-    onWritten(head, before);
+    onWritten(manifest, before);
     this.#progress.notify();
-    if (head.dropped?.version === version) await record.truncate(version);
+    if (manifest.dropped?.version === version) await record.truncate(version);
   }
 
   #nextRevision(): Revision {
@@ -240,11 +241,19 @@ export class SessionReplica {
     // Replacing the log writes all of it again, so that waits until it saves enough.
     const isReplaced = gone.length * 3 > this.events.length;
     const secrets = isReplaced ? this.secrets.snapshot() : this.secrets.edits();
-    const head = { ...draft, isErased: secrets.length > 0 ? this.secrets.isEmpty : draft.isErased };
-    if (!isReplaced) return { version, head, events: [...this.#unstored], secrets };
-    const dropped = { version, counts: countsOf(gone, head.dropped?.counts) };
+    const manifest = {
+      ...draft,
+      isErased: secrets.length > 0 ? this.secrets.isEmpty : draft.isErased,
+    };
+    if (!isReplaced) return { version, manifest, events: [...this.#unstored], secrets };
+    const dropped = { version, counts: countsOf(gone, manifest.dropped?.counts) };
     const kept = this.events.filter(({ session }) => !passed.has(session));
-    return { version, head: { ...head, dropped }, events: [...kept, ...this.#unstored], secrets };
+    return {
+      version,
+      manifest: { ...manifest, dropped },
+      events: [...kept, ...this.#unstored],
+      secrets,
+    };
   }
 
   #passed(): ReadonlySet<string> {
@@ -253,15 +262,15 @@ export class SessionReplica {
     return isDue ? passedSessions(this.events) : new Set();
   }
 
-  #take({ version, head, events, secrets }: Revision): void {
-    const isReplaced = (head.dropped?.version ?? 0) > this.version;
+  #take({ version, manifest, events, secrets }: Revision): void {
+    const isReplaced = (manifest.dropped?.version ?? 0) > this.version;
     if (isReplaced) {
       this.events.length = 0;
       this.#hashes.clear();
     }
     this.version = version;
-    this.head = head;
-    this.draft = this.#changes.reduce((draft, change) => change(draft), head);
+    this.manifest = manifest;
+    this.draft = this.#changes.reduce((draft, change) => change(draft), manifest);
     for (const event of events) {
       this.events.push(event);
       this.#hashes.add(event.hash);
@@ -269,7 +278,7 @@ export class SessionReplica {
     }
     this.#unstored = this.#unstored.filter(({ hash }) => !this.#hashes.has(hash));
     // The write that erased the secrets also removed the edits that would say so.
-    if (head.isErased === true || isReplaced) this.secrets.forgetStored();
+    if (manifest.isErased === true || isReplaced) this.secrets.forgetStored();
     this.secrets.apply(secrets);
   }
 }

@@ -12,7 +12,7 @@ import { isPromise } from "../../../runtime/task.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
 import type { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
-import { isAway, isWorkflow } from "../state/head.ts";
+import { isAway, isWorkflow } from "../state/manifest.ts";
 import { withResult } from "../state/outcome.ts";
 import { withSaveBegun, withSaveFailed } from "../state/progress.ts";
 import type { Client } from "../views.ts";
@@ -77,7 +77,7 @@ export class ApplicationCalls {
     return this.isWoken ? this.#callToResume(name, call, caller) : this.#callToBegin(call, caller);
   }
 
-  /** @param flush resolves when the head's changes are stored */
+  /** @param flush resolves when the manifest's changes are stored */
   async saveResult(result: unknown, caller: Caller, flush?: () => Promise<void>): Promise<void> {
     const { context, replica, events, before, callerContext } = this.#scope;
     const { settings, protocol } = context;

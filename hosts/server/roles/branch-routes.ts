@@ -8,7 +8,7 @@ import type { Place } from "../../../runtime/interpreter/reach.ts";
 import { isAsk } from "../../../runtime/session/actions/asking.ts";
 import type { Question } from "../../../runtime/session/actions/asking.ts";
 import { isEmptyEvent } from "../../../runtime/session/actions/empty-message.ts";
-import type { Route } from "../state/head.ts";
+import type { Route } from "../state/manifest.ts";
 
 /** `undefined` unless the prompt is a choice's. */
 export function routesOf({ step, state }: Question): readonly Route[] | undefined {

@@ -26,8 +26,8 @@ import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import { castOf } from "../../wire/opening.ts";
 import { SERVER } from "../../wire/roles.ts";
 import { Reporter } from "../options/reporter.ts";
-import { ownParties } from "../state/head.ts";
-import type { Ending } from "../state/head.ts";
+import { ownParties } from "../state/manifest.ts";
+import type { Ending } from "../state/manifest.ts";
 import { withCause, withError, withPromptNamed } from "../state/outcome.ts";
 import { withJoined } from "../state/progress.ts";
 import { isExpendable, withoutStall } from "../state/stall.ts";
@@ -324,9 +324,9 @@ export class ServerParty {
 
   #storeCount(count: Count): void {
     const { replica, ledger } = this.#scope;
-    replica.update((head) => {
-      const stepCounts = withCount(head.stepCounts ?? [], count, ledger);
-      return stepCounts === head.stepCounts ? head : { ...head, stepCounts };
+    replica.update((manifest) => {
+      const stepCounts = withCount(manifest.stepCounts ?? [], count, ledger);
+      return stepCounts === manifest.stepCounts ? manifest : { ...manifest, stepCounts };
     });
   }
 

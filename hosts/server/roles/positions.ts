@@ -4,7 +4,7 @@ import { Position } from "../../../runtime/interpreter/position.ts";
 import { mayBeAsked } from "../../../runtime/interpreter/reach.ts";
 import { recordsIn } from "../../../runtime/ledger/role-records.ts";
 import { SERVER } from "../../wire/roles.ts";
-import type { Slot } from "../state/head.ts";
+import type { Slot } from "../state/manifest.ts";
 import type { RunScope } from "./run-scope.ts";
 
 export class RolePositions {

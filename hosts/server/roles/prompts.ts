@@ -17,7 +17,7 @@ import { sameValue } from "../../../runtime/value/canonical.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
 import type { Lateness } from "../../../runtime/wait/lateness.ts";
 import { leadsTo } from "../state/choices.ts";
-import type { Inbox, Route, StoredAnswer, StoredPrompt } from "../state/head.ts";
+import type { Inbox, Route, StoredAnswer, StoredPrompt } from "../state/manifest.ts";
 import {
   holderChange,
   isEarly,
@@ -66,7 +66,7 @@ export class SessionPrompts {
     this.#lateness = lateness;
     this.#open = open;
     lateness.openingOf = (call) =>
-      openingsOf(scope.replica.head.inbox?.prompts ?? []).get(call) ?? Infinity;
+      openingsOf(scope.replica.manifest.inbox?.prompts ?? []).get(call) ?? Infinity;
   }
 
   /** Whether the session has had a prompt or an answer. */
@@ -74,7 +74,7 @@ export class SessionPrompts {
     return this.#scope.replica.draft.inbox !== undefined || this.#open().length > 0;
   }
 
-  /** Whether the head differs from the roles' prompts, or has an answer for one or for a step that is over. */
+  /** Whether the manifest differs from the roles' prompts, or has an answer for one or for a step that is over. */
   get isBehind(): boolean {
     const { draft } = this.#scope.replica;
     if (!takesAnswers(draft) || !this.isInUse) return false;
@@ -227,7 +227,7 @@ export class SessionPrompts {
       .map(({ ticket }) => ticket);
   }
 
-  /** The calls that have an open prompt or a pending answer in the head. */
+  /** The calls that have an open prompt or a pending answer in the manifest. */
   #storedCalls(): readonly string[] {
     const { draft } = this.#scope.replica;
     return [...openPrompts(draft), ...pendingAnswers(draft)].flatMap(({ call }) => call ?? []);
@@ -301,13 +301,13 @@ export class SessionPrompts {
     });
   }
 
-  /** The answer leaves the head with the write that adds it to the journal. */
+  /** The answer leaves the manifest with the write that adds it to the journal. */
   #deliver(answer: StoredAnswer, live: ReadonlyMap<string, Prompt>): void {
     const { ticket, call = "", step, value, reading, at } = answer;
     const { replica, onChange } = this.#scope;
     // Until it is stored, another process may store a rival.
     const isCertain =
-      replica.isSpeculating || replica.head.inbox?.tickets.includes(ticket) === true;
+      replica.isSpeculating || replica.manifest.inbox?.tickets.includes(ticket) === true;
     const prompt = live.get(call);
     if (prompt === undefined || !isCertain || this.#delivering.has(ticket)) return;
     const end = (change: (inbox: Inbox) => Inbox): void => {

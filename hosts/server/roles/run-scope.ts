@@ -4,7 +4,7 @@ import type { SessionContext } from "../replica/session-context.ts";
 import type { SessionLease } from "../replica/session-lease.ts";
 import type { SessionLedger } from "../replica/session-ledger.ts";
 import type { SessionReplica } from "../replica/session-replica.ts";
-import type { Head } from "../state/head.ts";
+import type { Manifest } from "../state/manifest.ts";
 import type { Client } from "../views.ts";
 import type { CallerContext } from "./caller-context.ts";
 
@@ -20,8 +20,8 @@ export interface SessionCopy {
 }
 
 export interface RunScope extends SessionCopy {
-  /** The head at the beginning of the run. */
-  readonly before: Head;
+  /** The manifest at the beginning of the run. */
+  readonly before: Manifest;
   readonly ledger: Ledger;
   /** The argument of the application's callbacks. Absent if the ledger lacks the session's opening. */
   readonly client: Client | undefined;

@@ -26,8 +26,8 @@ import { Lateness } from "../../../runtime/wait/lateness.ts";
 import { SERVER } from "../../wire/roles.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import type { Intake } from "../replica/session-ledger.ts";
-import { dueSince, isAway, NEVER, ownParties } from "../state/head.ts";
-import type { Departure, Ending } from "../state/head.ts";
+import { dueSince, isAway, NEVER, ownParties } from "../state/manifest.ts";
+import type { Departure, Ending } from "../state/manifest.ts";
 import { pendingAnswers } from "../state/inbox.ts";
 import type { FinishedRoles, PlayingRoles, RolesEnd, RolesReport } from "../state/report.ts";
 import { clientOf } from "../views.ts";
@@ -97,7 +97,7 @@ export class RoleRunner {
     );
     this.#shared = { ...sharedRun(lease.time), positionOf: this.#prompts.positions.of };
     const { stalls } = this.#shared.timeline;
-    stalls.retries = replica.head.retries ?? 0;
+    stalls.retries = replica.manifest.retries ?? 0;
     stalls.periods = before.stallPeriods ?? [];
     stalls.onStall = ({ step }, thrown) => void this.thrownAt.set(step, thrown);
     const common = { ...scope, application, backlog, abandoned: this.#abandoning.signal };
@@ -155,10 +155,10 @@ export class RoleRunner {
     return this.#application.isSavePending ? "noAborts" : "all";
   }
 
-  /** Stores the roles' prompts, and gives them the answers and departures in the head. Call it under a valid lease. */
+  /** Stores the roles' prompts, and gives them the answers and departures in the manifest. Call it under a valid lease. */
   exchange(): void {
     this.#followUsers();
-    this.#shared.timeline.stalls.retries = this.#scope.replica.head.retries ?? 0;
+    this.#shared.timeline.stalls.retries = this.#scope.replica.manifest.retries ?? 0;
     if (this.#state.stage === "playing" && !this.#parties.some((party) => party.isReplaying)) {
       this.#endOutage();
       if (this.#prompts.isInUse) {
@@ -228,10 +228,10 @@ export class RoleRunner {
   /** The application's actions hold on to the argument of `actions`, so a reassignment changes it in place. */
   #followUsers(): void {
     const { context, replica, ledger, client } = this.#scope;
-    const { length } = replica.head.reassignments ?? [];
+    const { length } = replica.manifest.reassignments ?? [];
     if (client === undefined || length === this.#reassignments) return;
     this.#reassignments = length;
-    const { user, users } = clientOf(context, replica.head, ledger) ?? client;
+    const { user, users } = clientOf(context, replica.manifest, ledger) ?? client;
     Object.assign(client, { user });
     Object.assign(client.users ?? {}, users);
   }

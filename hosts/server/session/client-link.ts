@@ -10,7 +10,7 @@ import { refuse } from "../state/refusals.ts";
 import type { Refusal } from "../state/refusals.ts";
 import { FINISHED, readFrame, writeFrame } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
-import type { Ending, Head } from "../state/head.ts";
+import type { Ending, Manifest } from "../state/manifest.ts";
 import type { StallStatus } from "../state/stall.ts";
 
 export interface ClientLinkOptions {
@@ -37,7 +37,7 @@ export interface Progress {
   readonly isDone: boolean;
   readonly isOver: boolean;
   readonly stalls: StallStatus;
-  readonly dropped: Head["dropped"];
+  readonly dropped: Manifest["dropped"];
 }
 
 /** What a reconnection and a reported wait count against the session's bytes. */

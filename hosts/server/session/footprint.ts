@@ -3,8 +3,8 @@ import { isBytes } from "../../../dsl/support/built-ins.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { SessionReplica } from "../replica/session-replica.ts";
-import { ownParties } from "../state/head.ts";
-import type { Head } from "../state/head.ts";
+import { ownParties } from "../state/manifest.ts";
+import type { Manifest } from "../state/manifest.ts";
 
 const ROLE_BYTES = 80_000;
 const EVENT_BYTES = 6000;
@@ -13,7 +13,7 @@ const SESSION_BYTES = 12_000;
 /** Stored data is in memory both encoded and decoded. The roles share an event's strings, and a journal also keeps its pages. */
 const EVENT_COPIES = 3;
 const SECRET_COPIES = 4;
-const HEAD_COPIES = 2;
+const MANIFEST_COPIES = 2;
 /** Each role has its own copy of every object, array and number in a payload, and so has the ledger. */
 const ITEM_BYTES = 70;
 /** Sealed payloads and params are encoded, so their items are guessed from their length. */
@@ -21,19 +21,20 @@ const BYTES_PER_ENCODED_ITEM = 16;
 
 const itemCounts = new WeakMap<SignedEvent, number>();
 
-export function footprintOf({ head, events, secrets }: SessionReplica): number {
-  const roles = ownParties(head).reduce((sum, party) => sum + party.roles.length, 0);
+export function footprintOf({ manifest, events, secrets }: SessionReplica): number {
+  const roles = ownParties(manifest).reduce((sum, party) => sum + party.roles.length, 0);
   const bytesOf = (event: SignedEvent): number =>
     EVENT_BYTES +
     event.bytes.length * EVENT_COPIES +
     getOrMake(itemCounts, event, () => itemsIn(event.payload)) * ITEM_BYTES * (roles + 1);
-  const rest = roles * ROLE_BYTES + secrets.bytes * SECRET_COPIES + textIn(head) * HEAD_COPIES;
+  const rest =
+    roles * ROLE_BYTES + secrets.bytes * SECRET_COPIES + textIn(manifest) * MANIFEST_COPIES;
   const sessions = new Set(events.map(({ session }) => session)).size;
   return events.reduce((sum, event) => sum + bytesOf(event), sessions * SESSION_BYTES + rest);
 }
 
-/** The length of the application's data in a head. */
-function textIn({ start, inbox, reassignments = [] }: Head): number {
+/** The length of the application's data in a manifest. */
+function textIn({ start, inbox, reassignments = [] }: Manifest): number {
   const texts = [
     start?.params ?? "",
     ...[...(start?.users ?? []), ...reassignments].map(({ user }) => user),

@@ -7,7 +7,7 @@ import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { loggable } from "../../../runtime/value/loggable.ts";
 import { Callbacks } from "../../../runtime/wait/callbacks.ts";
 import { secondAfter } from "../../wire/seconds.ts";
-import type { Inbox, Notice, Slot, StoredAnswer, StoredPrompt } from "../state/head.ts";
+import type { Inbox, Notice, Slot, StoredAnswer, StoredPrompt } from "../state/manifest.ts";
 import { abandoned, holderChange, openPrompts, promptIdOf, withoutAnswer } from "../state/inbox.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
 import { shownPrompt } from "../views.ts";
@@ -23,7 +23,7 @@ export class InboxNotices {
   readonly callbacks = new Callbacks();
   readonly #copy: SessionCopy;
   readonly #unused: UnusedAnswers;
-  /** The attempts that have begun, and that the stored head still shows as due. */
+  /** The attempts that have begun, and that the stored manifest still shows as due. */
   #begun: ReadonlySet<string> = new Set();
   #attempts = 0;
   /** For each running callback, how to cancel its timer. Absent once the session has left memory. */
@@ -40,12 +40,12 @@ export class InboxNotices {
 
   /** Tells only of what is stored. */
   update(now: number): void {
-    const { head } = this.#copy.replica;
-    if (head.inbox === undefined) return;
+    const { manifest } = this.#copy.replica;
+    if (manifest.inbox === undefined) return;
     const before = this.#begun;
     const begun = new Set<string>();
     this.#begun = begun;
-    for (const item of [...openPrompts(head), ...head.inbox.answers]) {
+    for (const item of [...openPrompts(manifest), ...manifest.inbox.answers]) {
       if (item.notice === undefined || item.notice.at > now) continue;
       const attempt = `${nameOf(item)} ${item.notice.failures}`;
       begun.add(attempt);
@@ -118,7 +118,7 @@ export class InboxNotices {
 
   #tellOpen(prompt: StoredPrompt): unknown {
     const { replica, context } = this.#copy;
-    const shown = shownPrompt(context, context.id, replica.head, prompt);
+    const shown = shownPrompt(context, context.id, replica.manifest, prompt);
     return context.settings.onPrompt?.(loggable(shown, ["user", "context"]));
   }
 }

@@ -1,5 +1,5 @@
 /**
- * The calls on a session that is in this process's memory. Each changes the head, and its driver does the rest. A stored
+ * The calls on a session that is in this process's memory. Each changes the manifest, and its driver does the rest. A stored
  * session can be in several processes: each serves its own connections, and the lease's holder runs the roles.
  *
  * A call resolves with `undefined` or false if the session leaves memory before its change is stored.
@@ -19,8 +19,8 @@ import type { Obstacle } from "../state/deletion.ts";
 import { neededTime } from "../state/due-times.ts";
 import { entered, gathered, reclaimed } from "../state/gathering.ts";
 import type { Entrant } from "../state/gathering.ts";
-import { assigneeAt, hasLeft, isOverdue, withSeat } from "../state/head.ts";
-import type { Ending, Head, Seat, Slot } from "../state/head.ts";
+import { assigneeAt, hasLeft, isOverdue, withSeat } from "../state/manifest.ts";
+import type { Ending, Manifest, Seat, Slot } from "../state/manifest.ts";
 import { labelOf, wasCompletedBy03 } from "../state/inbox.ts";
 import type { CheckedReply, Objection } from "../state/inbox.ts";
 import { claimed, dueTime, isHolder, needingRoles, withLease } from "../state/lease.ts";
@@ -56,16 +56,16 @@ export class ServerSession {
   readonly #replica: SessionReplica;
   readonly #record: SessionRecord;
 
-  /** @param first the head of a new session, or what the store has */
-  constructor(first: Head | Revision, options: DriverOptions) {
+  /** @param first the manifest of a new session, or what the store has */
+  constructor(first: Manifest | Revision, options: DriverOptions) {
     this.context = options.context;
     this.#driver = new SessionDriver(first, options);
     this.#replica = this.#driver.replica;
     this.#record = options.record;
   }
 
-  get head(): Head {
-    return this.#replica.head;
+  get manifest(): Manifest {
+    return this.#replica.manifest;
   }
 
   /** Whether it still takes calls. */
@@ -76,13 +76,13 @@ export class ServerSession {
 
   /** Whether a timer of the roles has ended that this process can fire now. */
   get isOverdue(): boolean {
-    const { head, context } = this;
-    const mayRun = isHolder(head, context) || dueTime(head, context) <= this.#now();
-    return mayRun && isOverdue(head, this.#now());
+    const { manifest, context } = this;
+    const mayRun = isHolder(manifest, context) || dueTime(manifest, context) <= this.#now();
+    return mayRun && isOverdue(manifest, this.#now());
   }
 
-  /** The waits and attempts of roles that run here. The head has those of its last write. */
-  get activity(): Pick<Head, "waits" | "running"> {
+  /** The waits and attempts of roles that run here. The manifest has those of its last write. */
+  get activity(): Pick<Manifest, "waits" | "running"> {
     const report = this.isResident ? this.#driver.roles?.report : undefined;
     return report && "activity" in report ? { waits: report.waits, running: report.running } : {};
   }
@@ -122,7 +122,12 @@ export class ServerSession {
     const replica = this.#replica;
     if (!(await replica.flushed()) || !(await replica.refresh())) return undefined;
     const sealingSecret = replica.secrets.load(SEALING_SECRET);
-    return { record: this.#record, head: replica.head, events: [...replica.events], sealingSecret };
+    return {
+      record: this.#record,
+      manifest: replica.manifest,
+      events: [...replica.events],
+      sealingSecret,
+    };
   }
 
   /** Stores a new session. Resolves with false if another has its id or its room. */
@@ -131,15 +136,15 @@ export class ServerSession {
     const replica = this.#replica;
     if (sealingSecret !== undefined)
       void replica.secrets.erasable.save(SEALING_SECRET, sealingSecret);
-    if (this.head.room === undefined)
-      replica.update((head) => withLease(head, context, nowOf(context.time)));
+    if (this.manifest.room === undefined)
+      replica.update((manifest) => withLease(manifest, context, nowOf(context.time)));
     replica.touch();
     return replica.flushed();
   }
 
   /** As `create`, for `service.start`. Without clients, the roles begin at once. */
   async start(sealingSecret: Uint8Array | undefined): Promise<boolean> {
-    const { start, room } = this.head;
+    const { start, room } = this.manifest;
     const driver = this.#driver;
     this.#replica.speculate();
     try {
@@ -159,10 +164,10 @@ export class ServerSession {
     const { context } = this;
     const { replica, lease, clients, residency } = this.#driver;
     if (!this.isResident) return undefined;
-    const objection = this.#attempt<Objection>((head) => answered(head, reply));
+    const objection = this.#attempt<Objection>((manifest) => answered(manifest, reply));
     const isFree = (replica.draft.lease ?? replica.draft.stall) === undefined;
     if (isFree && replica.isCollecting && residency === "resident" && !clients.report.isConnected) {
-      replica.update((head) => claimed(head, context, nowOf(context.time)));
+      replica.update((manifest) => claimed(manifest, context, nowOf(context.time)));
       this.#driver.followLease(replica.draft, "assumed");
       if (lease.claim === "assumed") replica.speculate();
     }
@@ -181,9 +186,9 @@ export class ServerSession {
       ({ author, step }) => author === slot.party && step === labelOf(slot),
     );
     // A session that version 0.3 has completed refuses a further answer as it did then, without an orphan.
-    if (wasCompletedBy03(this.head) && isSent && (reply.turn ?? 0) === 0) return "ended";
-    const objection = this.#attempt<Objection>((head) =>
-      answeredLate(head, slot, reply, this.context),
+    if (wasCompletedBy03(this.manifest) && isSent && (reply.turn ?? 0) === 0) return "ended";
+    const objection = this.#attempt<Objection>((manifest) =>
+      answeredLate(manifest, slot, reply, this.context),
     );
     return (await this.#replica.flushed()) ? (objection() ?? "stored") : undefined;
   }
@@ -198,28 +203,28 @@ export class ServerSession {
 
   /** Runs the roles, so that they bring the stored prompts up to date. */
   async wake(): Promise<void> {
-    this.#replica.update((head) => needingRoles(head, this.#now()));
+    this.#replica.update((manifest) => needingRoles(manifest, this.#now()));
     if (await this.#replica.flushed()) await this.rested();
   }
 
   /** Seats a client in the room. */
   async enter(entrant: Entrant): Promise<Refusal | "seated" | undefined> {
     const { context } = this;
-    const gather = (head: Head): Head => gathered(head, context, this.#now());
+    const gather = (manifest: Manifest): Manifest => gathered(manifest, context, this.#now());
     // The room may have been due while no process could attend to it.
     this.#replica.update(gather);
-    const refusal = this.#attempt<Refusal>((head) => {
-      const next = entered(gather(head), entrant, this.#now());
-      return isHead(next) ? gather(next) : next;
+    const refusal = this.#attempt<Refusal>((manifest) => {
+      const next = entered(gather(manifest), entrant, this.#now());
+      return isManifest(next) ? gather(next) : next;
     });
     return (await this.#replica.flushed()) ? (refusal() ?? "seated") : undefined;
   }
 
   /** Returns a borrowed seat to its client. Resolves with whether the client has it. */
   async reclaim(token: string): Promise<boolean | undefined> {
-    this.#replica.update((head) => reclaimed(head, token));
+    this.#replica.update((manifest) => reclaimed(manifest, token));
     if (!(await this.#replica.flushed())) return undefined;
-    return this.head.seats.some((seat) => seat.token === token);
+    return this.manifest.seats.some((seat) => seat.token === token);
   }
 
   /** Records the hash of a seat's latest credential, which may work only once. */
@@ -233,7 +238,7 @@ export class ServerSession {
     if (this.isResident) this.#driver.clients.attach(socket, token, have, isResumed);
     else socket.close();
     // A deployment may have removed the cause of a stall.
-    this.#replica.update(retriedBy(this.head.stall?.earliest ?? Infinity));
+    this.#replica.update(retriedBy(this.manifest.stall?.earliest ?? Infinity));
   }
 
   /** Another process may have written this version, or deleted the session. */
@@ -286,8 +291,8 @@ export class ServerSession {
 
   /** Resolves with whether the session was stalled, or open while `save` was not running. */
   async cancel(why: string): Promise<boolean | undefined> {
-    const refusal = this.#attempt<"tooLate">((head) =>
-      cancelled(head, why, this.context, this.#now()),
+    const refusal = this.#attempt<"tooLate">((manifest) =>
+      cancelled(manifest, why, this.context, this.#now()),
     );
     return (await this.#replica.flushed()) ? refusal() === undefined : undefined;
   }
@@ -298,32 +303,34 @@ export class ServerSession {
     const added = parties.flatMap((party) =>
       this.#driver.events.hasEnded(party) ? [] : { party, why, at },
     );
-    const users = this.head.start?.users ?? [];
+    const users = this.manifest.start?.users ?? [];
     // A reassignment that is stored first gives the member to a user who has not left.
-    const isKept = (head: Head, party: string): boolean =>
-      users.every((user) => user.party !== party || assigneeAt(head, user)?.owner === user.owner);
-    this.#replica.update((head) =>
+    const isKept = (manifest: Manifest, party: string): boolean =>
+      users.every(
+        (user) => user.party !== party || assigneeAt(manifest, user)?.owner === user.owner,
+      );
+    this.#replica.update((manifest) =>
       withDepartures(
-        head,
-        added.filter(({ party }) => isKept(head, party)),
+        manifest,
+        added.filter(({ party }) => isKept(manifest, party)),
         at,
       ),
     );
     if (!(await this.#replica.flushed())) return undefined;
     await this.rested();
-    return parties.some((party) => hasLeft(this.head, party));
+    return parties.some((party) => hasLeft(this.manifest, party));
   }
 
   async reassign(users: Omit<Transfer, "at">): Promise<"stored" | Hindrance | undefined> {
     const transfer = { ...users, at: this.#now() };
-    const hindrance = this.#attempt<Hindrance>((head) => reassigned(head, transfer));
+    const hindrance = this.#attempt<Hindrance>((manifest) => reassigned(manifest, transfer));
     return (await this.#storedAndRested()) ? (hindrance() ?? "stored") : undefined;
   }
 
   /** Resolves with whether the session was stalled. */
   async retry(): Promise<boolean | undefined> {
     const { draft } = this.#replica;
-    this.#replica.update((head) => retried(head, this.#now()));
+    this.#replica.update((manifest) => retried(manifest, this.#now()));
     return (await this.attend()) ? storedStall(draft) !== undefined : undefined;
   }
 
@@ -341,7 +348,10 @@ export class ServerSession {
         if (obstacle.kind === "stalled") return neededTime(report.stored, context) > deadline;
         return obstacle.kind === "open";
       }, deadline);
-      const deliveredAt = Math.min(deliveredTime(this.head, context), deadline + SETTLE_SECONDS);
+      const deliveredAt = Math.min(
+        deliveredTime(this.manifest, context),
+        deadline + SETTLE_SECONDS,
+      );
       if (deliveredAt > this.#now()) await driver.until(() => false, deliveredAt);
       await driver.until(({ replica }) => replica !== "busy");
       const { report } = driver;
@@ -353,7 +363,7 @@ export class ServerSession {
   }
 
   receipt(): Receipt | undefined {
-    const { isOpened, session } = this.head;
+    const { isOpened, session } = this.manifest;
     if (isOpened !== true || session === undefined) return undefined;
     return makeReceipt(this.#driver.events.ledger, session);
   }
@@ -390,13 +400,13 @@ export class ServerSession {
     this.#driver.drop();
   }
 
-  /** Makes a change that the head may refuse. A conflict repeats the change, so read the refusal after the write. */
-  #attempt<Refused>(change: (head: Head) => Head | Refused): () => Refused | undefined {
+  /** Makes a change that the manifest may refuse. A conflict repeats the change, so read the refusal after the write. */
+  #attempt<Refused>(change: (manifest: Manifest) => Manifest | Refused): () => Refused | undefined {
     let refused: Refused | undefined;
-    this.#driver.request((head) => {
-      const next = change(head);
-      refused = isHead(next) ? undefined : next;
-      return isHead(next) ? next : head;
+    this.#driver.request((manifest) => {
+      const next = change(manifest);
+      refused = isManifest(next) ? undefined : next;
+      return isManifest(next) ? next : manifest;
     });
     return () => refused;
   }
@@ -404,12 +414,12 @@ export class ServerSession {
   /** The page that follows a form then finds the next prompt. */
   async #storedAndRested(): Promise<boolean> {
     const isStored = await this.#replica.flushed();
-    if (isStored && isHolder(this.head, this.context)) await this.rested();
+    if (isStored && isHolder(this.manifest, this.context)) await this.rested();
     return isStored;
   }
 
   #end(ending: Ending): void {
-    this.#driver.request((head) => endedBy(head, ending, this.#now()));
+    this.#driver.request((manifest) => endedBy(manifest, ending, this.#now()));
   }
 
   #now(): number {
@@ -417,6 +427,6 @@ export class ServerSession {
   }
 }
 
-function isHead(value: unknown): value is Head {
+function isManifest(value: unknown): value is Manifest {
   return typeof value === "object" && value !== null && "seats" in value;
 }

@@ -15,8 +15,8 @@ import { stallStatusOf } from "../state/stall.ts";
 import { ClientLink } from "./client-link.ts";
 import type { Progress } from "./client-link.ts";
 import type { SessionContext } from "../replica/session-context.ts";
-import { NEVER, hasFinished, isGathering, withEnding, withSeat } from "../state/head.ts";
-import type { Ending, Head, Seat } from "../state/head.ts";
+import { NEVER, hasFinished, isGathering, withEnding, withSeat } from "../state/manifest.ts";
+import type { Ending, Manifest, Seat } from "../state/manifest.ts";
 import type { SessionReplica } from "../replica/session-replica.ts";
 import type { ClientsReport } from "../state/report.ts";
 
@@ -53,38 +53,41 @@ export class SessionClients {
     return {
       isConnected: links.some(({ isConnected }) => isConnected),
       backlog: this.backlog.status,
-      heardAt: Math.max(this.#options.replica.head.since, ...links.map(({ heardAt }) => heardAt)),
+      heardAt: Math.max(
+        this.#options.replica.manifest.since,
+        ...links.map(({ heardAt }) => heardAt),
+      ),
       silenceTime: Math.min(...links.map(({ silentSince }) => silentSince)) + RESUME_SECONDS,
     };
   }
 
   attach(socket: WebSocket, token: string, have: number, isResumed: boolean): void {
     const { context, replica } = this.#options;
-    const { head } = replica;
-    const seat = head.seats.find((each) => each.token === token);
+    const { manifest } = replica;
+    const seat = manifest.seats.find((each) => each.token === token);
     if (seat === undefined) return refuse(socket, this.#options.refusal() ?? SEAT_LOST);
     const refusal = context.store.isDurable ? undefined : this.#options.refusal();
     if (refusal !== undefined) return refuse(socket, refusal);
     if (socket.readyState !== socket.OPEN) return this.#markAway(seat.id);
     const link = this.#links.get(seat.id) ?? this.#add(seat, isResumed);
-    link.update(replica.events, this.#progress(head));
+    link.update(replica.events, this.#progress(manifest));
     // Continuing would sign other events for the same steps.
     const isSetBack = context.store.isDurable && have > link.offered;
-    if (isSetBack && head.room === undefined) replica.update(withEnding(SET_BACK));
+    if (isSetBack && manifest.room === undefined) replica.update(withEnding(SET_BACK));
     else if (isSetBack) replica.update(withSeat(seat.id, { ending: SET_BACK }));
     if (isSetBack) return refuse(socket, ended(SET_BACK, true));
-    link.attach(socket, have, this.#welcome(head, seat));
-    link.update(replica.events, this.#progress(head));
+    link.attach(socket, have, this.#welcome(manifest, seat));
+    link.update(replica.events, this.#progress(manifest));
   }
 
   /** Tells each client what is stored, and records who is present. */
   update(): void {
     const { context, replica } = this.#options;
-    const { head } = replica;
+    const { manifest } = replica;
     const now = context.time.epoch();
-    const progress = this.#progress(head);
-    const needsAbort = needsAbortRecord(head, context);
-    const isAborting = needsAbort && !head.isDone && head.stall === undefined;
+    const progress = this.#progress(manifest);
+    const needsAbort = needsAbortRecord(manifest, context);
+    const isAborting = needsAbort && !manifest.isDone && manifest.stall === undefined;
     const sendsAll = needsAbort || context.store.isDurable;
     // All seats are renewed by one write.
     const isRenewalDue = replica.draft.seats.some(
@@ -92,19 +95,19 @@ export class SessionClients {
         awayAt < now + RESUME_SECONDS / 2 && this.#links.get(id)?.isConnected === true,
     );
     for (const [id, link] of this.#links) {
-      const seat = head.seats.find((each) => each.id === id);
+      const seat = manifest.seats.find((each) => each.id === id);
       const refusal =
         isAborting && seat !== undefined && seat.ending === undefined
           ? undefined
           : (this.#options.refusal(seat?.ending) ?? (seat ? undefined : SEAT_LOST));
       if (seat !== undefined && (sendsAll || refusal === undefined))
         link.update(replica.events, progress);
-      if (refusal !== undefined) link.refuse(refusal, sendsAll && head.isOpened === true);
+      if (refusal !== undefined) link.refuse(refusal, sendsAll && manifest.isOpened === true);
       else if (link.silentSince + RESUME_SECONDS <= now) this.#disconnect(id, link);
       else if (link.isConnected) this.#markPresent(id, now, isRenewalDue);
       if (seat === undefined) this.#links.delete(id);
     }
-    if (head.ending !== undefined && this.backlog.isUnread()) this.backlog.clear();
+    if (manifest.ending !== undefined && this.backlog.isUnread()) this.backlog.clear();
   }
 
   /** Call before the last write. A connected client counts as away unless it reaches another process in time. */
@@ -184,24 +187,27 @@ export class SessionClients {
     return true;
   }
 
-  #progress(head: Head): Progress {
-    const { room, session, seats } = head;
+  #progress(manifest: Manifest): Progress {
+    const { room, session, seats } = manifest;
     const params = session === undefined ? undefined : room?.params;
     const { publicKey } = this.#options.context.key.signing;
-    const isDone = head.isDone && !isGathering(head) && head.ending === undefined;
+    const isDone = manifest.isDone && !isGathering(manifest) && manifest.ending === undefined;
     return {
       roster: () =>
         params === undefined
           ? undefined
-          : { type: "roster", parties: partiesOf(head, publicKey), params: fromHex(params) },
+          : { type: "roster", parties: partiesOf(manifest, publicKey), params: fromHex(params) },
       isDone,
-      stalls: stallStatusOf(head, this.#options.context.settings.onFailure === "stall"),
-      dropped: head.dropped,
+      stalls: stallStatusOf(manifest, this.#options.context.settings.onFailure === "stall"),
+      dropped: manifest.dropped,
       isOver: isDone && room !== undefined && seats.every(hasFinished),
     };
   }
 
-  #welcome({ sealingKey, room }: Head, { id, token, owner }: Seat): Omit<Frame<"welcome">, "have"> {
+  #welcome(
+    { sealingKey, room }: Manifest,
+    { id, token, owner }: Seat,
+  ): Omit<Frame<"welcome">, "have"> {
     const { key, store, mayHaveEffects, settings } = this.#options.context;
     return {
       type: "welcome",
@@ -220,7 +226,7 @@ export class SessionClients {
 }
 
 /** With commit points, clients learn only from the server's last records which of their steps a cancellation undoes. */
-function needsAbortRecord({ ending, isOpened }: Head, { protocol }: SessionContext): boolean {
+function needsAbortRecord({ ending, isOpened }: Manifest, { protocol }: SessionContext): boolean {
   return (
     ending?.reason === "Cancelled" &&
     isOpened === true &&

@@ -13,7 +13,7 @@ import { CallerContext } from "../roles/caller-context.ts";
 import { SEALING_SECRET } from "../roles/devices.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
 import { RoleRunner } from "../roles/runner.ts";
-import type { Change, Ending, Head, Stall } from "../state/head.ts";
+import type { Change, Ending, Manifest, Stall } from "../state/manifest.ts";
 import { pendingAnswers } from "../state/inbox.ts";
 import { dueTime, isHolder, needingRoles, released } from "../state/lease.ts";
 import { phaseOf } from "../state/phase.ts";
@@ -34,7 +34,7 @@ import { SessionClients } from "./session-clients.ts";
 export interface DriverOptions {
   readonly context: SessionContext;
   readonly record: SessionRecord;
-  readonly onWritten: (version: number, head: Head) => void;
+  readonly onWritten: (version: number, manifest: Manifest) => void;
   readonly onStoreError: (error: unknown) => void;
   /** The session has left this process's memory. */
   readonly onGone: () => void;
@@ -66,20 +66,22 @@ export class SessionDriver implements SessionCopy {
   #step: "none" | "scheduled" | "running" = "none";
   #timer: { readonly at: number; readonly cancel: () => void } | undefined;
 
-  /** @param first the head of a new session, or what the store has */
-  constructor(first: Head | Revision, options: DriverOptions) {
+  /** @param first the manifest of a new session, or what the store has */
+  constructor(first: Manifest | Revision, options: DriverOptions) {
     const { context, record, onStoreError } = (this.#options = options);
     const { onChange } = this;
     const onEnd = (seat: string, ending: Ending): void =>
-      this.request((head) => withSeatEnded(head, seat, ending, context, context.time.epoch()));
+      this.request((manifest) =>
+        withSeatEnded(manifest, seat, ending, context, context.time.epoch()),
+      );
     this.context = context;
     const replica = (this.replica = new SessionReplica(first, {
       context,
       record,
-      refusal: (head) => this.#refusal(head),
+      refusal: (manifest) => this.#refusal(manifest),
       onChange,
-      onWritten: (head, before) => this.#onWritten(head, before),
-      onRead: (head, hasNews) => this.#onRead(head, hasNews),
+      onWritten: (manifest, before) => this.#onWritten(manifest, before),
+      onRead: (manifest, hasNews) => this.#onRead(manifest, hasNews),
       onGone: () => this.drop(),
       onError: onStoreError,
     }));
@@ -96,7 +98,8 @@ export class SessionDriver implements SessionCopy {
     this.clients = new SessionClients({
       context,
       replica,
-      refusal: (ending) => this.#refusal(replica.head) ?? (ending && ended(ending, this.hasActed)),
+      refusal: (ending) =>
+        this.#refusal(replica.manifest) ?? (ending && ended(ending, this.hasActed)),
       onFrame: (seat, frame) => (onChange(), this.events.receive(seat, frame)),
       onEnd,
       onChange,
@@ -157,8 +160,8 @@ export class SessionDriver implements SessionCopy {
   }
 
   /** As `SessionLease.follow`. Suspended roles continue as soon as the lease is valid. */
-  followLease(head: Head, claim: "assumed" | "stored"): void {
-    this.lease.follow(head, claim);
+  followLease(manifest: Manifest, claim: "assumed" | "stored"): void {
+    this.lease.follow(manifest, claim);
     if (this.#suspended === undefined || !this.lease.isValid) return;
     if (this.residency !== "resident") return this.#stopSuspended();
     this.roles = this.#suspended;
@@ -188,12 +191,12 @@ export class SessionDriver implements SessionCopy {
       const report = this.#report(residency);
       const now = nowOf(context.time);
       const { draft } = replica;
-      const { head, commands, wakeAt } = transition(draft, report, context, now);
-      // If another write comes first, the transition is taken again from its head.
+      const { manifest, commands, wakeAt } = transition(draft, report, context, now);
+      // If another write comes first, the transition is taken again from its manifest.
       replica.update((latest) =>
-        latest === draft ? head : transition(latest, report, context, now).head,
+        latest === draft ? manifest : transition(latest, report, context, now).manifest,
       );
-      if (phaseOf(head) === "ended") void replica.secrets.erasable.erase(SEALING_SECRET);
+      if (phaseOf(manifest) === "ended") void replica.secrets.erasable.erase(SEALING_SECRET);
       this.#step = "none";
       this.#wakeAt(wakeAt, now);
       for (const command of commands) this.#perform(command, report);
@@ -220,7 +223,7 @@ export class SessionDriver implements SessionCopy {
     return {
       roles: residency === "leaving" ? undefined : this.roles?.report,
       residency,
-      stored: this.replica.head,
+      stored: this.replica.manifest,
       replica: this.replica.status,
       leaseEnd: this.lease.end,
       clients: this.clients.report,
@@ -262,9 +265,9 @@ export class SessionDriver implements SessionCopy {
     const { context, replica } = this;
     const { version, draft } = replica;
     replica.update((latest) => {
-      const head = released(latest, draft, context);
+      const manifest = released(latest, draft, context);
       // A write that has come first may be for the roles.
-      return replica.version === version ? head : needingRoles(head, context.time.epoch());
+      return replica.version === version ? manifest : needingRoles(manifest, context.time.epoch());
     });
   }
 
@@ -278,7 +281,7 @@ export class SessionDriver implements SessionCopy {
     if (await replica.flushed()) this.clients.update();
     if (this.#suspended !== undefined) return this.#cache();
     this.drop();
-    const hasAnswer = !isStalled(replica.head) && pendingAnswers(replica.head).length > 0;
+    const hasAnswer = !isStalled(replica.manifest) && pendingAnswers(replica.manifest).length > 0;
     if (hasAnswer && this.lease.claim === "stored") this.#options.onOvertaken();
   }
 
@@ -310,7 +313,7 @@ export class SessionDriver implements SessionCopy {
   #unload(tell: () => void): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#options.record.unload(dueTime(this.replica.head, this.context));
+    this.#options.record.unload(dueTime(this.replica.manifest, this.context));
     tell();
     this.#steps.notify();
   }
@@ -327,43 +330,47 @@ export class SessionDriver implements SessionCopy {
     this.#timer = { at, cancel: this.context.time.at(at, fire) };
   }
 
-  #onWritten(head: Head, before: Head | undefined): void {
-    this.followLease(head, "stored");
-    this.#options.onWritten(this.replica.version, head);
+  #onWritten(manifest: Manifest, before: Manifest | undefined): void {
+    this.followLease(manifest, "stored");
+    this.#options.onWritten(this.replica.version, manifest);
     if (this.residency === "resident") this.clients.update();
-    if (isNewCulprit(head, before)) this.#reportStall(head);
-    for (const failure of newFailures(head, before))
-      this.#reportStall(head, this.roles?.thrownAt.get(failure.step), failure);
+    if (isNewCulprit(manifest, before)) this.#reportStall(manifest);
+    for (const failure of newFailures(manifest, before))
+      this.#reportStall(manifest, this.roles?.thrownAt.get(failure.step), failure);
   }
 
   /** A copy whose lease another process has taken is dropped. */
-  #onRead(head: Head, hasNews: boolean): void {
+  #onRead(manifest: Manifest, hasNews: boolean): void {
     const { context } = this;
     if (hasNews) {
       this.newsCount += 1;
       this.#stopSuspended();
     }
-    if (this.lease.claim !== "stored" || isHolder(head, context)) return;
+    if (this.lease.claim !== "stored" || isHolder(manifest, context)) return;
     if (this.residency !== "leaving" && this.roles?.isActing === true)
       context.reporter.error(
         new ProtocolError({
           code: "InvalidState",
           reason: "LockLost",
-          what: `another process took session ${head.session ?? context.id} over while a side effect ran here, and may repeat it`,
+          what: `another process took session ${manifest.session ?? context.id} over while a side effect ran here, and may repeat it`,
           todo: "Raise lease above this process's longest pause, and use the action's idempotencyKey",
         }),
       );
     this.drop();
   }
 
-  #reportStall(head: Head, cause?: unknown, stall: Stall | undefined = head.stall): void {
+  #reportStall(
+    manifest: Manifest,
+    cause?: unknown,
+    stall: Stall | undefined = manifest.stall,
+  ): void {
     const { id, served, reporter } = this.context;
     if (stall === undefined) return;
     const { step, attempts } = stall;
-    const name = JSON.stringify(head.start?.id ?? id);
+    const name = JSON.stringify(manifest.start?.id ?? id);
     const error = stalledError({
       protocol: served.name,
-      session: step === undefined ? (head.session ?? id) : name,
+      session: step === undefined ? (manifest.session ?? id) : name,
       step,
       attempts,
       why: stall.cause,
@@ -373,11 +380,11 @@ export class SessionDriver implements SessionCopy {
           : `Correct the cause and call service.retry(${name}), or end the session with service.cancel(${name}), ${EFFECT_OF_CANCEL}`,
       cause,
     });
-    reporter.error(error, clientOf(this.context, head, this.events.ledger));
+    reporter.error(error, clientOf(this.context, manifest, this.events.ledger));
   }
 
-  /** What a client is told after the head's ending. */
-  #refusal({ ending }: Head): Refusal | undefined {
+  /** What a client is told after the manifest's ending. */
+  #refusal({ ending }: Manifest): Refusal | undefined {
     return ending && { ...ended(ending, this.hasActed), hasFailed: this.#cannotComplete() };
   }
 

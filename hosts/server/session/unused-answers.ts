@@ -18,7 +18,7 @@ import type { AnsweredStep } from "../../../runtime/session/undo/unused-answer.t
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { askedSecrets } from "../options/asked-steps.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
-import type { Slot, StoredAnswer } from "../state/head.ts";
+import type { Slot, StoredAnswer } from "../state/manifest.ts";
 import { askedAt, isRefused, labelOf } from "../state/inbox.ts";
 import { senderOf } from "../state/reassignments.ts";
 import { clientOf } from "../views.ts";
@@ -41,8 +41,8 @@ export class UnusedAnswers {
 
   get client(): Client | undefined {
     const { replica, context, events } = this.#copy;
-    return replica.head.isOpened === true
-      ? clientOf(context, replica.head, events.ledger)
+    return replica.manifest.isOpened === true
+      ? clientOf(context, replica.manifest, events.ledger)
       : undefined;
   }
 
@@ -57,7 +57,7 @@ export class UnusedAnswers {
   async settle(answer: StoredAnswer, call: Call): Promise<void> {
     const { context, replica } = this.#copy;
     // Without the session's version, only a refused answer has been checked against the current one.
-    const fits = context.protocol !== undefined || isRefused(replica.head, answer.ticket);
+    const fits = context.protocol !== undefined || isRefused(replica.manifest, answer.ticket);
     const isToUndo = fits && fateOfUnused(answer) === "undo";
     const step = await this.#stepAt(answer, call).catch((error: unknown) =>
       isToUndo ? Promise.reject(error) : undefined,
@@ -80,7 +80,7 @@ export class UnusedAnswers {
 
   #nameOf({ key }: StoredAnswer): string {
     const { replica, context } = this.#copy;
-    const session = `session ${JSON.stringify(replica.head.start?.id ?? context.id)}`;
+    const session = `session ${JSON.stringify(replica.manifest.start?.id ?? context.id)}`;
     return printable(key === undefined ? session : `${session} (key ${JSON.stringify(key)})`);
   }
 
@@ -88,7 +88,7 @@ export class UnusedAnswers {
   #isKnownOnce(slot: Slot): boolean {
     const { context, replica } = this.#copy;
     const script = (context.protocol ?? context.served).scripts[slot.role];
-    if (askedAt(replica.head, slot)?.once === true) return true;
+    if (askedAt(replica.manifest, slot)?.once === true) return true;
     return script !== undefined && answeredStep(script, script, slot.step.split(".")).once;
   }
 
@@ -104,7 +104,7 @@ export class UnusedAnswers {
       return script && bound && answeredStep(script, bound, slot.step.split("."));
     } catch (error) {
       // An application without side effects may be unable to make the actions of a session that has ended.
-      if (askedAt(replica.head, slot)?.once === false) return { once: false };
+      if (askedAt(replica.manifest, slot)?.once === false) return { once: false };
       throw error;
     }
   }
@@ -155,7 +155,7 @@ export class UnusedAnswers {
     const { client } = this;
     const { onOrphan } = context.settings;
     const session = client && sessionOn(events.ledger, client.session);
-    const sender = senderOf(replica.head, answer);
+    const sender = senderOf(replica.manifest, answer);
     const user = sender === undefined ? client?.user : restore(sender);
     const orphan = this.#orphan(answer, once);
     if (onOrphan !== undefined && client !== undefined && session !== undefined)

@@ -1,7 +1,7 @@
 /** How the answer to a branch's first message also answers the choice. */
 import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
-import type { Route, Slot, StoredAnswer, StoredPrompt } from "./head.ts";
+import type { Route, Slot, StoredAnswer, StoredPrompt } from "./manifest.ts";
 
 type Choice = Slot & Pick<StoredPrompt, "routes">;
 

@@ -1,7 +1,7 @@
 /** When `service.forget` may delete a session. */
 import { lapseTime, reportTime } from "./due-times.ts";
-import { hasFinished, isOpen } from "./head.ts";
-import type { Head } from "./head.ts";
+import { hasFinished, isOpen } from "./manifest.ts";
+import type { Manifest } from "./manifest.ts";
 import { isSettled } from "./lease.ts";
 import { isDecided } from "./outcome.ts";
 import type { Report } from "./report.ts";
@@ -17,23 +17,26 @@ export type Obstacle =
 const DELIVERY_SECONDS = 2;
 
 export function obstacleOf(report: Report, terms: Terms): Obstacle | undefined {
-  const { stored: head, replica, roles, isNotifying } = report;
-  if (storedStall(head) !== undefined) return { kind: "stalled" };
-  if (isOpen(head) && !isDecided(head)) return { kind: "open" };
+  const { stored: manifest, replica, roles, isNotifying } = report;
+  if (storedStall(manifest) !== undefined) return { kind: "stalled" };
+  if (isOpen(manifest) && !isDecided(manifest)) return { kind: "open" };
   if (isNotifying || roles?.isActing === true) return { kind: "unsettled" };
-  if (awaitsClient(head)) {
-    const until = Math.min(reportTime(head, terms), lapseTime(head, terms, report.clients.heardAt));
+  if (awaitsClient(manifest)) {
+    const until = Math.min(
+      reportTime(manifest, terms),
+      lapseTime(manifest, terms, report.clients.heardAt),
+    );
     if (Number.isFinite(until)) return { kind: "client", until };
   }
-  return replica === "clean" && isSettled(head, terms) ? undefined : { kind: "unsettled" };
+  return replica === "clean" && isSettled(manifest, terms) ? undefined : { kind: "unsettled" };
 }
 
-function awaitsClient({ isDone, ending, reportedAt, seats }: Head): boolean {
+function awaitsClient({ isDone, ending, reportedAt, seats }: Manifest): boolean {
   return isDone && (ending ?? reportedAt) === undefined && !seats.every(hasFinished);
 }
 
 /** When the clients that are connected to other processes have been told of the session's end. */
-export function deliveredTime({ seats, reportedAt }: Head, { store }: Terms): number {
+export function deliveredTime({ seats, reportedAt }: Manifest, { store }: Terms): number {
   const mayHaveOthers = store.isShared && seats.length > 0 && reportedAt !== undefined;
   return mayHaveOthers ? reportedAt + DELIVERY_SECONDS : -Infinity;
 }

@@ -1,7 +1,7 @@
-/** When a session's head next asks for something, in seconds. `Infinity` stands for never. */
+/** When a session's manifest next asks for something, in seconds. `Infinity` stands for never. */
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
-import { hasFinished, isGathering, isOpen } from "./head.ts";
-import type { Head, Seat } from "./head.ts";
+import { hasFinished, isGathering, isOpen } from "./manifest.ts";
+import type { Manifest, Seat } from "./manifest.ts";
 import { noticeTime } from "./inbox.ts";
 import { phaseOf } from "./phase.ts";
 import type { Terms } from "./terms.ts";
@@ -13,34 +13,34 @@ const FINISH_SECONDS = 3600;
 const ALONE_SECONDS = 3;
 
 /** From when the session needs the lease's holder. */
-export function neededTime(head: Head, terms: Terms): number {
+export function neededTime(manifest: Manifest, terms: Terms): number {
   return (
-    head.stall?.retryAt ??
+    manifest.stall?.retryAt ??
     Math.min(
-      head.wake ?? Infinity,
-      reportTime(head, terms),
-      desertedTime(head, terms),
-      noticeTime(head),
+      manifest.wake ?? Infinity,
+      reportTime(manifest, terms),
+      desertedTime(manifest, terms),
+      noticeTime(manifest),
     )
   );
 }
 
 /** When a session with a stream ends because a client that it requires is gone, or all its clients are. */
-export function desertedTime(head: Head, { seconds, store }: Terms): number {
-  const { stream, seats, activeAt } = head;
-  if (stream === undefined || !isOpen(head) || head.saved !== undefined) return Infinity;
-  if (seats.length === 0 || head.failures !== undefined) return Infinity;
+export function desertedTime(manifest: Manifest, { seconds, store }: Terms): number {
+  const { stream, seats, activeAt } = manifest;
+  if (stream === undefined || !isOpen(manifest) || manifest.saved !== undefined) return Infinity;
+  if (seats.length === 0 || manifest.failures !== undefined) return Infinity;
   const patience = Math.max(stream.patience, RESUME_SECONDS);
-  const isRunning = store.isDurable && !head.isDone;
+  const isRunning = store.isDurable && !manifest.isDone;
   const goneAt = ({ id, ending, isDurable, awayAt = activeAt }: Seat): number => {
     if (ending !== undefined) return Math.min(awayAt, activeAt) + RESUME_SECONDS;
     // A step that needs the client has its own deadline. Only back-pressure has none, and then nothing wakes the role.
-    const mayCatchUp = isDurable && stream.required.includes(id) && head.wake !== undefined;
+    const mayCatchUp = isDurable && stream.required.includes(id) && manifest.wake !== undefined;
     if (isRunning && (stream.isScheduled === true || mayCatchUp)) return Infinity;
     return awayAt + (isDurable ? Math.max(patience, seconds.retention) : patience);
   };
   const awaited = seats.filter(({ isDone }) => isDone !== true);
-  if (awaited.length === 0 && head.isAborted === true) return Infinity;
+  if (awaited.length === 0 && manifest.isAborted === true) return Infinity;
   if (awaited.length === 0)
     return (
       Math.max(activeAt, ...seats.map(({ abortedAt = Infinity }) => abortedAt)) + ALONE_SECONDS
@@ -54,30 +54,30 @@ export function desertedTime(head: Head, { seconds, store }: Terms): number {
  *
  * @param heardAt when a client last did so in this process
  */
-export function lapseTime(head: Head, terms: Terms, heardAt: number): number {
-  const { room, isOpened, since, overAt = Infinity, ending } = head;
+export function lapseTime(manifest: Manifest, terms: Terms, heardAt: number): number {
+  const { room, isOpened, since, overAt = Infinity, ending } = manifest;
   if (ending !== undefined) return Infinity;
-  if (terms.store.isDurable) return isOpened === true ? Infinity : reportTime(head, terms);
-  if (head.start !== undefined) {
+  if (terms.store.isDurable) return isOpened === true ? Infinity : reportTime(manifest, terms);
+  if (manifest.start !== undefined) {
     // Its own deadlines bound it, with or without clients.
-    if (isGathering(head) || (isOpened === true && !head.isDone) || !room) return Infinity;
-    return Math.min(Math.max(heardAt, head.activeAt) + RESUME_SECONDS, overAt + FINISH_SECONDS);
+    if (isGathering(manifest) || (isOpened === true && !manifest.isDone) || !room) return Infinity;
+    return Math.min(Math.max(heardAt, manifest.activeAt) + RESUME_SECONDS, overAt + FINISH_SECONDS);
   }
   if (room === undefined && isOpened !== true) return since + OPEN_SECONDS;
   return Math.min(heardAt + RESUME_SECONDS, overAt + FINISH_SECONDS);
 }
 
 /** When the session stops waiting for its clients' last events, and is reported. */
-export function reportTime(head: Head, { store, seconds }: Terms): number {
-  const { room, activeAt, overAt } = head;
-  const phase = phaseOf(head);
+export function reportTime(manifest: Manifest, { store, seconds }: Terms): number {
+  const { room, activeAt, overAt } = manifest;
+  const phase = phaseOf(manifest);
   if (phase === "gathering" || phase === "stalled" || phase === "ended") return Infinity;
-  if (head.ending !== undefined) return 0;
+  if (manifest.ending !== undefined) return 0;
   // In memory, a report also ends the connections.
-  if (!store.isDurable && head.seats.length > 0) return Infinity;
+  if (!store.isDurable && manifest.seats.length > 0) return Infinity;
   if (phase === "opening") return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);
-  if (!head.isDone) return Infinity;
-  const awaited = head.seats.filter((seat) => !hasFinished(seat));
+  if (!manifest.isDone) return Infinity;
+  const awaited = manifest.seats.filter((seat) => !hasFinished(seat));
   if (awaited.length === 0) return 0;
   if (overAt === undefined) {
     // No role of the server bounds this room. A client without a folder does not come back after long.
@@ -88,6 +88,6 @@ export function reportTime(head: Head, { store, seconds }: Terms): number {
     return Math.min(Math.max(activeAt, ...goneAt), activeAt + silence) + RESUME_SECONDS;
   }
   const lastAway = Math.max(...awaited.map(({ awayAt = Infinity }) => awayAt));
-  const patience = head.isAborted === true ? 0 : RESUME_SECONDS;
+  const patience = manifest.isAborted === true ? 0 : RESUME_SECONDS;
   return Math.min(lastAway + patience, overAt + FINISH_SECONDS);
 }

@@ -11,11 +11,11 @@ import type { Roster } from "../../wire/opening.ts";
 import * as refusals from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
 import { SERVER } from "../../wire/roles.ts";
-import { isAway, isGathering, ownParties, withEnding } from "./head.ts";
-import type { Ending, Head, Room, Seat } from "./head.ts";
+import { isAway, isGathering, ownParties, withEnding } from "./manifest.ts";
+import type { Ending, Manifest, Room, Seat } from "./manifest.ts";
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
 
-/** What a room's session follows from, beside its head. */
+/** What a room's session follows from, beside its manifest. */
 export interface Venue {
   /** Absent if this process lacks the room's version. It can then only end the room. */
   readonly protocol: AnyProtocol | undefined;
@@ -40,38 +40,38 @@ const NO_PARAMS: Ending = {
 };
 
 /** The room with the entrant, or why it cannot enter. */
-export function entered(head: Head, entrant: Entrant, now: number): Head | Refusal {
+export function entered(manifest: Manifest, entrant: Entrant, now: number): Manifest | Refusal {
   const { seat, digest, params } = entrant;
-  const seated = head.seats.find(({ token }) => token === seat.token);
-  if (seated !== undefined) return seated.owner === seat.owner ? head : refusals.OTHER_USER;
-  if (!isInvited(head, seat)) return refusals.NOT_INVITED;
-  if (head.room === undefined || !isGathering(head)) return refusals.ROOM_BEGUN;
-  if (entrant.isAtLimit === true && head.seats.every(({ owner }) => owner !== seat.owner))
+  const seated = manifest.seats.find(({ token }) => token === seat.token);
+  if (seated !== undefined) return seated.owner === seat.owner ? manifest : refusals.OTHER_USER;
+  if (!isInvited(manifest, seat)) return refusals.NOT_INVITED;
+  if (manifest.room === undefined || !isGathering(manifest)) return refusals.ROOM_BEGUN;
+  if (entrant.isAtLimit === true && manifest.seats.every(({ owner }) => owner !== seat.owner))
     return refusals.TOO_MANY_OF_USER;
-  const { sizes } = head.room;
+  const { sizes } = manifest.room;
   const fullRole = (seats: readonly Seat[]): string | undefined =>
     sizes.find(({ role, max }) => seat.roles.includes(role) && players(seats, role).length >= max)
       ?.role;
   // A page without a folder comes back from a reload as a new client.
-  const earlier = head.seats.find((other) => isAway(other, now) && mayReplace(seat, other));
-  const isReplaced = seat.owner !== undefined || fullRole(head.seats) !== undefined;
-  const rest = without(head, (other) => isReplaced && other === earlier);
+  const earlier = manifest.seats.find((other) => isAway(other, now) && mayReplace(seat, other));
+  const isReplaced = seat.owner !== undefined || fullRole(manifest.seats) !== undefined;
+  const rest = without(manifest, (other) => isReplaced && other === earlier);
   const taken = fullRole(rest.seats);
   if (taken !== undefined) return refusals.roleTaken(taken);
   const own = rest.seats.filter(({ owner }) => owner !== undefined && owner === seat.owner);
   const twice = seat.roles.find((role) => players(own, role).length > 0);
   if (twice !== undefined) return refusals.alreadyMember(twice);
   if (rest.seats.some(({ key }) => key === seat.key)) return refusals.INVALID_GREETING;
-  if (digest !== head.digest) return { ...refusals.ROOM_VERSION, digest: head.digest };
-  const keepsParams = params === undefined || params === (head.room.params ?? params);
-  const agreed = (keepsParams ? head : rest).room?.params ?? params;
+  if (digest !== manifest.digest) return { ...refusals.ROOM_VERSION, digest: manifest.digest };
+  const keepsParams = params === undefined || params === (manifest.room.params ?? params);
+  const agreed = (keepsParams ? manifest : rest).room?.params ?? params;
   if (params !== undefined && params !== agreed) return refusals.OTHER_PARAMS;
   const seats = [...rest.seats, isReplaced && earlier ? heirOf(earlier, seat, keepsParams) : seat];
-  return { ...rest, room: { ...head.room, params: agreed }, seats };
+  return { ...rest, room: { ...manifest.room, params: agreed }, seats };
 }
 
 /** A role for which `service.start` has named users is theirs alone. */
-function isInvited({ start, room }: Head, { roles, owner }: Seat): boolean {
+function isInvited({ start, room }: Manifest, { roles, owner }: Seat): boolean {
   if (start === undefined) return true;
   return roles.every((role) => {
     const named = start.users.filter((user) => user.role === role);
@@ -103,51 +103,51 @@ export function seatOf(seats: readonly Seat[], token: string): Seat | undefined 
 }
 
 /** Gives a borrowed seat back to the client with this token, unless the session has begun. */
-export function reclaimed(head: Head, token: string): Head {
+export function reclaimed(manifest: Manifest, token: string): Manifest {
   const isLent = ({ displaced }: Seat): boolean => displaced?.token === token;
-  if (!isGathering(head)) return head;
+  if (!isGathering(manifest)) return manifest;
   return withSeats(
-    head,
-    head.seats.map((seat) => (isLent(seat) ? (seat.displaced ?? seat) : seat)),
+    manifest,
+    manifest.seats.map((seat) => (isLent(seat) ? (seat.displaced ?? seat) : seat)),
   );
 }
 
 /** Frees the seats of clients that will not come back, and begins or ends the session if it is time. */
-export function gathered(given: Head, venue: Venue, now: number): Head {
+export function gathered(given: Manifest, venue: Venue, now: number): Manifest {
   if (given.room === undefined || !isGathering(given)) return given;
-  const head = vacated(given, (seat) => seat.ending !== undefined || lapseTime(seat) <= now);
+  const manifest = vacated(given, (seat) => seat.ending !== undefined || lapseTime(seat) <= now);
   const { sizes, deadline } = given.room;
-  if (head.seats.length === 0 && head.start === undefined)
-    return withEnding({ reason: "Disconnected", why: "everyone left the room" })(head);
+  if (manifest.seats.length === 0 && manifest.start === undefined)
+    return withEnding({ reason: "Disconnected", why: "everyone left the room" })(manifest);
   // A client without a folder may be gone for good.
-  const ready = vacated(head, (seat) => !seat.isDurable && isAway(seat, now));
+  const ready = vacated(manifest, (seat) => !seat.isDurable && isAway(seat, now));
   const lacking = (bound: "min" | "max"): readonly string[] =>
     sizes.filter((size) => players(ready.seats, size.role).length < size[bound]).map(roleOf);
   const { protocol, serverKey } = venue;
   const missing = lacking(now < deadline ? "max" : "min");
   if (missing.length === 0 && protocol !== undefined) return begun(ready, protocol, serverKey, now);
-  if (now < deadline) return head;
+  if (now < deadline) return manifest;
   return withEnding({
     code: "Aborted",
     reason: "Timeout",
     why: `its room still lacked ${missing.join(", ") || "a server with its version"} at the server's roomTimeout`,
-  })(head);
+  })(manifest);
 }
 
-/** When `gathered` may next change the head. */
-export function gatheringTime({ room, seats }: Head): number {
+/** When `gathered` may next change the manifest. */
+export function gatheringTime({ room, seats }: Manifest): number {
   return Math.min(room?.deadline ?? Infinity, ...seats.map(lapseTime));
 }
 
 /** The roles that can take more clients. */
-export function vacancies({ room, seats }: Head): readonly string[] {
+export function vacancies({ room, seats }: Manifest): readonly string[] {
   const sizes = room?.sizes ?? [];
   return sizes.filter(({ role, max }) => players(seats, role).length < max).map(roleOf);
 }
 
-export function partiesOf(head: Head, serverKey: Uint8Array): Roster["parties"] {
-  const keys = { key: toHex(serverKey), sealingKey: head.sealingKey };
-  return [...ownParties(head).map((party) => ({ ...keys, ...party })), ...head.seats]
+export function partiesOf(manifest: Manifest, serverKey: Uint8Array): Roster["parties"] {
+  const keys = { key: toHex(serverKey), sealingKey: manifest.sealingKey };
+  return [...ownParties(manifest).map((party) => ({ ...keys, ...party })), ...manifest.seats]
     .filter(({ roles }) => roles.length > 0)
     .map(({ id, roles, key, sealingKey }) => ({
       id,
@@ -157,24 +157,33 @@ export function partiesOf(head: Head, serverKey: Uint8Array): Roster["parties"] 
     }));
 }
 
-function begun(head: Head, protocol: AnyProtocol, serverKey: Uint8Array, now: number): Head {
-  if (head.room === undefined) return head;
+function begun(
+  manifest: Manifest,
+  protocol: AnyProtocol,
+  serverKey: Uint8Array,
+  now: number,
+): Manifest {
+  if (manifest.room === undefined) return manifest;
   try {
-    const params = paramsOf(head.room, protocol);
-    const parties = partiesOf(head, serverKey);
+    const params = paramsOf(manifest.room, protocol);
+    const parties = partiesOf(manifest, serverKey);
     const session = sessionOf(protocol, new PartyLedger(parties, SERVER).ledger, {
       parties,
       params,
     });
-    const seats = head.seats.map((seat) =>
+    const seats = manifest.seats.map((seat) =>
       isAway(seat, now) ? seat : { ...seat, awayAt: undefined },
     );
-    const room = { ...head.room, params: toHex(params), duration: durationOf(protocol, session) };
-    return { ...head, room, seats, session: session.id, activeAt: now };
+    const room = {
+      ...manifest.room,
+      params: toHex(params),
+      duration: durationOf(protocol, session),
+    };
+    return { ...manifest, room, seats, session: session.id, activeAt: now };
   } catch (error) {
     // Each client's keys and params were checked when it entered.
     if (!(error instanceof ProtocolError)) throw error;
-    return withEnding(NO_PARAMS)(head);
+    return withEnding(NO_PARAMS)(manifest);
   }
 }
 
@@ -192,25 +201,26 @@ function paramsOf({ params }: Room, protocol: AnyProtocol): Uint8Array {
   return params === undefined ? encodeParams(protocol, {}) : fromHex(params);
 }
 
-function vacated(head: Head, isGone: (seat: Seat) => boolean): Head {
-  const seats = head.seats.map((seat) => (isGone(seat) ? (seat.displaced ?? seat) : seat));
-  return without(withSeats(head, seats), isGone);
+function vacated(manifest: Manifest, isGone: (seat: Seat) => boolean): Manifest {
+  const seats = manifest.seats.map((seat) => (isGone(seat) ? (seat.displaced ?? seat) : seat));
+  return without(withSeats(manifest, seats), isGone);
 }
 
-function without(head: Head, isGone: (seat: Seat) => boolean): Head {
+function without(manifest: Manifest, isGone: (seat: Seat) => boolean): Manifest {
   return withSeats(
-    head,
-    head.seats.filter((seat) => !isGone(seat)),
+    manifest,
+    manifest.seats.filter((seat) => !isGone(seat)),
   );
 }
 
 /** The params go with the last client that passed them. */
-function withSeats(head: Head, seats: readonly Seat[]): Head {
-  if (head.room === undefined || head.seats.every((seat, at) => seat === seats[at])) return head;
+function withSeats(manifest: Manifest, seats: readonly Seat[]): Manifest {
+  if (manifest.room === undefined || manifest.seats.every((seat, at) => seat === seats[at]))
+    return manifest;
   const params = seats.some(({ hasParams }) => hasParams === true)
-    ? head.room.params
-    : head.start?.params;
-  return { ...head, seats, room: { ...head.room, params } };
+    ? manifest.room.params
+    : manifest.start?.params;
+  return { ...manifest, seats, room: { ...manifest.room, params } };
 }
 
 function mayReplace(seat: Seat, other: Seat): boolean {

@@ -5,8 +5,16 @@
 import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { fateOfUnused } from "../../../runtime/session/undo/unused-answer.ts";
 import { leadsTo } from "./choices.ts";
-import { assigneeAt, hasLeft, isOpen, isOverdue } from "./head.ts";
-import type { AskedSlot, Head, Inbox, Slot, Stall, StoredAnswer, StoredPrompt } from "./head.ts";
+import { assigneeAt, hasLeft, isOpen, isOverdue } from "./manifest.ts";
+import type {
+  AskedSlot,
+  Manifest,
+  Inbox,
+  Slot,
+  Stall,
+  StoredAnswer,
+  StoredPrompt,
+} from "./manifest.ts";
 import { keptTickets } from "./tickets.ts";
 import { hasTurn, withTurn, withoutTurn } from "./turn-set.ts";
 
@@ -43,15 +51,15 @@ const MAX_EARLY_LENGTH = 4 * 1024 * 1024;
 const MAX_MISSED = 32;
 
 /** A prompt's deadline is only an estimate, so it closes the prompt only if a wait for that prompt is overdue too. */
-export function openPrompts(head: Head, now = -Infinity): readonly StoredPrompt[] {
-  const { inbox = EMPTY_INBOX } = head;
-  if (!takesAnswers(head)) return [];
+export function openPrompts(manifest: Manifest, now = -Infinity): readonly StoredPrompt[] {
+  const { inbox = EMPTY_INBOX } = manifest;
+  if (!takesAnswers(manifest)) return [];
   const open = inbox.prompts.filter((prompt) =>
-    isInTime(now, isBehind(head, now) ? earliestDate(prompt) : prompt.until),
+    isInTime(now, isBehind(manifest, now) ? earliestDate(prompt) : prompt.until),
   );
-  if (!isOverdue(head, now)) return open;
-  const overdue = (head.waits ?? []).filter(({ deadline }) => deadline < now);
-  const asked = new Set([...inbox.prompts, ...pendingAnswers(head)].map(labelOf));
+  if (!isOverdue(manifest, now)) return open;
+  const overdue = (manifest.waits ?? []).filter(({ deadline }) => deadline < now);
+  const asked = new Set([...inbox.prompts, ...pendingAnswers(manifest)].map(labelOf));
   // The wait for a `local` step's prompt has the label of the message after it.
   const hasTimedOut = (prompt: StoredPrompt): boolean =>
     overdue.some(({ step, from }) =>
@@ -61,7 +69,7 @@ export function openPrompts(head: Head, now = -Infinity): readonly StoredPrompt[
 }
 
 /** Whether the session waits for the server's own work, and not only for people, clients and timers. */
-function isBehind({ stall, isPaused, wake = Infinity }: Head, now: number): boolean {
+function isBehind({ stall, isPaused, wake = Infinity }: Manifest, now: number): boolean {
   return stall !== undefined || isPaused === true || wake <= now;
 }
 
@@ -70,12 +78,12 @@ function earliestDate({ until = Infinity, rivalDate = Infinity }: Amendment): nu
   return Math.min(until, rivalDate);
 }
 
-export function takesAnswers(head: Head): boolean {
-  return isOpen(head) && !head.isDone;
+export function takesAnswers(manifest: Manifest): boolean {
+  return isOpen(manifest) && !manifest.isDone;
 }
 
 /** The answers that are on their way from a prompt to its role. */
-export function pendingAnswers({ inbox = EMPTY_INBOX }: Head): readonly StoredAnswer[] {
+export function pendingAnswers({ inbox = EMPTY_INBOX }: Manifest): readonly StoredAnswer[] {
   return inbox.answers.filter(isPending);
 }
 
@@ -98,43 +106,43 @@ export function mayChoose({ key, promptId }: Pick<Reply, "key" | "promptId">): b
   return key === undefined || promptId !== undefined;
 }
 
-export function isRefused({ inbox }: Head, ticket: string): boolean {
+export function isRefused({ inbox }: Manifest, ticket: string): boolean {
   return inbox?.refused?.includes(ticket) === true;
 }
 
-export function askedAt({ inbox }: Pick<Head, "inbox">, slot: Slot): AskedSlot | undefined {
+export function askedAt({ inbox }: Pick<Manifest, "inbox">, slot: Slot): AskedSlot | undefined {
   return inbox?.asked.find(isAt(slot));
 }
 
 /** When `onPrompt` or the settlement of an unused answer is next due. */
-export function noticeTime(head: Head): number {
-  const items = [...openPrompts(head), ...(head.inbox?.answers ?? [])];
+export function noticeTime(manifest: Manifest): number {
+  const items = [...openPrompts(manifest), ...(manifest.inbox?.answers ?? [])];
   return Math.min(...items.map(({ notice }) => notice?.at ?? Infinity));
 }
 
 /** How `service.list` shows an unused answer whose `undo` or report keeps failing. */
-export function failedReport({ inbox = EMPTY_INBOX }: Head): Stall | undefined {
+export function failedReport({ inbox = EMPTY_INBOX }: Manifest): Stall | undefined {
   const { notice } = inbox.answers.find((answer) => (answer.notice?.failures ?? 0) > 0) ?? {};
   const cause = notice?.cause ?? "onOrphan has failed for an answer that no prompt took";
   return notice && { cause, attempts: notice.failures, retryAt: notice.at };
 }
 
-export function withReportsDue(head: Head): Head {
-  if (head.inbox === undefined || failedReport(head) === undefined) return head;
-  const answers = head.inbox.answers.map((each) => ({
+export function withReportsDue(manifest: Manifest): Manifest {
+  if (manifest.inbox === undefined || failedReport(manifest) === undefined) return manifest;
+  const answers = manifest.inbox.answers.map((each) => ({
     ...each,
     notice: each.notice && { ...each.notice, at: 0 },
   }));
-  return { ...head, inbox: { ...head.inbox, answers } };
+  return { ...manifest, inbox: { ...manifest.inbox, answers } };
 }
 
 /** Later versions store `missed` when a session ends. */
-export function wasCompletedBy03({ isCompleted, isDone, inbox }: Head): boolean {
+export function wasCompletedBy03({ isCompleted, isDone, inbox }: Manifest): boolean {
   return isCompleted === true && isDone && inbox !== undefined && inbox.missed === undefined;
 }
 
 /** Whether a late answer has yet to be undone. */
-export function owesUndo({ inbox = EMPTY_INBOX }: Head): boolean {
+export function owesUndo({ inbox = EMPTY_INBOX }: Manifest): boolean {
   return inbox.answers.some((answer) => fateOfUnused(answer) === "undo");
 }
 
@@ -148,17 +156,17 @@ export function abandoned(answer: StoredAnswer): StoredAnswer {
 
 /** The prompt that a reply answers, which may be that of the choice before its step, or the slot at which it waits for one. */
 export function targetOf(
-  head: Head,
+  manifest: Manifest,
   { slots, owner, ticket, key, promptId, turn }: Reply,
   now: number,
 ): StoredPrompt | Slot | Objection | "repeat" {
-  const { inbox = EMPTY_INBOX } = head;
+  const { inbox = EMPTY_INBOX } = manifest;
   const over = (objection: Objection): Objection => (key === undefined ? objection : "late");
   if (inbox.tickets.includes(ticket)) return "repeat";
-  if (slots.some((slot) => assigneeAt(head, slot)?.owner !== owner)) return "reassigned";
-  if (!takesAnswers(head)) return over("ended");
-  if (slots.every(({ party }) => hasLeft(head, party))) return over("left");
-  const inTurn = openPrompts(head, now).filter((prompt) => fitsTurn(prompt, turn));
+  if (slots.some((slot) => assigneeAt(manifest, slot)?.owner !== owner)) return "reassigned";
+  if (!takesAnswers(manifest)) return over("ended");
+  if (slots.every(({ party }) => hasLeft(manifest, party))) return over("left");
+  const inTurn = openPrompts(manifest, now).filter((prompt) => fitsTurn(prompt, turn));
   const own = inTurn.filter((prompt) => slots.some(isAt(prompt)));
   const isChoice = (slot: Slot): boolean =>
     mayChoose({ key, promptId }) && slots.some((each) => leadsTo(slot, each));
@@ -171,7 +179,7 @@ export function targetOf(
     const isWrong =
       (asked.length === 0 && !inbox.asked.some(isChoice)) ||
       (first !== undefined && !isRepeated) ||
-      openPrompts(head, now).some(({ id }) => id === promptId);
+      openPrompts(manifest, now).some(({ id }) => id === promptId);
     const named = [...own, ...choices].find(({ id }) => id === promptId);
     return named ?? (isWrong ? "closed" : over("closed"));
   }
@@ -354,11 +362,11 @@ export function withClosedCalls(inbox: Inbox, calls: readonly string[]): Inbox {
 }
 
 /** For a session whose roles have ended, or will never begin. */
-export function withClosedInbox(head: Head): Head {
-  const { inbox } = head;
-  if (inbox === undefined) return head;
+export function withClosedInbox(manifest: Manifest): Manifest {
+  const { inbox } = manifest;
+  if (inbox === undefined) return manifest;
   return {
-    ...head,
+    ...manifest,
     inbox: withUnused(
       withMissed(inbox, () => true),
       () => true,
@@ -367,11 +375,14 @@ export function withClosedInbox(head: Head): Head {
 }
 
 /** A change by the lease's holder, on top of `draft`. It is not repeated after a write that only seemed to fail. */
-export function holderChange(draft: Head, change: (inbox: Inbox) => Inbox): (head: Head) => Head {
+export function holderChange(
+  draft: Manifest,
+  change: (inbox: Inbox) => Inbox,
+): (manifest: Manifest) => Manifest {
   const serial = (draft.inbox?.serial ?? 0) + 1;
-  return (head) => {
-    const { inbox = EMPTY_INBOX } = head;
-    return inbox.serial >= serial ? head : { ...head, inbox: { ...change(inbox), serial } };
+  return (manifest) => {
+    const { inbox = EMPTY_INBOX } = manifest;
+    return inbox.serial >= serial ? manifest : { ...manifest, inbox: { ...change(inbox), serial } };
   };
 }
 

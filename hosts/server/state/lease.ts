@@ -4,67 +4,75 @@
  */
 import { neededTime } from "./due-times.ts";
 import { gatheringTime } from "./gathering.ts";
-import { HOLDER_SECONDS, isGathering, madeDue } from "./head.ts";
-import type { Head } from "./head.ts";
+import { HOLDER_SECONDS, isGathering, madeDue } from "./manifest.ts";
+import type { Manifest } from "./manifest.ts";
 import { phaseOf } from "./phase.ts";
 import { needsVersion, takenOver } from "./stall.ts";
 import type { Terms } from "./terms.ts";
 
-export function isHolder({ lease }: Head, { holder }: Terms): boolean {
+export function isHolder({ lease }: Manifest, { holder }: Terms): boolean {
   return lease?.holder === holder;
 }
 
 /** When a process that lacks the lease must look at the session. */
-export function dueTime(head: Head, terms: Terms): number {
-  if (isGathering(head)) return gatheringTime(head);
-  const { lease } = head;
+export function dueTime(manifest: Manifest, terms: Terms): number {
+  if (isGathering(manifest)) return gatheringTime(manifest);
+  const { lease } = manifest;
   const { isShared, opening } = terms.store;
-  const needed = neededTime(head, terms);
+  const needed = neededTime(manifest, terms);
   if (lease === undefined || (!isShared && lease.opening !== opening)) return needed;
   return Math.max(lease.until, needed + HOLDER_SECONDS);
 }
 
 /** Takes or renews the lease. It never lapses if no other copy could resume the roles. */
-export function withLease(head: Head, { holder, store, seconds }: Terms, now: number): Head {
+export function withLease(
+  manifest: Manifest,
+  { holder, store, seconds }: Terms,
+  now: number,
+): Manifest {
   const until = store.isDurable ? Math.ceil(now) + seconds.lease : Infinity;
-  return { ...head, lease: { holder, until, opening: store.opening } };
+  return { ...manifest, lease: { holder, until, opening: store.opening } };
 }
 
 /** Takes the lease if the session is due, and this process can run it. */
-export function claimed(head: Head, terms: Terms, now: number): Head {
-  if (isHolder(head, terms) || isGathering(head) || dueTime(head, terms) > now) return head;
-  if (terms.protocol === undefined && needsVersion(head)) return head;
-  const hasActed = head.hasActed === true || (head.isBusy === true && terms.mayHaveEffects);
-  return takenOver({ ...withLease(head, terms, now), hasActed, isBusy: false }, Math.floor(now));
+export function claimed(manifest: Manifest, terms: Terms, now: number): Manifest {
+  if (isHolder(manifest, terms) || isGathering(manifest) || dueTime(manifest, terms) > now)
+    return manifest;
+  if (terms.protocol === undefined && needsVersion(manifest)) return manifest;
+  const hasActed = manifest.hasActed === true || (manifest.isBusy === true && terms.mayHaveEffects);
+  return takenOver(
+    { ...withLease(manifest, terms, now), hasActed, isBusy: false },
+    Math.floor(now),
+  );
 }
 
 /** Whether the session has ended, and has nothing left to undo or report. */
-export function isSettled(head: Head, terms: Terms): boolean {
-  return phaseOf(head) === "ended" && neededTime(head, terms) === Infinity;
+export function isSettled(manifest: Manifest, terms: Terms): boolean {
+  return phaseOf(manifest) === "ended" && neededTime(manifest, terms) === Infinity;
 }
 
 /** The last holder of a settled session leaves without releasing its lease, for which a late answer must not wait. */
-export function withoutSpentLease(head: Head, terms: Terms): Head {
-  const isSpent = isSettled(head, terms) && !isHolder(head, terms);
-  return isSpent ? { ...head, lease: undefined, isWorking: false } : head;
+export function withoutSpentLease(manifest: Manifest, terms: Terms): Manifest {
+  const isSpent = isSettled(manifest, terms) && !isHolder(manifest, terms);
+  return isSpent ? { ...manifest, lease: undefined, isWorking: false } : manifest;
 }
 
 /** @param last the holder's last draft, whose account of the roles outlasts a conflict */
-export function released(head: Head, last: Head, terms: Terms): Head {
-  if (!isHolder(head, terms)) return head;
+export function released(manifest: Manifest, last: Manifest, terms: Terms): Manifest {
+  if (!isHolder(manifest, terms)) return manifest;
   const { wake, dueSince, outages, waits, running, hasActed, crashes } = last;
   const roles = { wake, dueSince, outages, waits, running, hasActed, crashes };
-  return { ...head, ...roles, lease: undefined, isBusy: false, isWorking: false };
+  return { ...manifest, ...roles, lease: undefined, isBusy: false, isWorking: false };
 }
 
 /**
  * Marks the roles as due, after an event, an answer or a cancellation. In a room or at a prompt, the process that has them
  * in memory gets a moment to react before another replays them.
  */
-export function needingRoles(head: Head, now: number): Head {
-  const { isOpened, isDone, wake, lease, room, inbox } = head;
-  if (isOpened !== true || isDone || wake === 0) return head;
-  if (lease === undefined || (room ?? inbox) === undefined) return madeDue(head, now);
+export function needingRoles(manifest: Manifest, now: number): Manifest {
+  const { isOpened, isDone, wake, lease, room, inbox } = manifest;
+  if (isOpened !== true || isDone || wake === 0) return manifest;
+  if (lease === undefined || (room ?? inbox) === undefined) return madeDue(manifest, now);
   const until = Math.max(lease.until, now + HOLDER_SECONDS);
-  return { ...madeDue(head, now), lease: { ...lease, until } };
+  return { ...madeDue(manifest, now), lease: { ...lease, until } };
 }

@@ -1,8 +1,8 @@
 /** The lists in which a session and its prompts are found. An index key is a list's name, followed by a place that sorts by age. */
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { assigneeAt, isOpen } from "./head.ts";
-import type { Head } from "./head.ts";
+import { assigneeAt, isOpen } from "./manifest.ts";
+import type { Manifest } from "./manifest.ts";
 import { openPrompts } from "./inbox.ts";
 
 /** Returns the time in microseconds, and never the same twice. */
@@ -21,7 +21,7 @@ export function secondOf(place: string): number {
   return Math.floor(Number.parseInt(place, 16) / 1e6);
 }
 
-export function sessionPlace(id: string, { since, order = since * 1e6 }: Head): string {
+export function sessionPlace(id: string, { since, order = since * 1e6 }: Manifest): string {
   return placeAt(order, id);
 }
 
@@ -33,17 +33,17 @@ export function promptList(owner: string | undefined, role = ""): string {
   return owner === undefined ? `role ${role}:` : `inbox ${owner.slice(0, 24)}:`;
 }
 
-export function ownersOf({ start, seats }: Head): readonly string[] {
+export function ownersOf({ start, seats }: Manifest): readonly string[] {
   return [...new Set([...(start?.users ?? []), ...seats].flatMap(({ owner }) => owner ?? []))];
 }
 
-export function indexKeys(id: string, head: Head): readonly string[] {
-  const place = sessionPlace(id, head);
-  const sessions = ["", ...ownersOf(head)].map(
-    (owner) => sessionList(!isOpen(head), owner) + place,
+export function indexKeys(id: string, manifest: Manifest): readonly string[] {
+  const place = sessionPlace(id, manifest);
+  const sessions = ["", ...ownersOf(manifest)].map(
+    (owner) => sessionList(!isOpen(manifest), owner) + place,
   );
-  const prompts = openPrompts(head).flatMap((prompt) => {
-    const { owner } = assigneeAt(head, prompt) ?? {};
+  const prompts = openPrompts(manifest).flatMap((prompt) => {
+    const { owner } = assigneeAt(manifest, prompt) ?? {};
     const lists = [promptList(undefined), promptList(undefined, prompt.role), promptList(owner)];
     return [...new Set(lists)].map((list) => list + prompt.id);
   });

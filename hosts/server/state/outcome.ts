@@ -1,4 +1,4 @@
-/** Stores a session's result or error in its head, from which any process can read it. */
+/** Stores a session's result or error in its manifest, from which any process can read it. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
@@ -7,8 +7,8 @@ import { adviceAfterCancel } from "../../../runtime/session/run/cancel.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
 import { checkBeforeRepeat } from "../../../runtime/wait/aborts.ts";
 import type { AbortCause } from "../../../runtime/wait/aborts.ts";
-import { NEVER, isOpen, isWorkflow, ownParties } from "./head.ts";
-import type { Change, Ending, Head, StoredError } from "./head.ts";
+import { NEVER, isOpen, isWorkflow, ownParties } from "./manifest.ts";
+import type { Change, Ending, Manifest, StoredError } from "./manifest.ts";
 import { openPrompts } from "./inbox.ts";
 import { isStalled } from "./stall.ts";
 
@@ -24,11 +24,11 @@ const UNRECORDED: Ending = {
 };
 
 export function withResult(result: string): Change {
-  return (head) => ({ ...head, result });
+  return (manifest) => ({ ...manifest, result });
 }
 
 export function withError(error: ProtocolError): Change {
-  return (head) => ({ ...head, error: storedError(error) });
+  return (manifest) => ({ ...manifest, error: storedError(error) });
 }
 
 /** A server without a role has no error of its own, so it keeps that of the client that ended the session. */
@@ -38,16 +38,18 @@ export function withClientsAbort({ reason, detail }: AbortCause): Change {
       ? UNRECORDED.why
       : `a party has aborted it, for the reason ${JSON.stringify(detail)}`;
   const error = { ...endingError({ reason, why }), detail };
-  return (head) => ((head.error ?? head.ending) === undefined ? { ...head, error } : head);
+  return (manifest) =>
+    (manifest.error ?? manifest.ending) === undefined ? { ...manifest, error } : manifest;
 }
 
 /** The first cause counts. */
 export function withCause(cause: string | undefined): Change {
-  return (head) => (cause === undefined || head.cause !== undefined ? head : { ...head, cause });
+  return (manifest) =>
+    cause === undefined || manifest.cause !== undefined ? manifest : { ...manifest, cause };
 }
 
-export function failureCause(head: Head): string | undefined {
-  return isOpen(head) || head.isCompleted === true ? undefined : head.cause;
+export function failureCause(manifest: Manifest): string | undefined {
+  return isOpen(manifest) || manifest.isCompleted === true ? undefined : manifest.cause;
 }
 
 /** A history shows it to all of the session's users, so it has nothing of what an action threw. */
@@ -62,17 +64,17 @@ function storedError(error: ProtocolError): StoredError {
 }
 
 /** A role's timeout names devices and epochs. That of a prompt names who did not answer. */
-export function withPromptNamed(error: ProtocolError, head: Head): ProtocolError {
+export function withPromptNamed(error: ProtocolError, manifest: Manifest): ProtocolError {
   const { code, reason, where, missing, blamed, cause } = error;
-  const open = openPrompts(head).filter(({ party }) => missing.includes(party));
+  const open = openPrompts(manifest).filter(({ party }) => missing.includes(party));
   const [prompt] = open.toSorted(
     ({ deadline: one = NEVER }, { deadline: other = NEVER }) => one - other,
   );
   // The cause of a race's timeout is that of a block, whose prompts have closed.
   const inner =
     cause instanceof ProtocolError && cause.code === code ? cause.where.step : undefined;
-  const isOwn = ownParties(head).some(({ id }) => missing.includes(id));
-  if (code !== "Timeout" || reason !== "Timeout" || !isOwn || !isWorkflow(head)) return error;
+  const isOwn = ownParties(manifest).some(({ id }) => missing.includes(id));
+  if (code !== "Timeout" || reason !== "Timeout" || !isOwn || !isWorkflow(manifest)) return error;
   const what =
     prompt === undefined || inner !== undefined
       ? `the deadline passed without the messages that ${inner === undefined ? "this step" : `'${inner}'`} needs`
@@ -90,12 +92,15 @@ export function withPromptNamed(error: ProtocolError, head: Head): ProtocolError
 }
 
 /** @param end of the server's roles on the ledger */
-export function withOutcome(head: Head, end: "completed" | ProtocolError | undefined): Head {
-  if (end === "completed") return { ...head, isCompleted: true, error: undefined };
-  const { ending, error } = head;
+export function withOutcome(
+  manifest: Manifest,
+  end: "completed" | ProtocolError | undefined,
+): Manifest {
+  if (end === "completed") return { ...manifest, isCompleted: true, error: undefined };
+  const { ending, error } = manifest;
   const isEnded = ending !== undefined && ending.reason === (error?.reason ?? ending.reason);
   const cause = isEnded ? endingError(ending) : (error ?? (end && storedError(end)));
-  return { ...head, result: undefined, error: cause ?? endingError(UNRECORDED) };
+  return { ...manifest, result: undefined, error: cause ?? endingError(UNRECORDED) };
 }
 
 function endingError({ code = "Aborted", reason, why }: Ending): StoredError {
@@ -105,19 +110,21 @@ function endingError({ code = "Aborted", reason, why }: Ending): StoredError {
 }
 
 /** A cancellation can come too late for a role that runs in another process. */
-export function isDecided(head: Head): boolean {
-  if (head.isCompleted === true && !head.isDone) return true;
-  return !isOpen(head) && (head.isDone || head.isOpened !== true || isStalled(head));
+export function isDecided(manifest: Manifest): boolean {
+  if (manifest.isCompleted === true && !manifest.isDone) return true;
+  return (
+    !isOpen(manifest) && (manifest.isDone || manifest.isOpened !== true || isStalled(manifest))
+  );
 }
 
 /** For a session that is decided, or not open. */
 export function outcomeOf(
-  head: Head,
+  manifest: Manifest,
   protocol: string,
   scripts: ScriptsByRole = {},
 ): SessionOutcome {
-  const { isCompleted, result } = head;
-  const failure = isCompleted === true ? undefined : (head.error ?? unrecordedError(head));
+  const { isCompleted, result } = manifest;
+  const failure = isCompleted === true ? undefined : (manifest.error ?? unrecordedError(manifest));
   if (failure === undefined) return result === undefined ? {} : { result: restore(result) };
   const { step, role, ...rest } = failure;
   const todo = failure.reason === "Cancelled" ? adviceAfterCancel(scripts) : failure.todo;
@@ -127,8 +134,8 @@ export function outcomeOf(
 }
 
 /** Of a session that no role of this release has ended. */
-function unrecordedError(head: Head): StoredError | undefined {
-  const { ending, isAborted, isDone, isOpened, seats } = head;
+function unrecordedError(manifest: Manifest): StoredError | undefined {
+  const { ending, isAborted, isDone, isOpened, seats } = manifest;
   if (isAborted === true) return endingError(ending ?? UNRECORDED);
   const isThrough = isDone && isOpened === true && seats.every((seat) => seat.isDone === true);
   return ending === undefined || isThrough ? undefined : endingError(ending);

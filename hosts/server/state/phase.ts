@@ -1,6 +1,6 @@
-/** The phase of a session. It follows from the stored fields, so that the heads of earlier releases have one too. */
-import { isGathering, isOpen } from "./head.ts";
-import type { Head } from "./head.ts";
+/** The phase of a session. It follows from the stored fields, so that the manifests of earlier releases have one too. */
+import { isGathering, isOpen } from "./manifest.ts";
+import type { Manifest } from "./manifest.ts";
 import { isStalled } from "./stall.ts";
 
 /**
@@ -19,16 +19,16 @@ import { isStalled } from "./stall.ts";
  */
 export type Phase = "gathering" | "opening" | "running" | "saving" | "ending" | "ended" | "stalled";
 
-export function phaseOf(head: Head): Phase {
-  if (isStalled(head)) return "stalled";
-  if (head.reportedAt !== undefined) return "ended";
-  if (isSaving(head)) return "saving";
-  if (!isOpen(head)) return "ending";
-  if (isGathering(head)) return "gathering";
-  return head.isOpened === true ? "running" : "opening";
+export function phaseOf(manifest: Manifest): Phase {
+  if (isStalled(manifest)) return "stalled";
+  if (manifest.reportedAt !== undefined) return "ended";
+  if (isSaving(manifest)) return "saving";
+  if (!isOpen(manifest)) return "ending";
+  if (isGathering(manifest)) return "gathering";
+  return manifest.isOpened === true ? "running" : "opening";
 }
 
 /** Whether `save` has begun, and no role has completed since. A stall changes that only if `save` has thrown. */
-export function isSaving({ saved, isDone, failures }: Head): boolean {
+export function isSaving({ saved, isDone, failures }: Manifest): boolean {
   return saved !== undefined && !isDone && failures === undefined;
 }

@@ -1,6 +1,6 @@
 /** The changes that record how far a session's events and roles have come. `phase.ts` says which of them begin a phase. */
-import { isOpen, NEVER, withEnding } from "./head.ts";
-import type { Change, Head } from "./head.ts";
+import { isOpen, NEVER, withEnding } from "./manifest.ts";
+import type { Change, Manifest } from "./manifest.ts";
 import { noticeTime, withClosedInbox } from "./inbox.ts";
 import { needingRoles } from "./lease.ts";
 import { withOutcome } from "./outcome.ts";
@@ -9,36 +9,42 @@ import { debtRetryTime, withoutStall } from "./stall.ts";
 
 /** The ledger has admitted new events. `stream` counts only with the first. */
 export function withEvents(
-  { session, stream, isAborted }: Pick<Head, "session" | "stream" | "isAborted">,
+  { session, stream, isAborted }: Pick<Manifest, "session" | "stream" | "isAborted">,
   now: number,
 ): Change {
-  return (head) => {
-    const opened = head.isOpened === true ? head : { ...head, session, stream, isOpened: true };
-    const active = { ...opened, activeAt: now, isAborted: isAborted === true || head.isAborted };
+  return (manifest) => {
+    const opened =
+      manifest.isOpened === true ? manifest : { ...manifest, session, stream, isOpened: true };
+    const active = {
+      ...opened,
+      activeAt: now,
+      isAborted: isAborted === true || manifest.isAborted,
+    };
     return needingRoles(active, now);
   };
 }
 
-export function withJoined(head: Head): Head {
-  return head.wasJoined === true ? head : { ...head, wasJoined: true };
+export function withJoined(manifest: Manifest): Manifest {
+  return manifest.wasJoined === true ? manifest : { ...manifest, wasJoined: true };
 }
 
 /** `save` does not begin in a session that has an ending. */
-export function withSaveBegun(saved: Head["saved"]): Change {
-  return (head) => ((head.ending ?? head.saved) === undefined ? { ...head, saved } : head);
+export function withSaveBegun(saved: Manifest["saved"]): Change {
+  return (manifest) =>
+    (manifest.ending ?? manifest.saved) === undefined ? { ...manifest, saved } : manifest;
 }
 
 /** `save` has thrown and has stalled the session, which can be cancelled again. */
-export function withSaveFailed(head: Head): Head {
-  return { ...head, saved: undefined, hasActed: true };
+export function withSaveFailed(manifest: Manifest): Manifest {
+  return { ...manifest, saved: undefined, hasActed: true };
 }
 
-export function withSaveDone(head: Head): Head {
-  return head.saved === undefined ? head : { ...head, saved: undefined, isSaved: true };
+export function withSaveDone(manifest: Manifest): Manifest {
+  return manifest.saved === undefined ? manifest : { ...manifest, saved: undefined, isSaved: true };
 }
 
 /** The server's roles have stopped for good. */
-export function withRolesEnd(given: Head, end: RolesEnd, now: number): Head {
+export function withRolesEnd(given: Manifest, end: RolesEnd, now: number): Manifest {
   if (given.isDone) return given;
   const { ending, recorded, isAborted, areStepsOver, mayHaveSaved } = end;
   const done = {
@@ -49,59 +55,71 @@ export function withRolesEnd(given: Head, end: RolesEnd, now: number): Head {
     // If the only call of `save` has failed, later reports can be trusted.
     saved: ending === undefined || mayHaveSaved ? given.saved : undefined,
   };
-  const head = withClosedInbox(withOutcome(done, recorded));
-  return areStepsOver || !isOpen(head) ? withOver(head, now) : head;
+  const manifest = withClosedInbox(withOutcome(done, recorded));
+  return areStepsOver || !isOpen(manifest) ? withOver(manifest, now) : manifest;
 }
 
-export function withOver(head: Head, now: number): Head {
-  return head.overAt === undefined ? { ...head, overAt: now } : head;
+export function withOver(manifest: Manifest, now: number): Manifest {
+  return manifest.overAt === undefined ? { ...manifest, overAt: now } : manifest;
 }
 
 /** The last callback has returned. */
-export function withReported(head: Head, now: number): Head {
-  if (head.reportedAt !== undefined) return head;
-  return withClosedInbox({ ...withOver(head, now), reportedAt: now });
+export function withReported(manifest: Manifest, now: number): Manifest {
+  if (manifest.reportedAt !== undefined) return manifest;
+  return withClosedInbox({ ...withOver(manifest, now), reportedAt: now });
 }
 
 /** Records what the roles wait for, so that any process can tell when they need to run. */
-export function withActivity(head: Head, roles: RolesReport, now: number): Head {
-  const wake = wakeOf(head, roles, now);
-  const isWorking = wake === 0 || noticeTime(head) <= now;
+export function withActivity(manifest: Manifest, roles: RolesReport, now: number): Manifest {
+  const wake = wakeOf(manifest, roles, now);
+  const isWorking = wake === 0 || noticeTime(manifest) <= now;
   const { waits = [], running = [], outages = [] } = "activity" in roles ? roles : {};
   return {
-    ...head,
+    ...manifest,
     wake,
     dueSince: wake === 0 ? Math.floor(now) : undefined,
     outages: outages.length === 0 ? undefined : outages,
     isWorking,
-    isBusy: wake === 0 && !head.isDone,
-    crashes: isWorking ? head.crashes : undefined,
+    isBusy: wake === 0 && !manifest.isDone,
+    crashes: isWorking ? manifest.crashes : undefined,
     waits,
     running,
-    hasActed: hasActed(head, roles),
+    hasActed: hasActed(manifest, roles),
   };
 }
 
 /** When the roles next need a process: 0 while they work, and `undefined` if only a message can wake them. */
-export function wakeOf(head: Head, roles: RolesReport | undefined, now: number): Head["wake"] {
-  if (roles === undefined) return head.stall?.retryAt ?? head.wake;
+export function wakeOf(
+  manifest: Manifest,
+  roles: RolesReport | undefined,
+  now: number,
+): Manifest["wake"] {
+  if (roles === undefined) return manifest.stall?.retryAt ?? manifest.wake;
   if (roles.isActing || roles.stage === "failed") return 0;
-  if ("activity" in roles) return nextStepTime(head, roles, now);
-  return roles.debt && debtRetryTime(head, roles.debt.since);
+  if ("activity" in roles) return nextStepTime(manifest, roles, now);
+  return roles.debt && debtRetryTime(manifest, roles.debt.since);
 }
 
 /** As `wakeOf`, without the roles' `undo` functions and callbacks. */
-export function nextStepTime(head: Head, roles: PlayingRoles, now: number): Head["wake"] {
-  if (head.ending !== undefined || roles.activity !== "idle") return 0;
-  if ((roles.stalls?.retries ?? Infinity) < (head.retries ?? 0)) return 0;
-  if (head.failures !== undefined) return undefined;
+export function nextStepTime(
+  manifest: Manifest,
+  roles: PlayingRoles,
+  now: number,
+): Manifest["wake"] {
+  if (manifest.ending !== undefined || roles.activity !== "idle") return 0;
+  if ((roles.stalls?.retries ?? Infinity) < (manifest.retries ?? 0)) return 0;
+  if (manifest.failures !== undefined) return undefined;
   const first = Math.min(...roles.waits.map(({ deadline }) => deadline + 1));
   if (first >= NEVER) return undefined;
   return first > now ? first : 0;
 }
 
 /** Whether a side effect of the server may have begun. */
-export function hasActed(head: Head, roles: Pick<RolesReport, "hasActed"> | undefined): boolean {
-  if (head.hasActed === true || head.saved !== undefined || head.isSaved === true) return true;
-  return roles === undefined ? head.isBusy === true : roles.hasActed;
+export function hasActed(
+  manifest: Manifest,
+  roles: Pick<RolesReport, "hasActed"> | undefined,
+): boolean {
+  if (manifest.hasActed === true || manifest.saved !== undefined || manifest.isSaved === true)
+    return true;
+  return roles === undefined ? manifest.isBusy === true : roles.hasActed;
 }

@@ -1,6 +1,6 @@
 /** Moves a user's roles to another user, and tells who had a role before. `start.users` always has the current users. */
-import { assigneeAt, hasLeft } from "./head.ts";
-import type { Assignee, Head, Inbox, Reassignment, Seating, StoredAnswer } from "./head.ts";
+import { assigneeAt, hasLeft } from "./manifest.ts";
+import type { Assignee, Manifest, Inbox, Reassignment, Seating, StoredAnswer } from "./manifest.ts";
 import { EMPTY_INBOX, isEarly, pendingAnswers, takesAnswers } from "./inbox.ts";
 import { needingRoles } from "./lease.ts";
 
@@ -21,20 +21,23 @@ export type Hindrance = "stranger" | "ended" | "left" | "member" | "full";
 export const MAX_REASSIGNMENTS = 1000;
 
 /** A repeat changes nothing. */
-export function reassigned(head: Head, { from, to, role: only, at }: Transfer): Head | Hindrance {
+export function reassigned(
+  manifest: Manifest,
+  { from, to, role: only, at }: Transfer,
+): Manifest | Hindrance {
   const isMeant = ({ owner, role }: Pick<Assignee, "owner" | "role">): boolean =>
     owner === from && role === (only ?? role);
-  const { start, inbox = EMPTY_INBOX, reassignments = [], isOpened } = head;
+  const { start, inbox = EMPTY_INBOX, reassignments = [], isOpened } = manifest;
   const own = (start?.users ?? []).flatMap(({ party, ...user }) =>
     party !== undefined && isMeant(user) ? { ...user, party } : [],
   );
-  const moved = own.filter(({ party }) => !hasLeft(head, party));
+  const moved = own.filter(({ party }) => !hasLeft(manifest, party));
   const last = reassignments.findLast(isMeant);
-  if (moved.length === 0 && last?.to === to.owner) return head;
+  if (moved.length === 0 && last?.to === to.owner) return manifest;
   if (start === undefined || own.length === 0) return "stranger";
-  if (!takesAnswers(head)) return "ended";
+  if (!takesAnswers(manifest)) return "ended";
   if (moved.length === 0) return "left";
-  if (from === to.owner) return head;
+  if (from === to.owner) return manifest;
   // A former member's contributions still count.
   const isOtherMember = (user: Seating & Pick<Assignee, "owner">): boolean =>
     user.owner === to.owner &&
@@ -56,7 +59,7 @@ export function reassigned(head: Head, { from, to, role: only, at }: Transfer): 
     };
   });
   const next = {
-    ...head,
+    ...manifest,
     start: {
       ...start,
       users: start.users.map((user) => (isMoved(user) ? { ...user, ...to } : user)),
@@ -78,63 +81,69 @@ function forNextUser(inbox: Inbox, isMoved: (seating: Seating) => boolean): Inbo
 }
 
 /** The tickets of former users' early answers. Only the lease's holder may give them up, since its role may be taking one. */
-export function leftBehind({ inbox = EMPTY_INBOX, reassignments = [] }: Head): readonly string[] {
+export function leftBehind({
+  inbox = EMPTY_INBOX,
+  reassignments = [],
+}: Manifest): readonly string[] {
   const former = new Set(reassignments.flatMap(({ tickets }) => tickets));
   return inbox.answers.filter(isEarly).flatMap(({ ticket }) => (former.has(ticket) ? ticket : []));
 }
 
 /** Whether a role has yet to send the messages of a former user. */
-export function hasOpenTenure({ reassignments = [] }: Head): boolean {
+export function hasOpenTenure({ reassignments = [] }: Manifest): boolean {
   return reassignments.some(({ counts }) => counts === undefined);
 }
 
 /** Whether the answer must wait until its role has sent the messages of a former user. */
-export function awaitsHandOver(head: Head, answer: StoredAnswer): boolean {
-  const next = reassignmentsAt(head, answer).find(({ counts }) => counts === undefined);
+export function awaitsHandOver(manifest: Manifest, answer: StoredAnswer): boolean {
+  const next = reassignmentsAt(manifest, answer).find(({ counts }) => counts === undefined);
   return next?.tickets.includes(answer.ticket) === false;
 }
 
 /**
  * For the lease's holder, while no role is sending: ends the tenures whose answers the roles have all taken.
  *
- * @param draft the head that the roles have seen
+ * @param draft the manifest that the roles have seen
  */
 export function handedOver(
-  draft: Head,
+  draft: Manifest,
   counts: Readonly<Record<string, number>>,
-): (head: Head) => Head {
+): (manifest: Manifest) => Manifest {
   const pending = new Set(pendingAnswers(draft).map(({ ticket }) => ticket));
   const due = (draft.reassignments ?? []).map(
     (each) => each.counts === undefined && !each.tickets.some((ticket) => pending.has(ticket)),
   );
-  return (head) => {
-    if (!due.includes(true)) return head;
-    const reassignments = head.reassignments?.map((each, index) =>
+  return (manifest) => {
+    if (!due.includes(true)) return manifest;
+    const reassignments = manifest.reassignments?.map((each, index) =>
       due[index] === true ? { ...each, counts: each.counts ?? counts } : each,
     );
-    return { ...head, reassignments };
+    return { ...manifest, reassignments };
   };
 }
 
 /** The role's former users, the earliest first. */
 export function reassignmentsAt(
-  { reassignments = [] }: Head,
+  { reassignments = [] }: Manifest,
   seating: Seating,
 ): readonly Reassignment[] {
   return reassignments.filter(isSeatedAt(seating));
 }
 
 /** The owner whom `service.start` has named for this role. */
-export function firstOwnerAt(head: Head, seating: Seating & Pick<Assignee, "owner">): string {
-  return (reassignmentsAt(head, seating)[0] ?? seating).owner;
+export function firstOwnerAt(
+  manifest: Manifest,
+  seating: Seating & Pick<Assignee, "owner">,
+): string {
+  return (reassignmentsAt(manifest, seating)[0] ?? seating).owner;
 }
 
 /** A snapshot of the user who has given the answer. */
-export function senderOf(head: Head, answer: StoredAnswer): string | undefined {
-  const former = reassignmentsAt(head, answer).find(({ tickets }) =>
+export function senderOf(manifest: Manifest, answer: StoredAnswer): string | undefined {
+  const former = reassignmentsAt(manifest, answer).find(({ tickets }) =>
     tickets.includes(answer.ticket),
   );
-  return (former ?? assigneeAt(head, answer))?.user;
+  return (former ?? assigneeAt(manifest, answer))?.user;
 }
 
 function isSeatedAt({ party, role }: Seating): (other: Seating) => boolean {

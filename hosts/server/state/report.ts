@@ -5,15 +5,15 @@ import type { Activity } from "../../../runtime/session/observe/activity.ts";
 import type { Attempt } from "../../../runtime/task.ts";
 import type { Outage } from "../../../runtime/wait/outages.ts";
 import type { StallPeriod } from "../../../runtime/wait/stall-periods.ts";
-import type { Ending, Head, Wait } from "./head.ts";
+import type { Ending, Manifest, Wait } from "./manifest.ts";
 
 export interface Report {
   /** Absent while this process does not run the roles. */
   readonly roles: RolesReport | undefined;
   /** `closing` during a shutdown, and `leaving` until the last write is stored. */
   readonly residency: "resident" | "closing" | "leaving";
-  /** The head without the changes that are still to be written. */
-  readonly stored: Head;
+  /** The manifest without the changes that are still to be written. */
+  readonly stored: Manifest;
   /** `dirty` with changes to write, and `busy` during a read or a write. */
   readonly replica: "clean" | "dirty" | "busy";
   /** When this copy's lease lapses. Absent until its claim is stored or assumed. */
@@ -47,7 +47,7 @@ interface Effects {
 export interface PlayingRoles extends Effects {
   /** `saving` while a stored session's `save` keeps a cancellation waiting. */
   readonly stage: "playing" | "saving" | "cancelled";
-  /** `held` also while the head or the log has input that the roles have yet to take. */
+  /** `held` also while the manifest or the log has input that the roles have yet to take. */
   readonly activity: Activity;
   readonly waits: readonly Wait[];
   readonly running: readonly Attempt[];
@@ -73,14 +73,14 @@ export interface PlayingRoles extends Effects {
 export interface FailedRoles extends Effects {
   readonly stage: "failed";
   readonly cause: string;
-  /** The head at the beginning of the attempt. */
-  readonly before: Head;
+  /** The manifest at the beginning of the attempt. */
+  readonly before: Manifest;
 }
 
 export interface FinishedRoles extends Effects {
   /** `concluding` while the receipt and the last callbacks are under way. */
   readonly stage: "finished" | "concluding" | "concluded";
-  /** Absent once the head records it. */
+  /** Absent once the manifest records it. */
   readonly end: RolesEnd | undefined;
   /** Set while a journal has steps that are neither undone nor reported. `cause` is that of a failed attempt. */
   readonly debt: { readonly since: number; readonly cause: string | undefined } | undefined;

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
-import type { RoleSize } from "./head.ts";
+import type { RoleSize } from "./manifest.ts";
 
 /** With the server, if it has a role. */
 export const MAX_PARTIES = 64;

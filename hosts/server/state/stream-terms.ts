@@ -10,7 +10,7 @@ import { sessionDuration } from "../../../runtime/session/role/duration.ts";
 import { rolesRequiredByStreams } from "../../../runtime/session/role/required-roles.ts";
 import { isScheduled } from "../../../runtime/session/role/scheduled.ts";
 import { SERVER } from "../../wire/roles.ts";
-import type { StreamTerms } from "./head.ts";
+import type { StreamTerms } from "./manifest.ts";
 
 /** Nothing for a protocol without a stream. */
 export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): StreamTerms | undefined {

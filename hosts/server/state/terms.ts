@@ -1,4 +1,4 @@
-/** The constants that the rules of a session take, beside its head. */
+/** The constants that the rules of a session take, beside its manifest. */
 import type { Venue } from "./gathering.ts";
 
 export interface StoreTraits {

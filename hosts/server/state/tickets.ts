@@ -1,5 +1,5 @@
-/** Which tickets of answers a head keeps. Each write of the session repeats them, and a stream has no last answer. */
-import type { Inbox } from "./head.ts";
+/** Which tickets of answers a manifest keeps. Each write of the session repeats them, and a stream has no last answer. */
+import type { Inbox } from "./manifest.ts";
 
 /** The length tells the two kinds apart. Earlier releases made all tickets as long as a keyed one. */
 export const TICKET_BYTES = { keyed: 12, random: 8 } as const;

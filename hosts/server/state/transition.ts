@@ -1,12 +1,12 @@
 /**
- * The state machine of a served session. From the head, a process's report and the time, it gives the next head, the
+ * The state machine of a served session. From the manifest, a process's report and the time, it gives the next manifest, the
  * commands for that process, and when to ask again. It is pure. `phase.ts` lists the phases.
  */
 import { JITTER } from "../../../runtime/wait/lateness.ts";
 import { desertedTime, lapseTime, neededTime, reportTime } from "./due-times.ts";
 import { gathered } from "./gathering.ts";
-import { isGathering, isOpen, isWorkflow, madeDue, withEnding } from "./head.ts";
-import type { Ending, Head } from "./head.ts";
+import { isGathering, isOpen, isWorkflow, madeDue, withEnding } from "./manifest.ts";
+import type { Ending, Manifest } from "./manifest.ts";
 import { noticeTime, owesUndo, pendingAnswers, takesAnswers, withoutUnseen } from "./inbox.ts";
 import { claimed, dueTime, isHolder, isSettled, withLease } from "./lease.ts";
 import { secondOf } from "./lists.ts";
@@ -30,7 +30,7 @@ import type { Terms } from "./terms.ts";
 export type Command =
   /** Start the roles, or resume them from their journals. */
   | "startRoles"
-  /** Give the roles the head's ending. */
+  /** Give the roles the manifest's ending. */
   | "cancelRoles"
   /** Deliver the receipt, and wait for the last callbacks. */
   | "concludeRoles"
@@ -39,7 +39,7 @@ export type Command =
   | "reportStall"
   /** Call `onPrompt`, and undo or report unused answers. */
   | "notify"
-  /** Write the head, with the new events and secrets. */
+  /** Write the manifest, with the new events and secrets. */
   | "commit"
   /** Release the lease with the next write. */
   | "release"
@@ -47,7 +47,7 @@ export type Command =
   | "leave";
 
 interface Step {
-  readonly head: Head;
+  readonly manifest: Manifest;
   readonly commands: readonly Command[];
 }
 
@@ -63,37 +63,37 @@ const DESERTED: Ending = {
   why: "a client of its stream was offline for too long",
 };
 
-export function transition(given: Head, report: Report, terms: Terms, now: number): Transition {
+export function transition(given: Manifest, report: Report, terms: Terms, now: number): Transition {
   const current = withoutDelayedPrompts(given, report, Math.floor(now));
-  if (current !== given) return { head: current, commands: [], wakeAt: now };
+  if (current !== given) return { manifest: current, commands: [], wakeAt: now };
   if (report.residency === "leaving")
     return {
-      head: given,
+      manifest: given,
       commands: report.replica === "dirty" ? ["commit"] : [],
       wakeAt: Infinity,
     };
   const followed = followRoles(followTime(given, report, terms, now), report, Math.floor(now));
-  const { head, commands } =
-    followed.commands.length === 0 ? directRoles(followed.head, report, terms, now) : followed;
+  const { manifest, commands } =
+    followed.commands.length === 0 ? directRoles(followed.manifest, report, terms, now) : followed;
   // A command to the roles outdates their report, so the write waits for their next one.
-  if (commands.length > 0) return { head, commands, wakeAt: now };
-  const replica = report.replica === "clean" && head !== given ? "dirty" : report.replica;
-  const kept = persist(head, { ...report, replica }, terms, now);
-  const isNoticeDue = mayRun(report, now) && !isStalled(head) && noticeTime(head) <= now;
+  if (commands.length > 0) return { manifest, commands, wakeAt: now };
+  const replica = report.replica === "clean" && manifest !== given ? "dirty" : report.replica;
+  const kept = persist(manifest, { ...report, replica }, terms, now);
+  const isNoticeDue = mayRun(report, now) && !isStalled(manifest) && noticeTime(manifest) <= now;
   return {
-    head: kept.head,
+    manifest: kept.manifest,
     commands: isNoticeDue ? ["notify", ...kept.commands] : kept.commands,
-    wakeAt: wakeTime(head, report, terms, now),
+    wakeAt: wakeTime(manifest, report, terms, now),
   };
 }
 
 /** Whether the roles have reached their next prompts, waits or actions, here or in another process, and that is stored. */
-export function isAtRest({ stored: head, roles, replica }: Report, now: number): boolean {
-  if (!takesAnswers(head) || isStalled(head)) return true;
-  if (replica !== "clean" || pendingAnswers(head).length > 0) return false;
+export function isAtRest({ stored: manifest, roles, replica }: Report, now: number): boolean {
+  if (!takesAnswers(manifest) || isStalled(manifest)) return true;
+  if (replica !== "clean" || pendingAnswers(manifest).length > 0) return false;
   const isHere = roles !== undefined && "activity" in roles;
-  const { running = [] } = isHere ? roles : head;
-  const wake = (isHere ? nextStepTime(head, roles, now) : head.wake) ?? Infinity;
+  const { running = [] } = isHere ? roles : manifest;
+  const wake = (isHere ? nextStepTime(manifest, roles, now) : manifest.wake) ?? Infinity;
   return wake > now || running.some(({ retryAt }) => retryAt === undefined);
 }
 
@@ -101,9 +101,13 @@ export function isAtRest({ stored: head, roles, replica }: Report, now: number):
  * Whether the roles of a copy that leaves may be suspended for the cache, and later continue as replayed ones would. Those
  * of a session with clients follow its connections.
  */
-export function maySuspend(head: Head, { roles, residency }: Report, { store }: Terms): boolean {
-  if (!store.isDurable || residency !== "resident" || head.seats.length > 0) return false;
-  if (phaseOf(head) !== "running" || roles?.stage !== "playing" || roles.isActing) return false;
+export function maySuspend(
+  manifest: Manifest,
+  { roles, residency }: Report,
+  { store }: Terms,
+): boolean {
+  if (!store.isDurable || residency !== "resident" || manifest.seats.length > 0) return false;
+  if (phaseOf(manifest) !== "running" || roles?.stage !== "playing" || roles.isActing) return false;
   const isAtFault = roles.hang !== undefined || roles.stalls?.failures.length !== 0;
   return roles.activity === "idle" && !isAtFault && roles.hasAsyncOption !== true;
 }
@@ -114,42 +118,48 @@ function mayRun({ residency, leaseEnd = 0 }: Report, now: number): boolean {
 }
 
 /** A prompt whose write has been delayed would show too early a deadline. The roles open it again, with its full time. */
-function withoutDelayedPrompts(head: Head, { stored, replica }: Report, now: number): Head {
-  const { inbox } = head;
-  if (replica !== "dirty" || inbox === undefined) return head;
+function withoutDelayedPrompts(
+  manifest: Manifest,
+  { stored, replica }: Report,
+  now: number,
+): Manifest {
+  const { inbox } = manifest;
+  if (replica !== "dirty" || inbox === undefined) return manifest;
   const seen = new Set(stored.inbox?.prompts.map(({ id }) => id));
   const delayed = inbox.prompts.filter(({ id }) => !seen.has(id) && secondOf(id) + JITTER < now);
   const [first] = delayed;
-  if (first === undefined) return head;
-  return { ...madeDue(head, secondOf(first.id)), inbox: withoutUnseen(inbox, delayed) };
+  if (first === undefined) return manifest;
+  return { ...madeDue(manifest, secondOf(first.id)), inbox: withoutUnseen(inbox, delayed) };
 }
 
 /** Ends a session whose clients are gone, and begins or ends one whose room is due. */
-function followTime(head: Head, { clients }: Report, terms: Terms, now: number): Head {
-  if (lapseTime(head, terms, clients.heardAt) <= now) return withEnding(SILENT)(head);
-  if (desertedTime(head, terms) > now) return gathered(head, terms, Math.floor(now));
-  return withEnding(head.seats.every(({ isDone }) => isDone === true) ? ABANDONED : DESERTED)(head);
+function followTime(manifest: Manifest, { clients }: Report, terms: Terms, now: number): Manifest {
+  if (lapseTime(manifest, terms, clients.heardAt) <= now) return withEnding(SILENT)(manifest);
+  if (desertedTime(manifest, terms) > now) return gathered(manifest, terms, Math.floor(now));
+  return withEnding(manifest.seats.every(({ isDone }) => isDone === true) ? ABANDONED : DESERTED)(
+    manifest,
+  );
 }
 
 /** Records the stage that the roles have reached. */
-function followRoles(head: Head, { roles, stored }: Report, now: number): Step {
+function followRoles(manifest: Manifest, { roles, stored }: Report, now: number): Step {
   switch (roles?.stage) {
     case undefined:
-      return step(head);
+      return step(manifest);
     case "playing":
     case "saving":
     case "cancelled": {
       // The result does not wait for members whom the lead has done without.
-      const isNews = roles.hasLeadCompleted && head.isCompleted !== true;
-      const next = withFailures(withHang(head, roles.hang), roles);
+      const isNews = roles.hasLeadCompleted && manifest.isCompleted !== true;
+      const next = withFailures(withHang(manifest, roles.hang), roles);
       return step(isNews && roles.activity === "idle" ? withOutcome(next, "completed") : next);
     }
     case "failed":
-      return step(stalledByFailure(head, roles, now), "reportStall", "stopRoles");
+      return step(stalledByFailure(manifest, roles, now), "reportStall", "stopRoles");
     case "finished":
     case "concluding":
     case "concluded": {
-      const done = roles.end === undefined ? head : withRolesEnd(head, roles.end, now);
+      const done = roles.end === undefined ? manifest : withRolesEnd(manifest, roles.end, now);
       return followDebt(
         roles.stage === "concluded" ? withReported(done, now) : done,
         stored,
@@ -161,46 +171,48 @@ function followRoles(head: Head, { roles, stored }: Report, now: number): Step {
 }
 
 /** A session is stalled while its `undo` or `onOrphan` fails. Its receipt does not wait for that. */
-function followDebt(head: Head, stored: Head, roles: FinishedRoles, now: number): Step {
+function followDebt(manifest: Manifest, stored: Manifest, roles: FinishedRoles, now: number): Step {
   const cause = roles.debt?.cause;
-  if (cause === undefined) return step(roles.isActing ? head : withoutStall(head));
-  if (!roles.isActing && phaseOf(head) === "ended")
-    return step(stalledByDebt(head, stored, cause, now), "stopRoles");
+  if (cause === undefined) return step(roles.isActing ? manifest : withoutStall(manifest));
+  if (!roles.isActing && phaseOf(manifest) === "ended")
+    return step(stalledByDebt(manifest, stored, cause, now), "stopRoles");
   // Slow attempts can take half an hour, so the cause is shown meanwhile.
-  return step(withHang(head, cause));
+  return step(withHang(manifest, cause));
 }
 
 /** Claims the lease if the session is due. Its holder starts, cancels and concludes the roles. */
-function directRoles(head: Head, report: Report, terms: Terms, now: number): Step {
+function directRoles(manifest: Manifest, report: Report, terms: Terms, now: number): Step {
   const { roles, stored, residency } = report;
   if (residency === "closing") {
     // A shutdown starts nothing, but sees a cancellation through to its receipt.
-    const isCancelled = roles?.stage === "finished" && head.ending !== undefined;
-    return isCancelled && phaseOf(head) === "ending" ? step(head, "concludeRoles") : step(head);
+    const isCancelled = roles?.stage === "finished" && manifest.ending !== undefined;
+    return isCancelled && phaseOf(manifest) === "ending"
+      ? step(manifest, "concludeRoles")
+      : step(manifest);
   }
-  if (!mayRun(report, now)) return step(claimed(head, terms, now));
-  const isDue = (wakeOf(head, roles, now) ?? Infinity) <= now;
-  const isReportDue = reportTime(head, terms) <= now;
-  switch (phaseOf(head)) {
+  if (!mayRun(report, now)) return step(claimed(manifest, terms, now));
+  const isDue = (wakeOf(manifest, roles, now) ?? Infinity) <= now;
+  const isReportDue = reportTime(manifest, terms) <= now;
+  switch (phaseOf(manifest)) {
     case "gathering":
     case "opening":
-      return step(head);
+      return step(manifest);
     case "stalled":
-      return step(isDue ? attempted(head) : head);
+      return step(isDue ? attempted(manifest) : manifest);
     case "running":
     case "saving":
     case "ending":
     case "ended":
-      if (head.isOpened !== true)
-        return step(isReportDue ? withReported(head, Math.floor(now)) : head);
+      if (manifest.isOpened !== true)
+        return step(isReportDue ? withReported(manifest, Math.floor(now)) : manifest);
       // An attempt is stored before the application's code runs.
-      if (isStalled(stored)) return step(head);
-      return step(head, ...commandsToRoles(head, roles, { isDue, isReportDue }));
+      if (isStalled(stored)) return step(manifest);
+      return step(manifest, ...commandsToRoles(manifest, roles, { isDue, isReportDue }));
   }
 }
 
 function commandsToRoles(
-  { ending }: Head,
+  { ending }: Manifest,
   roles: Report["roles"],
   { isDue, isReportDue }: Readonly<Record<"isDue" | "isReportDue", boolean>>,
 ): readonly Command[] {
@@ -223,67 +235,81 @@ function commandsToRoles(
 }
 
 /** Writes the changes once no role is advancing, and leaves memory if nothing is left to do. */
-function persist(head: Head, report: Report, terms: Terms, now: number): Step {
+function persist(manifest: Manifest, report: Report, terms: Terms, now: number): Step {
   const { roles, replica, clients } = report;
   const activity = roles !== undefined && "activity" in roles ? roles.activity : undefined;
   const isAdvancing =
     activity === "advancing" || (activity === "held" && clients.backlog === "polling");
-  if (isAdvancing) return step(head);
-  const isWorking = hasWork(head, report, terms, now);
-  const isStale = !isWorking && roles !== undefined && wakeOf(head, roles, now) !== head.wake;
+  if (isAdvancing) return step(manifest);
+  const isWorking = hasWork(manifest, report, terms, now);
+  const isStale =
+    !isWorking && roles !== undefined && wakeOf(manifest, roles, now) !== manifest.wake;
   const isDirty = replica !== "clean" || isStale;
-  if (mayLeave(head, report, terms, now)) {
+  if (mayLeave(manifest, report, terms, now)) {
     // The lease of a session that never runs again is not worth a write.
-    if (!isDirty && (isSettled(head, terms) || !isHolder(head, terms))) return step(head, "leave");
-    return step(forWrite(head, report, terms, now), "release", "leave");
+    if (!isDirty && (isSettled(manifest, terms) || !isHolder(manifest, terms)))
+      return step(manifest, "leave");
+    return step(forWrite(manifest, report, terms, now), "release", "leave");
   }
   const isRenewed = isWorking || isActing(report);
   if (replica === "busy") {
     // A change keeps further reads from delaying the renewal.
     const isDue =
-      isRenewed && isHolder(head, terms) && renewalTime(head.lease?.until, terms) <= now;
-    return step(isDue ? withLease(head, terms, now) : head);
+      isRenewed && isHolder(manifest, terms) && renewalTime(manifest.lease?.until, terms) <= now;
+    return step(isDue ? withLease(manifest, terms, now) : manifest);
   }
   const mustWrite = isDirty || (isRenewed && renewalTime(report.leaseEnd, terms) <= now);
-  return mustWrite ? step(forWrite(head, report, terms, now), "commit") : step(head);
+  return mustWrite ? step(forWrite(manifest, report, terms, now), "commit") : step(manifest);
 }
 
 /** Each write of the holder renews the lease, and says when the roles need a process. */
-function forWrite(given: Head, { roles }: Report, terms: Terms, now: number): Head {
-  const head = isOpen(given) ? given : withOver(given, Math.floor(now));
-  if (!isHolder(head, terms)) return head;
-  if (roles !== undefined) return withLease(withActivity(head, roles, now), terms, now);
-  const hasDoneAll = !isStalled(head) && neededTime(head, terms) > now;
-  return withLease(hasDoneAll ? withoutCrashes(head) : head, terms, now);
+function forWrite(given: Manifest, { roles }: Report, terms: Terms, now: number): Manifest {
+  const manifest = isOpen(given) ? given : withOver(given, Math.floor(now));
+  if (!isHolder(manifest, terms)) return manifest;
+  if (roles !== undefined) return withLease(withActivity(manifest, roles, now), terms, now);
+  const hasDoneAll = !isStalled(manifest) && neededTime(manifest, terms) > now;
+  return withLease(hasDoneAll ? withoutCrashes(manifest) : manifest, terms, now);
 }
 
-function mayLeave(head: Head, report: Report, terms: Terms, now: number): boolean {
+function mayLeave(manifest: Manifest, report: Report, terms: Terms, now: number): boolean {
   const { roles, replica, clients, residency, isInUse, isNotifying } = report;
   if (residency === "closing") return !isActing(report);
   if (replica === "busy") return false;
   if (!terms.store.isDurable)
     return (
-      phaseOf(head) === "ended" &&
+      phaseOf(manifest) === "ended" &&
       !isInUse &&
       !isNotifying &&
-      noticeTime(head) > now &&
-      !owesUndo(head)
+      noticeTime(manifest) > now &&
+      !owesUndo(manifest)
     );
   if (isActing(report)) return false;
-  if (isInUse || clients.isConnected || hasWork(head, report, terms, now)) return false;
+  if (isInUse || clients.isConnected || hasWork(manifest, report, terms, now)) return false;
   if (roles?.stage === "playing" && clients.backlog !== "read") return false;
   // The write that holds a workflow's steps also releases its lease.
-  return replica === "clean" || (isWorkflow(head) && roles !== undefined);
+  return replica === "clean" || (isWorkflow(manifest) && roles !== undefined);
 }
 
-function hasWork(head: Head, { roles, leaseEnd }: Report, terms: Terms, now: number): boolean {
-  return leaseEnd !== undefined && workTimes(head, roles, terms, now).some((time) => time <= now);
+function hasWork(
+  manifest: Manifest,
+  { roles, leaseEnd }: Report,
+  terms: Terms,
+  now: number,
+): boolean {
+  return (
+    leaseEnd !== undefined && workTimes(manifest, roles, terms, now).some((time) => time <= now)
+  );
 }
 
 /** When the lease's holder must run the roles, report the session, and call `onPrompt` or `onOrphan`. */
-function workTimes(head: Head, roles: Report["roles"], terms: Terms, now: number): number[] {
-  const wake = wakeOf(head, roles, now) ?? Infinity;
-  return isStalled(head) ? [wake] : [wake, reportTime(head, terms), noticeTime(head)];
+function workTimes(
+  manifest: Manifest,
+  roles: Report["roles"],
+  terms: Terms,
+  now: number,
+): number[] {
+  const wake = wakeOf(manifest, roles, now) ?? Infinity;
+  return isStalled(manifest) ? [wake] : [wake, reportTime(manifest, terms), noticeTime(manifest)];
 }
 
 function isActing({ roles, isNotifying }: Report): boolean {
@@ -294,20 +320,20 @@ function renewalTime(leaseEnd: number | undefined, { seconds }: Terms): number {
   return (leaseEnd ?? Infinity) - Math.floor((2 * seconds.lease) / 3);
 }
 
-function wakeTime(head: Head, report: Report, terms: Terms, now: number): number {
+function wakeTime(manifest: Manifest, report: Report, terms: Terms, now: number): number {
   const { roles, clients } = report;
-  const isOwn = isHolder(head, terms) && !isGathering(head);
-  const isRenewed = isActing(report) || hasWork(head, report, terms, now);
+  const isOwn = isHolder(manifest, terms) && !isGathering(manifest);
+  const isRenewed = isActing(report) || hasWork(manifest, report, terms, now);
   const times = [
-    ...(isOwn ? workTimes(head, roles, terms, now) : [dueTime(head, terms)]),
+    ...(isOwn ? workTimes(manifest, roles, terms, now) : [dueTime(manifest, terms)]),
     isRenewed ? renewalTime(report.leaseEnd, terms) : Infinity,
     clients.silenceTime,
-    lapseTime(head, terms, clients.heardAt),
-    desertedTime(head, terms),
+    lapseTime(manifest, terms, clients.heardAt),
+    desertedTime(manifest, terms),
   ];
   return Math.min(...times.filter((time) => time > now));
 }
 
-function step(head: Head, ...commands: readonly Command[]): Step {
-  return { head, commands };
+function step(manifest: Manifest, ...commands: readonly Command[]): Step {
+  return { manifest, commands };
 }

@@ -3,22 +3,22 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import type { ServiceContext } from "../options/context.ts";
-import { isOpen } from "../state/head.ts";
+import { isOpen } from "../state/manifest.ts";
 import { versionGone } from "../state/refusals.ts";
 import { stallOf } from "../state/stall.ts";
 import type { DatabaseLocation } from "./database-location.ts";
 import { detached } from "./detached.ts";
 import { indexEarlierSessions } from "./earlier-sessions.ts";
-import { indexPagesOf, pagesOf } from "./head-pages.ts";
+import { indexPagesOf, pagesOf } from "./manifest-pages.ts";
 import { MissingKeys } from "./missing-keys.ts";
 import { RetentionPeriod } from "./retention-period.ts";
 import { Retention } from "./retention.ts";
 import type { ServerKey } from "./server-keys.ts";
 import { SessionRow, kindOf, roomHash } from "./session-row.ts";
-import type { HeadRow } from "./session-row.ts";
+import type { ManifestRow } from "./session-row.ts";
 import { CLOSED } from "./session-store.ts";
 import type { IndexEntry, LoadedSession, SessionRecord, SessionStore } from "./session-store.ts";
-import type { KeyRange, SessionTables, StoredHead, TablesListener } from "./session-tables.ts";
+import type { KeyRange, SessionTables, StoredManifest, TablesListener } from "./session-tables.ts";
 import { Sweeper } from "./sweeper.ts";
 
 export interface StoreListener extends Required<Omit<TablesListener, "onWarning">> {
@@ -27,7 +27,7 @@ export interface StoreListener extends Required<Omit<TablesListener, "onWarning"
   readonly onError: (error: unknown) => void;
 }
 
-type OpenedRow = HeadRow & Pick<StoredHead, "kind">;
+type OpenedRow = ManifestRow & Pick<StoredManifest, "kind">;
 
 /** The highest version that the tables can hold. */
 const NO_ENTRIES = 2 ** 31 - 1;
@@ -65,7 +65,7 @@ export class DatabaseStore implements SessionStore {
       time,
       period: this.#period,
       endOf: (tables, row) =>
-        location.keyOf(row.kind) && this.#opened(tables, row)?.head.reportedAt,
+        location.keyOf(row.kind) && this.#opened(tables, row)?.manifest.reportedAt,
     });
     this.#sweeper = new Sweeper({
       time,
@@ -117,10 +117,10 @@ export class DatabaseStore implements SessionStore {
     return { record: this.#record(row), revision: row.revisionOf(stored) };
   }
 
-  async head(id: string): Promise<HeadRow | undefined> {
+  async manifest(id: string): Promise<ManifestRow | undefined> {
     const tables = await this.open();
     const row = await tables.read(id, NO_ENTRIES);
-    return row && { ...row, head: this.#rowOf(tables, row).headOf(row) };
+    return row && { ...row, manifest: this.#rowOf(tables, row).manifestOf(row) };
   }
 
   async find(by: "token" | "room" | "session", value: string): Promise<string | undefined> {
@@ -130,7 +130,7 @@ export class DatabaseStore implements SessionStore {
   async *indexed(range: KeyRange): AsyncIterable<IndexEntry> {
     const tables = await this.open();
     for await (const page of indexPagesOf(tables, range)) {
-      const opened = new Map<string, HeadRow | undefined>();
+      const opened = new Map<string, ManifestRow | undefined>();
       for (const { key, row } of page)
         yield { key, row: row && getOrMake(opened, row.id, () => this.#opened(tables, row)) };
     }
@@ -145,7 +145,7 @@ export class DatabaseStore implements SessionStore {
     });
   }
 
-  async *active(): AsyncIterable<HeadRow> {
+  async *active(): AsyncIterable<ManifestRow> {
     const tables = await this.open();
     yield* this.#active(tables, "list");
     yield* this.#active(tables, "unsettled");
@@ -183,7 +183,7 @@ export class DatabaseStore implements SessionStore {
       write: async (revision, options) => {
         if (!(await row.write(revision, options))) return false;
         const wasOpen = options.before !== undefined && isOpen(options.before);
-        this.count = Math.max(0, this.count + Number(isOpen(revision.head)) - Number(wasOpen));
+        this.count = Math.max(0, this.count + Number(isOpen(revision.manifest)) - Number(wasOpen));
         return true;
       },
       truncate: (version) => row.truncate(version),
@@ -244,21 +244,21 @@ export class DatabaseStore implements SessionStore {
     for await (const page of pagesOf(tables[which]))
       for (const stored of page) {
         const row = this.#opened(tables, stored);
-        if (row && (isOpen(row.head) || stallOf(row.head, served) !== undefined)) yield row;
+        if (row && (isOpen(row.manifest) || stallOf(row.manifest, served) !== undefined)) yield row;
       }
   }
 
   /** @throws ProtocolError `Storage` for a session under another key */
-  #rowOf(tables: SessionTables, { id, kind }: StoredHead): SessionRow {
+  #rowOf(tables: SessionTables, { id, kind }: StoredManifest): SessionRow {
     const key = this.#location.keyOf(kind);
     if (key === undefined) throw this.#missingKeys.errorFor(kind);
     return new SessionRow(tables, id, key);
   }
 
   /** Reports a session that this process cannot read, so that no list omits it silently. */
-  #opened(tables: SessionTables, row: StoredHead): OpenedRow | undefined {
+  #opened(tables: SessionTables, row: StoredManifest): OpenedRow | undefined {
     try {
-      return { ...row, head: this.#rowOf(tables, row).headOf(row) };
+      return { ...row, manifest: this.#rowOf(tables, row).manifestOf(row) };
     } catch (error) {
       this.#listener.onError(error);
       return undefined;

@@ -1,24 +1,24 @@
 /** Adds the sessions of releases without an index to the lists. It changes no session, and can be repeated or interrupted. */
 import { indexKeys } from "../state/lists.ts";
-import { pagesOf } from "./head-pages.ts";
+import { pagesOf } from "./manifest-pages.ts";
 import type { ServerKey } from "./server-keys.ts";
-import type { HeadRow } from "./session-row.ts";
-import type { SessionTables, StoredHead } from "./session-tables.ts";
+import type { ManifestRow } from "./session-row.ts";
+import type { SessionTables, StoredManifest } from "./session-tables.ts";
 
 /** @param keys those under which `open` can read a row */
 export async function indexEarlierSessions(
   tables: SessionTables,
   keys: readonly ServerKey[],
-  open: (row: StoredHead) => HeadRow | undefined,
+  open: (row: StoredManifest) => ManifestRow | undefined,
 ): Promise<void> {
   const marks = keys.map(({ publicKey }) => `indexed ${tables.service} ${publicKey}`);
   if (!(await Promise.all(marks.map((mark) => tables.setting(mark)))).includes(undefined)) return;
   for await (const rows of pagesOf(tables.all)) {
     const earlier = rows
       .flatMap((row) => open(row) ?? [])
-      .filter(({ head }) => head.order === undefined);
+      .filter(({ manifest }) => manifest.order === undefined);
     await tables.addKeys(
-      earlier.flatMap(({ id, head }) => indexKeys(id, head).map((key) => ({ id, key }))),
+      earlier.flatMap(({ id, manifest }) => indexKeys(id, manifest).map((key) => ({ id, key }))),
     );
   }
   for (const mark of marks) await tables.setting(mark, "1");

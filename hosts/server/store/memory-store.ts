@@ -4,19 +4,19 @@
  */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { ServiceContext } from "../options/context.ts";
-import { countedOwner, isOpen, isWorkflow, tokensOf } from "../state/head.ts";
-import type { Head } from "../state/head.ts";
+import { countedOwner, isOpen, isWorkflow, tokensOf } from "../state/manifest.ts";
+import type { Manifest } from "../state/manifest.ts";
 import { failedReport } from "../state/inbox.ts";
 import { indexKeys } from "../state/lists.ts";
 import type { Refusal } from "../state/refusals.ts";
 import type { StoreTraits } from "../state/terms.ts";
 import type { ServerKey } from "./server-keys.ts";
-import type { HeadRow, Revision } from "./session-row.ts";
+import type { ManifestRow, Revision } from "./session-row.ts";
 import type { IndexEntry, LoadedSession, RecordWriteOptions } from "./session-store.ts";
 import type { SessionRecord, SessionStore } from "./session-store.ts";
 import type { KeyRange } from "./session-tables.ts";
 
-interface Row extends HeadRow {
+interface Row extends ManifestRow {
   readonly events: SignedEvent[];
   readonly users: Map<string, unknown>;
 }
@@ -42,8 +42,8 @@ export class MemoryStore implements SessionStore {
   }
 
   async countOf(owner: string): Promise<number> {
-    const isOwn = ({ head }: HeadRow): boolean =>
-      isOpen(head) && head.seats.some((seat) => countedOwner(head, seat) === owner);
+    const isOwn = ({ manifest }: ManifestRow): boolean =>
+      isOpen(manifest) && manifest.seats.some((seat) => countedOwner(manifest, seat) === owner);
     return [...this.#live.values()].filter(isOwn).length;
   }
 
@@ -56,26 +56,26 @@ export class MemoryStore implements SessionStore {
     return row && { record: this.#record(id, row.users), revision: { ...row, secrets: [] } };
   }
 
-  async head(id: string): Promise<HeadRow | undefined> {
+  async manifest(id: string): Promise<ManifestRow | undefined> {
     return this.#row(id);
   }
 
   async find(by: "token" | "room" | "session", value: string): Promise<string | undefined> {
     if (by !== "session") return this.#ids[by].get(value);
-    return this.#all().find(({ head }) => head.session === value)?.id;
+    return this.#all().find(({ manifest }) => manifest.session === value)?.id;
   }
 
   /** Only the lists of ended sessions are read in reverse. */
   async *indexed({ above, below, isReversed }: KeyRange): AsyncIterable<IndexEntry> {
     yield* (isReversed ? this.#all() : [...this.#live.values()])
-      .flatMap((row) => indexKeys(row.id, row.head).map((key) => ({ key, row })))
+      .flatMap((row) => indexKeys(row.id, row.manifest).map((key) => ({ key, row })))
       .filter(({ key }) => above < key && key < below)
       .toSorted((one, other) => (one.key < other.key === isReversed ? 1 : -1));
   }
 
-  async *active(): AsyncIterable<HeadRow> {
+  async *active(): AsyncIterable<ManifestRow> {
     yield* [...this.#live.values()].filter(
-      ({ head }) => isOpen(head) || failedReport(head) !== undefined,
+      ({ manifest }) => isOpen(manifest) || failedReport(manifest) !== undefined,
     );
   }
 
@@ -111,28 +111,29 @@ export class MemoryStore implements SessionStore {
 
   #write(
     { id, users }: Pick<Row, "id" | "users">,
-    { version, head, events: added }: Revision,
+    { version, manifest, events: added }: Revision,
     { before, refusal }: RecordWriteOptions,
   ): boolean {
-    if (before === undefined && head.room && this.#ids.room.has(head.room.name)) return false;
+    if (before === undefined && manifest.room && this.#ids.room.has(manifest.room.name))
+      return false;
     const ended = this.#ended.get(id);
-    if (ended !== undefined && failedReport(head) !== undefined) {
+    if (ended !== undefined && failedReport(manifest) !== undefined) {
       this.#ended.delete(id);
       this.#live.set(id, ended);
     }
     const rows = this.#ended.has(id) ? this.#ended : this.#live;
-    const events = head.dropped?.version === version ? [] : (rows.get(id)?.events ?? []);
+    const events = manifest.dropped?.version === version ? [] : (rows.get(id)?.events ?? []);
     for (const event of added) events.push(event);
-    rows.set(id, { id, version, head, events, users });
-    this.#index(id, before, head);
+    rows.set(id, { id, version, manifest, events, users });
+    this.#index(id, before, manifest);
     // A client that has left gets the same answer as after a restart.
-    if (before?.ending === undefined && head.ending?.reason !== "Disconnected")
-      this.#keepEnding(head, refusal(head));
+    if (before?.ending === undefined && manifest.ending?.reason !== "Disconnected")
+      this.#keepEnding(manifest, refusal(manifest));
     return true;
   }
 
   #delete(id: string): true {
-    for (const { token } of this.#row(id)?.head.seats ?? []) this.#endings.delete(token);
+    for (const { token } of this.#row(id)?.manifest.seats ?? []) this.#endings.delete(token);
     this.#unload(id);
     this.#ended.delete(id);
     return true;
@@ -142,24 +143,26 @@ export class MemoryStore implements SessionStore {
     const row = this.#live.get(id);
     if (row === undefined) return;
     this.#live.delete(id);
-    this.#index(id, row.head, undefined);
-    if (isWorkflow(row.head) && row.head.reportedAt !== undefined) this.#unexpired().set(id, row);
+    this.#index(id, row.manifest, undefined);
+    if (isWorkflow(row.manifest) && row.manifest.reportedAt !== undefined)
+      this.#unexpired().set(id, row);
   }
 
   /** Outside a room, a session's id is its client's token. */
-  #index(id: string, before: Head | undefined, head: Head | undefined): void {
-    this.count += Number(hasClients(head)) - Number(hasClients(before));
+  #index(id: string, before: Manifest | undefined, manifest: Manifest | undefined): void {
+    this.count += Number(hasClients(manifest)) - Number(hasClients(before));
     const { room: rooms, token: tokens } = this.#ids;
-    const name = (head ?? before)?.room?.name;
+    const name = (manifest ?? before)?.room?.name;
     if (name === undefined) return;
-    if (head !== undefined && isOpen(head)) rooms.set(name, id);
+    if (manifest !== undefined && isOpen(manifest)) rooms.set(name, id);
     else if (rooms.get(name) === id) rooms.delete(name);
-    if (head?.seats === before?.seats && hasClients(head)) return;
+    if (manifest?.seats === before?.seats && hasClients(manifest)) return;
     for (const { token } of before ? tokensOf(before) : []) tokens.delete(token);
-    for (const { token } of head && hasClients(head) ? tokensOf(head) : []) tokens.set(token, id);
+    for (const { token } of manifest && hasClients(manifest) ? tokensOf(manifest) : [])
+      tokens.set(token, id);
   }
 
-  #keepEnding({ seats }: Head, refusal: Refusal | undefined): void {
+  #keepEnding({ seats }: Manifest, refusal: Refusal | undefined): void {
     if (refusal === undefined) return;
     for (const { token } of seats) this.#endings.set(token, refusal);
     for (const oldest of this.#endings.keys()) {
@@ -177,8 +180,8 @@ export class MemoryStore implements SessionStore {
   }
 
   #unexpired(): Map<string, Row> {
-    for (const [id, { head }] of this.#ended) {
-      const expires = (head.reportedAt ?? -Infinity) + this.#context.seconds.retention;
+    for (const [id, { manifest }] of this.#ended) {
+      const expires = (manifest.reportedAt ?? -Infinity) + this.#context.seconds.retention;
       if (expires > this.#context.time.epoch()) break;
       this.#ended.delete(id);
     }
@@ -187,6 +190,6 @@ export class MemoryStore implements SessionStore {
 }
 
 /** A session counts until its clients have left, because it takes memory until then. */
-function hasClients(head: Head | undefined): boolean {
-  return head !== undefined && (head.ending ?? head.reportedAt) === undefined;
+function hasClients(manifest: Manifest | undefined): boolean {
+  return manifest !== undefined && (manifest.ending ?? manifest.reportedAt) === undefined;
 }

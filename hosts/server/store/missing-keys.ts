@@ -2,7 +2,7 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { DatabaseLocation } from "./database-location.ts";
-import { pagesOf } from "./head-pages.ts";
+import { pagesOf } from "./manifest-pages.ts";
 import { publicKeyIn } from "./session-row.ts";
 import { stampOf } from "./session-tables.ts";
 import type { SessionTables } from "./session-tables.ts";

@@ -5,9 +5,9 @@
  * of years. So no table is altered, the column's index still serves, and a process of 0.3 deletes no such row.
  */
 import * as v from "valibot";
-import { withHeads } from "./head-pages.ts";
+import { withManifests } from "./manifest-pages.ts";
 import type { SessionDatabase } from "./session-database.ts";
-import { storedHeads } from "./session-queries.ts";
+import { storedManifests } from "./session-queries.ts";
 import type { RetentionQueries } from "./session-tables.ts";
 
 const OFFSET = 2 ** 47;
@@ -19,7 +19,7 @@ export const IS_EXPIRED: string = `service = $1 AND expires >= ${LOWEST} AND exp
 const PAGE = 100;
 /** Two queries, so that each reads one range of the index. The second finds sessions that were to be kept forever. */
 const EARLIER = [`< ${LOWEST}`, `> ${HIGHEST}`].map((range) =>
-  withHeads(
+  withManifests(
     `SELECT id, expires FROM aura_sessions WHERE service = $1 AND expires ${range} ORDER BY expires LIMIT ${PAGE}`,
     "expires",
   ),
@@ -56,7 +56,7 @@ export function retentionQueries(
       for (const sql of EARLIER) {
         const rows = await query(sql, [service]);
         if (rows.length > 0)
-          return storedHeads(rows).map((row, at) => ({ ...row, ...v.parse(expiry, rows[at]) }));
+          return storedManifests(rows).map((row, at) => ({ ...row, ...v.parse(expiry, rows[at]) }));
       }
       return [];
     },

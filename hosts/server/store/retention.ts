@@ -1,13 +1,13 @@
 /** Deletes ended sessions after the current retention period. */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { RetentionPeriod } from "./retention-period.ts";
-import type { SessionTables, StoredHead } from "./session-tables.ts";
+import type { SessionTables, StoredManifest } from "./session-tables.ts";
 
 export interface RetentionOptions {
   readonly time: TimeSource;
   readonly period: RetentionPeriod;
   /** Returns `undefined` for a session that this process cannot read. */
-  readonly endOf: (tables: SessionTables, row: StoredHead) => number | undefined;
+  readonly endOf: (tables: SessionTables, row: StoredManifest) => number | undefined;
 }
 
 const CLEANUP_SECONDS = 3600;

@@ -1,13 +1,13 @@
 /** The queries of `SessionTables` that are the same on both databases. */
 import * as v from "valibot";
 import { isBytes, isArrayBuffer } from "../../../dsl/support/built-ins.ts";
-import { withHeads } from "./head-pages.ts";
+import { withManifests } from "./manifest-pages.ts";
 import { STAMP } from "./session-database.ts";
 import type { SessionDatabase } from "./session-database.ts";
 import { STAMP_BYTES } from "./session-tables.ts";
-import type { RetentionQueries, SessionTables, StoredHead } from "./session-tables.ts";
+import type { RetentionQueries, SessionTables, StoredManifest } from "./session-tables.ts";
 
-/** The head comes once, before the entries. */
+/** The manifest comes once, before the entries. */
 const READ = `
   SELECT 0 AS place, version, kind, head AS bytes, NULL AS secrets FROM aura_sessions WHERE service = $1 AND id = $2
   UNION ALL
@@ -32,12 +32,12 @@ const SIZES = `
   FROM aura_sessions s WHERE service = $1`;
 const IDS = "SELECT id FROM aura_sessions WHERE service = $1";
 const NEXT_IDS = "id > $2 ORDER BY id LIMIT $3";
-const LIST = withHeads(`${IDS} AND is_open AND ${NEXT_IDS}`, "id");
+const LIST = withManifests(`${IDS} AND is_open AND ${NEXT_IDS}`, "id");
 /** Materialized, so that the index of due sessions is read, and not all sessions in the order of their ids. */
 const UNSETTLED = `
   WITH ended AS MATERIALIZED (${IDS} AND due IS NOT NULL AND NOT is_open)
-  ${withHeads(`SELECT id FROM ended WHERE ${NEXT_IDS}`, "id")}`;
-const ALL = withHeads(`${IDS} AND ${NEXT_IDS}`, "id");
+  ${withManifests(`SELECT id FROM ended WHERE ${NEXT_IDS}`, "id")}`;
+const ALL = withManifests(`${IDS} AND ${NEXT_IDS}`, "id");
 const KEYS = "SELECT token, id FROM aura_session_seats WHERE token > $2 AND token < $3";
 const KEYS_AT_ONCE = 200;
 const ADD_KEYS = `INSERT INTO aura_session_seats (service, id, token)
@@ -74,7 +74,7 @@ const ids = v.array(v.object({ id: text }));
 const dues = v.array(v.object({ id: text, due: number }));
 const sizes = v.array(v.object({ id: text, size: number }));
 const head = v.object({ id: text, version: number, kind: text, head: bytes });
-const heads = v.array(head);
+const manifests = v.array(head);
 const keyed = v.array(v.looseObject({ token: text, version: v.nullable(number) }));
 const kinds = v.array(v.object({ kind: text, count: number }));
 const kindNames = v.array(v.object({ kind: text }));
@@ -116,12 +116,13 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
       const rows = v.parse(sizes, await query(sql, [service, ...wanted], "hint"));
       return new Map(rows.map(({ id, size }) => [id, size]));
     },
-    list: async (after, limit) => storedHeads(await query(LIST, [service, after, limit])),
-    unsettled: async (after, limit) => storedHeads(await query(UNSETTLED, [service, after, limit])),
-    all: async (after, limit) => storedHeads(await query(ALL, [service, after, limit])),
+    list: async (after, limit) => storedManifests(await query(LIST, [service, after, limit])),
+    unsettled: async (after, limit) =>
+      storedManifests(await query(UNSETTLED, [service, after, limit])),
+    all: async (after, limit) => storedManifests(await query(ALL, [service, after, limit])),
     indexed: async ({ above, below, isReversed, limit }) => {
       const order = isReversed ? "token DESC" : "token";
-      const sql = withHeads(`${KEYS} ORDER BY ${order} LIMIT $4`, order);
+      const sql = withManifests(`${KEYS} ORDER BY ${order} LIMIT $4`, order);
       const rows = await query(sql, [service, service + above, service + below, limit]);
       return v.parse(keyed, rows).map((row) => ({
         key: row.token.slice(service.length),
@@ -154,6 +155,6 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
   };
 }
 
-export function storedHeads(rows: unknown): readonly StoredHead[] {
-  return v.parse(heads, rows);
+export function storedManifests(rows: unknown): readonly StoredManifest[] {
+  return v.parse(manifests, rows);
 }

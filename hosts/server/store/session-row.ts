@@ -9,27 +9,27 @@ import { sameValue } from "../../../runtime/value/canonical.ts";
 import { decode, encode } from "../../../runtime/value/cbor.ts";
 import { binary } from "../../wire/encoding.ts";
 import { readEvents } from "../../wire/ledger.ts";
-import { isOpen, tokensOf } from "../state/head.ts";
-import type { Head } from "../state/head.ts";
+import { isOpen, tokensOf } from "../state/manifest.ts";
+import type { Manifest } from "../state/manifest.ts";
 import { indexKeys } from "../state/lists.ts";
 import { endMark } from "./retention-queries.ts";
 import type { ServerKey } from "./server-keys.ts";
 import { stampOf } from "./session-tables.ts";
-import type { SessionTables, SessionWrite, StoredHead, StoredSeat } from "./session-tables.ts";
-import { decodeHead, encodeHead } from "./stored-head.ts";
+import type { SessionTables, SessionWrite, StoredManifest, StoredSeat } from "./session-tables.ts";
+import { decodeManifest, encodeManifest } from "./stored-manifest.ts";
 
 /** A secret's name, how many of its bytes stay, and the bytes that follow them. `null` erases it. */
 export type SecretEdit = readonly [name: string, kept: number, rest: Uint8Array | null];
 
-/** A new head, and the additions to the log that come with it. */
+/** A new manifest, and the additions to the log that come with it. */
 export interface Revision {
   readonly version: number;
-  readonly head: Head;
+  readonly manifest: Manifest;
   readonly events: readonly SignedEvent[];
   readonly secrets: readonly SecretEdit[];
 }
 
-export interface HeadRow extends Pick<Revision, "version" | "head"> {
+export interface ManifestRow extends Pick<Revision, "version" | "manifest"> {
   readonly id: string;
   /** As `SessionRecord.users`. */
   readonly users?: ReadonlyMap<string, unknown>;
@@ -39,10 +39,11 @@ export interface WriteOptions {
   readonly due: number;
   /** The secrets of earlier writes are removed: none is left, or this write has them all. */
   readonly erasesSecrets: boolean;
-  /** The stored head, unless the session is new. */
-  readonly before: Head | undefined;
+  /** The stored manifest, unless the session is new. */
+  readonly before: Manifest | undefined;
 }
 
+/** These names are authenticated with the ciphertext. `head` is the stored name of the manifest. */
 type Part = "head" | "events" | "secrets";
 
 const LIMITS = { maxBytes: 2 ** 30, maxDepth: 3 };
@@ -70,11 +71,11 @@ export class SessionRow {
   readonly tables: SessionTables;
   readonly id: string;
   readonly key: ServerKey;
-  /** The head that was last read with its log, or written. */
-  #known: { readonly head: Head; readonly stamp: Uint8Array } | undefined;
-  /** Identifies the latest write by its events, if it had any, since another process may soon replace its head. */
+  /** The manifest that was last read with its log, or written. */
+  #known: { readonly manifest: Manifest; readonly stamp: Uint8Array } | undefined;
+  /** Identifies the latest write by its events, if it had any, since another process may soon replace its manifest. */
   #writeStamp: Uint8Array | undefined;
-  /** The stored seats, if this object has written them. An earlier release may have stored others for the same head. */
+  /** The stored seats, if this object has written them. An earlier release may have stored others for the same manifest. */
   #seats: readonly StoredSeat[] | undefined;
 
   constructor(tables: SessionTables, id: string, key: ServerKey) {
@@ -85,17 +86,17 @@ export class SessionRow {
 
   /** Returns false if another write has taken the version, or another session the room. */
   async write(
-    { version, head, events, secrets }: Revision,
+    { version, manifest, events, secrets }: Revision,
     options: WriteOptions,
   ): Promise<boolean> {
     const { due, erasesSecrets, before } = options;
-    const seats = this.#seatsOf(head);
-    const changes = this.#seatChanges(seats, head, before);
+    const seats = this.#seatsOf(manifest);
+    const changes = this.#seatChanges(seats, manifest, before);
     const seal = (part: Part, bytes: Uint8Array): Uint8Array =>
       sealAtRest(bytes, this.key.vault, this.#place(part, version), random);
     const list = (part: Part, items: readonly unknown[]): Uint8Array | undefined =>
       items.length === 0 ? undefined : seal(part, encode(items));
-    const sealed = seal("head", encodeHead(head));
+    const sealed = seal("head", encodeManifest(manifest));
     const sealedEvents = list(
       "events",
       events.map(({ bytes }) => bytes),
@@ -104,20 +105,20 @@ export class SessionRow {
       id: this.id,
       version,
       replaces: this.#known?.stamp,
-      kind: kindOf(head.digest, this.key),
-      room: head.room && roomHash(head.room.name),
-      session: head.session,
-      isOpen: isOpen(head),
+      kind: kindOf(manifest.digest, this.key),
+      room: manifest.room && roomHash(manifest.room.name),
+      session: manifest.session,
+      isOpen: isOpen(manifest),
       due: due === Infinity ? undefined : due,
-      expires: head.reportedAt === undefined ? undefined : endMark(head.reportedAt),
+      expires: manifest.reportedAt === undefined ? undefined : endMark(manifest.reportedAt),
       head: sealed,
       events: sealedEvents,
-      secrets: head.isErased === true ? undefined : list("secrets", secrets),
+      secrets: manifest.isErased === true ? undefined : list("secrets", secrets),
       erasesSecrets,
       ...changes,
     });
     if (!isWritten) return false;
-    this.#known = { head, stamp: stampOf(sealed) };
+    this.#known = { manifest, stamp: stampOf(sealed) };
     if (changes.seats !== undefined) this.#seats = seats;
     this.#writeStamp = stampOf(sealedEvents ?? sealed);
     return true;
@@ -137,7 +138,9 @@ export class SessionRow {
       return sameValue(stampOf(row.head), known?.stamp) ? "current" : "lost";
     if (publicKeyIn(row.kind) !== this.key.publicKey) return "lost";
     const revision = this.revisionOf(row);
-    return known === undefined || isSameSession(known.head, revision.head) ? revision : "lost";
+    return known === undefined || isSameSession(known.manifest, revision.manifest)
+      ? revision
+      : "lost";
   }
 
   /** As `SessionRecord.delete`. */
@@ -147,42 +150,44 @@ export class SessionRow {
 
   /** @throws ProtocolError `Storage` for a damaged session */
   revisionOf(row: NonNullable<Awaited<ReturnType<SessionTables["read"]>>>): Revision {
-    const head = this.headOf(row);
+    const manifest = this.manifestOf(row);
     // Entries that a later one has replaced may not be deleted yet.
-    const entries = row.entries.filter(({ version }) => version >= (head.dropped?.version ?? 0));
+    const entries = row.entries.filter(
+      ({ version }) => version >= (manifest.dropped?.version ?? 0),
+    );
     const all = <Item>(part: "events" | "secrets", shape: v.GenericSchema<Item[]>): Item[] =>
       entries.flatMap(({ version, [part]: bytes }) =>
         bytes === undefined ? [] : v.parse(shape, decode(this.#open(part, version, bytes), LIMITS)),
       );
     const events = readEvents(all("events", eventList));
     const secrets = all("secrets", editList);
-    this.#known = { head, stamp: stampOf(row.head) };
+    this.#known = { manifest, stamp: stampOf(row.head) };
     this.#seats = undefined;
-    return { version: row.version, head, events, secrets };
+    return { version: row.version, manifest, events, secrets };
   }
 
-  headOf({ version, head }: StoredHead): Head {
-    return decodeHead(this.#open("head", version, head));
+  manifestOf({ version, head }: StoredManifest): Manifest {
+    return decodeManifest(this.#open("head", version, head));
   }
 
   /** A family has several index keys for each member, of which an answer changes few. */
   #seatChanges(
     seats: readonly StoredSeat[],
-    head: Head,
-    before: Head | undefined,
+    manifest: Manifest,
+    before: Manifest | undefined,
   ): Pick<SessionWrite, "seats" | "unseated"> {
     if (before === undefined) return { seats };
     const stored = this.#seats ?? this.#seatsOf(before);
     const added = without(seats, stored);
     const removed = without(stored, seats);
     if (added.length + removed.length === 0) return { seats: undefined };
-    if (this.#seats === undefined || !isOpen(head)) return { seats };
+    if (this.#seats === undefined || !isOpen(manifest)) return { seats };
     return { seats: added, unseated: removed.map(({ token }) => token) };
   }
 
-  #seatsOf(head: Head): readonly StoredSeat[] {
-    const keys = indexKeys(this.id, head).map((key) => this.tables.service + key);
-    return [...tokensOf(head), ...keys.map((token) => ({ token, owner: undefined }))];
+  #seatsOf(manifest: Manifest): readonly StoredSeat[] {
+    const keys = indexKeys(this.id, manifest).map((key) => this.tables.service + key);
+    return [...tokensOf(manifest), ...keys.map((token) => ({ token, owner: undefined }))];
   }
 
   #open(part: Part, version: number, sealed: Uint8Array): Uint8Array {
@@ -209,7 +214,7 @@ function without(seats: readonly StoredSeat[], others: readonly StoredSeat[]): S
 }
 
 /** False if the session was deleted, and another has taken its id. A write by version 0.2 drops `order`. */
-function isSameSession(earlier: Head, later: Head): boolean {
+function isSameSession(earlier: Manifest, later: Manifest): boolean {
   return (
     earlier.since === later.since &&
     earlier.order === (later.order ?? earlier.order) &&

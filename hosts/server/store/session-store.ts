@@ -1,9 +1,9 @@
 /** Where a service keeps its sessions: in memory, or in the tables of SQLite or PostgreSQL. */
-import type { Head } from "../state/head.ts";
+import type { Manifest } from "../state/manifest.ts";
 import type { Refusal } from "../state/refusals.ts";
 import type { StoreTraits } from "../state/terms.ts";
 import type { ServerKey } from "./server-keys.ts";
-import type { HeadRow, Revision, WriteOptions } from "./session-row.ts";
+import type { ManifestRow, Revision, WriteOptions } from "./session-row.ts";
 import type { KeyRange } from "./session-tables.ts";
 
 export const CLOSED = {
@@ -27,7 +27,7 @@ export interface SessionStore {
   /** The record of a new session, unless the id is known to be taken. Nothing is stored until its first write. */
   create(id: string): Promise<SessionRecord | undefined>;
   load(id: string): Promise<LoadedSession | undefined>;
-  head(id: string): Promise<HeadRow | undefined>;
+  manifest(id: string): Promise<ManifestRow | undefined>;
   /** The id of the session with this seat, of this room's open session, or of this session on the ledger. */
   find(by: "token" | "room" | "session", value: string): Promise<string | undefined>;
   /**
@@ -38,7 +38,7 @@ export interface SessionStore {
   /** Resolves once the index has the sessions of earlier releases too. */
   indexEarlier(): Promise<void>;
   /** The open and the stalled sessions. One that ends meanwhile may come twice. */
-  active(): AsyncIterable<HeadRow>;
+  active(): AsyncIterable<ManifestRow>;
   /** Why the session of this token has ended, if the store has kept only that. */
   endingOf(token: string): Refusal | undefined;
   /** Deletes the sessions of a key that is not among `keys`, and returns their number. */
@@ -49,7 +49,7 @@ export interface SessionStore {
 }
 
 /** A session's content at one version, for reading. */
-export interface StoredSession extends Pick<Revision, "head" | "events"> {
+export interface StoredSession extends Pick<Revision, "manifest" | "events"> {
   readonly record: SessionRecord;
   /** Until the session's end erases it. */
   readonly sealingSecret: Uint8Array | undefined;
@@ -62,7 +62,7 @@ export interface LoadedSession {
 
 export interface IndexEntry {
   readonly key: string;
-  readonly row: HeadRow | undefined;
+  readonly row: ManifestRow | undefined;
 }
 
 /** One session in its store. */
@@ -70,7 +70,7 @@ export interface SessionRecord {
   readonly id: string;
   readonly key: ServerKey;
   readonly store: StoreTraits;
-  /** The values that `authenticate` returned, by the client's id. A durable store has snapshots in the head instead. */
+  /** The values that `authenticate` returned, by the client's id. A durable store has snapshots in the manifest instead. */
   readonly users: Map<string, unknown>;
   /** The writes after this version. `lost` if the session was deleted or set back. */
   read(after: number): Promise<Revision | "current" | "lost">;
@@ -87,6 +87,6 @@ export interface SessionRecord {
 }
 
 export interface RecordWriteOptions extends WriteOptions {
-  /** What a client that returns after the head's ending is told. */
-  readonly refusal: (head: Head) => Refusal | undefined;
+  /** What a client that returns after the manifest's ending is told. */
+  readonly refusal: (manifest: Manifest) => Refusal | undefined;
 }

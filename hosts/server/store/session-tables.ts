@@ -1,10 +1,10 @@
-/** How a server's sessions are stored. Each has a head, which every write replaces, and a log, to which a write may add. */
+/** How a server's sessions are stored. Each has a manifest, which every write replaces, and a log, to which a write may add. */
 
 /** The version that listeners get for a session that has been deleted. */
 export const DELETED = 0;
 export const STAMP_BYTES = 32;
 
-/** Identifies one write by the random nonce in its head. Versions cannot, because they repeat if a deleted session's id is used again. */
+/** Identifies one write by the random nonce in its manifest. Versions cannot, because they repeat if a deleted session's id is used again. */
 export function stampOf(head: Uint8Array): Uint8Array {
   return head.slice(0, STAMP_BYTES);
 }
@@ -14,7 +14,7 @@ export interface SessionWrite {
   readonly id: string;
   /** 1 creates the session. Any other write takes effect only if the stored version is one less. */
   readonly version: number;
-  /** If given, the write takes effect only if the stored head has this stamp. */
+  /** If given, the write takes effect only if the stored manifest has this stamp. */
   readonly replaces?: Uint8Array | undefined;
   /** The protocol's version and the server's key. A process runs only sessions of the kinds that it has. */
   readonly kind: string;
@@ -28,6 +28,7 @@ export interface SessionWrite {
   readonly due: number | undefined;
   /** The `endMark` of the time at which the session ended. */
   readonly expires: number | undefined;
+  /** The encrypted manifest, named after its database column. */
   readonly head: Uint8Array;
   /** These two are added to the log, under the write's version. */
   readonly events: Uint8Array | undefined;
@@ -47,10 +48,11 @@ export interface StoredSeat {
   readonly owner: string | undefined;
 }
 
-export interface StoredHead {
+export interface StoredManifest {
   readonly id: string;
   readonly version: number;
   readonly kind: string;
+  /** The encrypted manifest, named after its database column. */
   readonly head: Uint8Array;
 }
 
@@ -69,9 +71,9 @@ export interface KeyRange {
 }
 
 /** An index key, with its session unless that was deleted without its keys. */
-export interface KeyedHead {
+export interface KeyedManifest {
   readonly key: string;
-  readonly row: StoredHead | undefined;
+  readonly row: StoredManifest | undefined;
 }
 
 export interface DueSession {
@@ -92,7 +94,7 @@ export interface TablesListener {
 
 export interface RetentionQueries {
   /** A page of the sessions that an earlier release has ended, each with the time at which that would delete it. */
-  readonly undated: () => Promise<readonly (StoredHead & { readonly expires: number })[]>;
+  readonly undated: () => Promise<readonly (StoredManifest & { readonly expires: number })[]>;
   /** Stores when the sessions of such a page have ended. */
   readonly date: (
     sessions: readonly { readonly id: string; readonly end: number }[],
@@ -115,14 +117,14 @@ export interface SessionTables extends RetentionQueries {
   readonly opening: string;
   /** Atomic, and durable when it resolves. Returns false, having changed nothing, if the version or the room is taken. */
   readonly write: (write: SessionWrite) => Promise<boolean>;
-  /** The head, and the entries of the versions above `after`, in order and from one snapshot. */
+  /** The manifest, and the entries of the versions above `after`, in order and from one snapshot. */
   readonly read: (
     id: string,
     after: number,
-  ) => Promise<(StoredHead & { readonly entries: readonly StoredEntry[] }) | undefined>;
-  /** Deletes the entries of the versions below `version`. With a stamp, only if that version's events or the head have it. */
+  ) => Promise<(StoredManifest & { readonly entries: readonly StoredEntry[] }) | undefined>;
+  /** Deletes the entries of the versions below `version`. With a stamp, only if that version's events or the manifest have it. */
   readonly truncate: (id: string, version: number, stamp?: Uint8Array) => Promise<void>;
-  /** Deletes a session with its log and seats, as durably as a write. Returns false unless its head has this stamp. */
+  /** Deletes a session with its log and seats, as durably as a write. Returns false unless its manifest has this stamp. */
   readonly delete: (id: string, stamp: Uint8Array) => Promise<boolean>;
   /** The id of the session with this seat, of this room's open session, or of the session with this id on the ledger. */
   readonly find: (by: "token" | "room" | "session", value: string) => Promise<string | undefined>;
@@ -134,14 +136,14 @@ export interface SessionTables extends RetentionQueries {
   ) => Promise<readonly DueSession[]>;
   /** The stored bytes of each of a few sessions, with its log. */
   readonly sizes: (ids: readonly string[]) => Promise<ReadonlyMap<string, number>>;
-  /** A page of the open sessions, ordered by id. Large heads end a page before its limit, as `head-pages.ts` defines. */
-  readonly list: (after: string, limit: number) => Promise<readonly StoredHead[]>;
+  /** A page of the open sessions, ordered by id. Large manifests end a page before its limit, as `manifest-pages.ts` defines. */
+  readonly list: (after: string, limit: number) => Promise<readonly StoredManifest[]>;
   /** The same for those that have ended and still need a process. */
   readonly unsettled: SessionTables["list"];
   /** The same for all sessions. */
   readonly all: SessionTables["list"];
   /** A page of the keys in a range, in order. */
-  readonly indexed: (range: KeyRange) => Promise<readonly KeyedHead[]>;
+  readonly indexed: (range: KeyRange) => Promise<readonly KeyedManifest[]>;
   /** Adds index keys to the sessions that exist and lack them. */
   readonly addKeys: (
     keys: readonly { readonly id: string; readonly key: string }[],

@@ -9,18 +9,18 @@ import type { DatabaseConnection } from "../../database/connection.ts";
 import { PartyLedger } from "../../wire/ledger.ts";
 import { SERVER } from "../../wire/roles.ts";
 import { partiesOf } from "../state/gathering.ts";
-import type { Head } from "../state/head.ts";
-import { pagesOf } from "./head-pages.ts";
+import type { Manifest } from "../state/manifest.ts";
+import { pagesOf } from "./manifest-pages.ts";
 import { openReadOnly, readOnlyTables } from "./read-only-database.ts";
 import { folderKey, sharedKey } from "./server-keys.ts";
 import type { ServerKey } from "./server-keys.ts";
 import { SELECT_VERSION, refuseNewerSchema } from "./session-database.ts";
-import { storedHeads } from "./session-queries.ts";
+import { storedManifests } from "./session-queries.ts";
 import { SessionRow, publicKeyIn, roomHash, startedId } from "./session-row.ts";
-import type { HeadRow, Revision } from "./session-row.ts";
-import type { SessionTables, StoredHead } from "./session-tables.ts";
+import type { ManifestRow, Revision } from "./session-row.ts";
+import type { SessionTables, StoredManifest } from "./session-tables.ts";
 
-const HEADS = "SELECT id, version, kind, head FROM aura_sessions WHERE service = $1";
+const MANIFESTS = "SELECT id, version, kind, head FROM aura_sessions WHERE service = $1";
 const NEXT_SERVICE =
   "SELECT service FROM aura_sessions WHERE service > $1 ORDER BY service LIMIT 1";
 const KINDS = `
@@ -47,7 +47,7 @@ export interface KeyCount {
 }
 
 export interface StoredSession {
-  readonly head: Head;
+  readonly manifest: Manifest;
   /** Absent until the session has begun. */
   readonly receipt: Receipt | undefined;
 }
@@ -104,7 +104,7 @@ export class ServiceReader {
    *
    * @param scope `active` leaves out those that have ended and need no process
    */
-  async *sessions(scope: "all" | "active"): AsyncGenerator<HeadRow | ProtocolError> {
+  async *sessions(scope: "all" | "active"): AsyncGenerator<ManifestRow | ProtocolError> {
     const { all, unsettled, list } = this.#tables;
     for (const query of scope === "all" ? [all] : [unsettled, list])
       for await (const page of pagesOf(query)) for (const row of page) yield this.#decrypted(row);
@@ -123,7 +123,7 @@ export class ServiceReader {
   /** The tables have only a hash of the name, so it is unknown until some session has begun. */
   async protocol(): Promise<string | undefined> {
     for await (const row of this.sessions("all")) {
-      if (row instanceof ProtocolError || row.head.isOpened !== true) continue;
+      if (row instanceof ProtocolError || row.manifest.isOpened !== true) continue;
       // Another session may be undamaged.
       const [first] = (await this.#revision(row.id).catch(() => undefined))?.events ?? [];
       const record = first && readRecord(first);
@@ -134,12 +134,16 @@ export class ServiceReader {
 
   /** The rows with this id of the application, this open room, or this beginning of a row's or a ledger's id. */
   async find(name: string): Promise<readonly string[]> {
-    const [started] = await this.#heads(`${HEADS} AND id = $2`, startedId(name));
+    const [started] = await this.#manifests(`${MANIFESTS} AND id = $2`, startedId(name));
     const exact = started?.id ?? (await this.#tables.find("room", roomHash(name)));
     if (exact !== undefined) return [exact];
     if (name.length < MIN_PREFIX || !/^[\da-f]+$/.test(name)) return [];
-    const by = (column: string): Promise<readonly StoredHead[]> =>
-      this.#heads(`${HEADS} AND ${column} >= $2 AND ${column} < $3 LIMIT 5`, name, `${name}~`);
+    const by = (column: string): Promise<readonly StoredManifest[]> =>
+      this.#manifests(
+        `${MANIFESTS} AND ${column} >= $2 AND ${column} < $3 LIMIT 5`,
+        name,
+        `${name}~`,
+      );
     return [...new Set([...(await by("id")), ...(await by("session"))].map(({ id }) => id))];
   }
 
@@ -147,12 +151,13 @@ export class ServiceReader {
   async read(id: string): Promise<StoredSession | undefined> {
     const revision = await this.#revision(id);
     if (revision === undefined) return undefined;
-    const { head, events, key } = revision;
-    if (head.isOpened !== true || head.session === undefined) return { head, receipt: undefined };
-    const party = new PartyLedger(partiesOf(head, key.signing.publicKey), SERVER);
-    party.ledger.hasGaps = head.dropped !== undefined;
+    const { manifest, events, key } = revision;
+    if (manifest.isOpened !== true || manifest.session === undefined)
+      return { manifest, receipt: undefined };
+    const party = new PartyLedger(partiesOf(manifest, key.signing.publicKey), SERVER);
+    party.ledger.hasGaps = manifest.dropped !== undefined;
     for (const event of events) party.restore(event.bytes);
-    return { head, receipt: makeReceipt(party.ledger, head.session) };
+    return { manifest, receipt: makeReceipt(party.ledger, manifest.session) };
   }
 
   async #revision(id: string): Promise<(Revision & { readonly key: ServerKey }) | undefined> {
@@ -162,23 +167,26 @@ export class ServiceReader {
     return { ...new SessionRow(this.#tables, id, key).revisionOf(row), key };
   }
 
-  async #heads(
+  async #manifests(
     sql: string,
     ...parameters: readonly (string | number)[]
-  ): Promise<readonly StoredHead[]> {
-    return storedHeads(await this.#database.query(sql, [this.#tables.service, ...parameters]));
+  ): Promise<readonly StoredManifest[]> {
+    return storedManifests(await this.#database.query(sql, [this.#tables.service, ...parameters]));
   }
 
-  #decrypted(row: StoredHead): HeadRow | ProtocolError {
+  #decrypted(row: StoredManifest): ManifestRow | ProtocolError {
     try {
-      return { ...row, head: new SessionRow(this.#tables, row.id, this.#keyOf(row)).headOf(row) };
+      return {
+        ...row,
+        manifest: new SessionRow(this.#tables, row.id, this.#keyOf(row)).manifestOf(row),
+      };
     } catch (error) {
       if (error instanceof ProtocolError) return error;
       throw error;
     }
   }
 
-  #keyOf({ kind }: StoredHead): ServerKey {
+  #keyOf({ kind }: StoredManifest): ServerKey {
     const key = this.#keys.find(({ publicKey }) => publicKey === publicKeyIn(kind));
     if (key !== undefined) return key;
     throw new ProtocolError({

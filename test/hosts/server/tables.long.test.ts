@@ -3,7 +3,7 @@ import { existsSync, readFileSync, readdirSync, symlinkSync, writeFileSync } fro
 import { join } from "node:path";
 import Sqlite from "libsql";
 import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { indexPagesOf, pagesOf } from "../../../hosts/server/store/head-pages.ts";
+import { indexPagesOf, pagesOf } from "../../../hosts/server/store/manifest-pages.ts";
 import { openSessionTables } from "../../../hosts/server/store/open-tables.ts";
 import { endMark } from "../../../hosts/server/store/retention-queries.ts";
 import type { SessionWrite } from "../../../hosts/server/store/session-tables.ts";

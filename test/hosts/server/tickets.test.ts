@@ -1,6 +1,6 @@
-/** Which tickets stay in a head that takes answers without end. */
+/** Which tickets stay in a manifest that takes answers without end. */
 import { expect, it } from "vitest";
-import type { Inbox } from "../../../hosts/server/state/head.ts";
+import type { Inbox } from "../../../hosts/server/state/manifest.ts";
 import { EMPTY_INBOX, withAnswer, withTaken } from "../../../hosts/server/state/inbox.ts";
 import { TICKET_BYTES } from "../../../hosts/server/state/tickets.ts";
 

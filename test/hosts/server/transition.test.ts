@@ -1,7 +1,7 @@
 /** The state machine of a served session, on plain data. */
 import { describe, expect, it } from "vitest";
-import { dueSince, withEnding } from "../../../hosts/server/state/head.ts";
-import type { Head } from "../../../hosts/server/state/head.ts";
+import { dueSince, withEnding } from "../../../hosts/server/state/manifest.ts";
+import type { Manifest } from "../../../hosts/server/state/manifest.ts";
 import { needingRoles, released, withLease } from "../../../hosts/server/state/lease.ts";
 import { phaseOf } from "../../../hosts/server/state/phase.ts";
 import { withEvents, withSaveBegun, withSaveDone } from "../../../hosts/server/state/progress.ts";
@@ -28,7 +28,7 @@ const CLIENTS = {
   silenceTime: Infinity,
 } as const;
 
-const opening: Head = {
+const opening: Manifest = {
   digest: "",
   since: NOW,
   activeAt: NOW,
@@ -67,20 +67,20 @@ const finished: FinishedRoles = {
   },
 };
 
-function next(head: Head, given: Partial<Report> = {}, now = NOW, terms = TERMS) {
+function next(manifest: Manifest, given: Partial<Report> = {}, now = NOW, terms = TERMS) {
   const report: Report = {
     roles: undefined,
     residency: "resident",
-    stored: head,
+    stored: manifest,
     replica: "clean",
-    leaseEnd: head.lease?.holder === terms.holder ? head.lease.until : undefined,
+    leaseEnd: manifest.lease?.holder === terms.holder ? manifest.lease.until : undefined,
     clients: CLIENTS,
     isInUse: false,
     isNotifying: false,
     ...given,
   };
-  const result = transition(Object.freeze(head), report, terms, now);
-  return { ...result, phase: phaseOf(result.head) };
+  const result = transition(Object.freeze(manifest), report, terms, now);
+  return { ...result, phase: phaseOf(result.manifest) };
 }
 
 describe("the phases", () => {
@@ -89,9 +89,9 @@ describe("the phases", () => {
     expect([opening, due, saving].map(phaseOf)).toEqual(["opening", "running", "saving"]);
     const ending = next(withSaveDone(saving), { roles: finished });
     expect(ending).toMatchObject({ phase: "ending", commands: ["concludeRoles"] });
-    expect(next(ending.head, { roles: { ...finished, stage: "concluded" } })).toMatchObject({
+    expect(next(ending.manifest, { roles: { ...finished, stage: "concluded" } })).toMatchObject({
       phase: "ended",
-      head: { isCompleted: true, wake: undefined },
+      manifest: { isCompleted: true, wake: undefined },
       commands: ["release", "leave"],
     });
   });
@@ -114,26 +114,26 @@ describe("the phases", () => {
       roles: { ...idle, stage: "failed", cause: "down", before: held },
     });
     expect(stalled).toMatchObject({ phase: "stalled", commands: ["reportStall", "stopRoles"] });
-    const { wakeAt } = next(stalled.head);
-    const attempt = next(withLease(stalled.head, TERMS, wakeAt), {}, wakeAt);
+    const { wakeAt } = next(stalled.manifest);
+    const attempt = next(withLease(stalled.manifest, TERMS, wakeAt), {}, wakeAt);
     expect(attempt).toMatchObject({ phase: "running", commands: ["commit"] });
-    expect(next(attempt.head, { stored: stalled.head }, wakeAt).commands).toEqual([]);
-    expect(next(attempt.head, {}, wakeAt).commands).toEqual(["startRoles"]);
-    expect(dueSince(attempt.head, wakeAt)).toBe(NOW);
+    expect(next(attempt.manifest, { stored: stalled.manifest }, wakeAt).commands).toEqual([]);
+    expect(next(attempt.manifest, {}, wakeAt).commands).toEqual(["startRoles"]);
+    expect(dueSince(attempt.manifest, wakeAt)).toBe(NOW);
   });
 
   it("stall an ended session whose undo fails", () => {
     const roles = { ...finished, stage: "concluded", debt: { since: NOW, cause: "503" } } as const;
     expect(next(held, { roles })).toMatchObject({
       phase: "stalled",
-      head: { reportedAt: NOW, stall: { cause: "503", retryAt: NOW + 60 } },
+      manifest: { reportedAt: NOW, stall: { cause: "503", retryAt: NOW + 60 } },
     });
   });
 
   it("show a replay that hangs, without leaving running", () => {
     const hung = next(held, { roles: { ...acting, hang: "Quote" } });
-    expect(hung).toMatchObject({ phase: "running", head: { stall: { cause: "Quote" } } });
-    expect(next(hung.head, { roles: acting }).head.stall).toBeUndefined();
+    expect(hung).toMatchObject({ phase: "running", manifest: { stall: { cause: "Quote" } } });
+    expect(next(hung.manifest, { roles: acting }).manifest.stall).toBeUndefined();
   });
 
   it("let the earlier of save and a cancellation win", () => {
@@ -146,7 +146,7 @@ describe("the commands", () => {
   const other = withLease(due, { ...TERMS, holder: "there" }, NOW);
   const polling = { ...CLIENTS, backlog: "polling" } as const;
 
-  it.each<[string, Head, Partial<Report>, string[]]>([
+  it.each<[string, Manifest, Partial<Report>, string[]]>([
     ["store a claim before the roles start", due, {}, ["commit"]],
     ["start the roles under the lease", held, {}, ["startRoles"]],
     ["leave a session to its holder", other, {}, ["leave"]],
@@ -186,46 +186,48 @@ describe("the commands", () => {
       ["release", "leave"],
     ],
     ["start nothing in a shutdown", held, { residency: "closing" }, ["release", "leave"]],
-  ])("%s", (_, head, report, commands) => {
-    expect(next(head, report).commands).toEqual(commands);
+  ])("%s", (_, manifest, report, commands) => {
+    expect(next(manifest, report).commands).toEqual(commands);
   });
 
   it("keep idle roles in memory without a durable store", () => {
-    const head = withLease(due, IN_MEMORY, NOW);
-    expect(next(head, { roles: idle, replica: "dirty" }, NOW, IN_MEMORY).commands).toEqual([
+    const manifest = withLease(due, IN_MEMORY, NOW);
+    expect(next(manifest, { roles: idle, replica: "dirty" }, NOW, IN_MEMORY).commands).toEqual([
       "commit",
     ]);
   });
 
   it("renew the lease of a running action after a third of its time", () => {
     expect(next(held, { roles: acting }).wakeAt).toBe(NOW + 3);
-    expect(next(held, { roles: acting }, NOW + 3).head.lease?.until).toBe(NOW + 12);
-    expect(next(held, { roles: acting, replica: "busy" }, NOW + 3).head.lease?.until).toBe(
+    expect(next(held, { roles: acting }, NOW + 3).manifest.lease?.until).toBe(NOW + 12);
+    expect(next(held, { roles: acting, replica: "busy" }, NOW + 3).manifest.lease?.until).toBe(
       NOW + 12,
     );
   });
 });
 
 it("dates the server's lateness from the first timer or input", () => {
-  const { head } = next(held, { roles: idle });
-  const heads = [head, needingRoles(head, 3000), needingRoles(head, 7000)];
-  expect(heads.map((each) => dueSince(each, 9000))).toEqual([5000, 3000, 5000]);
+  const { manifest } = next(held, { roles: idle });
+  const manifests = [manifest, needingRoles(manifest, 3000), needingRoles(manifest, 7000)];
+  expect(manifests.map((each) => dueSince(each, 9000))).toEqual([5000, 3000, 5000]);
 });
 
 describe("after another process's cancellation has won the write", () => {
   it("the release still records the roles' side effect", () => {
-    const { head: last } = next(held, { roles: { ...idle, hasActed: true } });
+    const { manifest: last } = next(held, { roles: { ...idle, hasActed: true } });
     expect(released(cancel(held), last, TERMS)).toMatchObject({ hasActed: true, lease: undefined });
   });
 
   it("an earlier failure of undo is not its last attempt", () => {
     const roles = { ...finished, stage: "concluded", debt: { since: NOW, cause: "503" } } as const;
-    expect(next({ ...held, lastTry: "undo" }, { roles, stored: held }).head.lastTry).toBe("undo");
+    expect(next({ ...held, lastTry: "undo" }, { roles, stored: held }).manifest.lastTry).toBe(
+      "undo",
+    );
   });
 });
 
 it("forgets a crash once the session rests, also if its roles did not have to run", () => {
   const crashed = { ...held, crashes: 1 };
-  expect(next({ ...crashed, wake: 5000 }).head.crashes).toBeUndefined();
-  expect(next(crashed, { residency: "closing" }).head.crashes).toBe(1);
+  expect(next({ ...crashed, wake: 5000 }).manifest.crashes).toBeUndefined();
+  expect(next(crashed, { residency: "closing" }).manifest.crashes).toBe(1);
 });

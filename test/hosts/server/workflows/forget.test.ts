@@ -209,13 +209,13 @@ describe.each(STORES)("forget with a store on %s", (store, test) => {
     const tables = found(cluster.first.machine.tables);
     const stale = new SessionRow(tables, startedId("taxi"), serverKey(secretKey));
     await service.start(taxi);
-    const { version, head } = stale.revisionOf(found(await tables.read(stale.id, 0)));
+    const { version, manifest } = stale.revisionOf(found(await tables.read(stale.id, 0)));
     await service.cancel("taxi");
     await service.forget("taxi");
     await service.start(taxi);
     expect(await tables.read(stale.id, 0)).toMatchObject({ version });
-    const revision = { version: version + 1, head, events: [], secrets: [] };
-    const options = { due: 0, expires: undefined, erasesSecrets: false, before: head };
+    const revision = { version: version + 1, manifest, events: [], secrets: [] };
+    const options = { due: 0, expires: undefined, erasesSecrets: false, before: manifest };
     expect([
       await stale.write(revision, options),
       await stale.delete(),

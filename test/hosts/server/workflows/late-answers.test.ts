@@ -4,7 +4,7 @@ import { stateOf } from "../../../../cli/sessions/entry.ts";
 import { ask } from "../../../../hosts/server/index.ts";
 import { hasTurn, withTurn, withoutTurn } from "../../../../hosts/server/state/turn-set.ts";
 import type { TurnSet } from "../../../../hosts/server/state/turn-set.ts";
-import * as heads from "../../../../hosts/server/store/stored-head.ts";
+import * as manifests from "../../../../hosts/server/store/stored-manifest.ts";
 import { checkout } from "../../../contracts/payments/generated/checkout.protocol.ts";
 import { deposit } from "../../../contracts/payments/generated/deposit.protocol.ts";
 import { pool } from "../../../contracts/payments/generated/pool.protocol.ts";
@@ -214,9 +214,9 @@ it("counts a session as stalled in `aura sessions` while a late payment's undo f
   const { undo, pay, cancel } = await shop("SQLite");
   await cancel();
   undo.mockImplementation(down);
-  const encoding = vi.spyOn(heads, "encodeHead");
+  const encoding = vi.spyOn(manifests, "encodeManifest");
   await pay("a");
-  const states = encoding.mock.calls.map(([head]) => stateOf(head));
+  const states = encoding.mock.calls.map(([manifest]) => stateOf(manifest));
   encoding.mockRestore();
   expect(states.at(-1)).toBe("stalled");
 });
@@ -265,15 +265,15 @@ it.each([
   [[], 2 * DAY, { undone: ["b"], reported: [] }],
   [["a"], 2 * DAY, { undone: [], reported: [] }],
 ])("judges a head of version 0.3 that has taken %j, after %i s", async (keys, age, expected) => {
-  const { encodeHead } = heads;
+  const { encodeManifest } = manifests;
   const added = new Set(["taken", "once", "missed", "refused", "unused"]);
   const old = vi
-    .spyOn(heads, "encodeHead")
-    .mockImplementation((head) =>
-      encodeHead(
-        JSON.parse(JSON.stringify(head), (name, value: unknown) =>
+    .spyOn(manifests, "encodeManifest")
+    .mockImplementation((manifest) =>
+      encodeManifest(
+        JSON.parse(JSON.stringify(manifest), (name, value: unknown) =>
           added.has(name) ? undefined : value,
-        ) as typeof head,
+        ) as typeof manifest,
       ),
     );
   const { office, cluster, pay, settled } = await shop("SQLite");

@@ -2,9 +2,9 @@
 import { describe, expect, it } from "vitest";
 import { ask } from "../../../../hosts/server/index.ts";
 import type { ServedPrompt, WorkflowService } from "../../../../hosts/server/index.ts";
-import type { Head } from "../../../../hosts/server/state/head.ts";
+import type { Manifest } from "../../../../hosts/server/state/manifest.ts";
 import { reassigned } from "../../../../hosts/server/state/reassignments.ts";
-import { decodeHead, encodeHead } from "../../../../hosts/server/store/stored-head.ts";
+import { decodeManifest, encodeManifest } from "../../../../hosts/server/store/stored-manifest.ts";
 import { haggle } from "../../../contracts/haggle/generated/haggle.protocol.ts";
 import { lease } from "../../../contracts/haggle/generated/lease.protocol.ts";
 import { expense } from "../../../contracts/office/generated/expense.protocol.ts";
@@ -384,7 +384,7 @@ describe.each(ANY_STORE)("a reassignment on %s", (store, test) => {
 describe("a stored head", () => {
   const ann = { role: "agent", isMember: false, owner: "ann", user: '"ann"', party: "server" };
   const start = { id: "s", params: "", fingerprint: "", users: [ann] };
-  const started: Head = {
+  const started: Manifest = {
     digest: "",
     since: 0,
     serverRoles: ["agent"],
@@ -393,23 +393,24 @@ describe("a stored head", () => {
     isDone: false,
     start,
   };
-  const move = (head: Head | string, from: string, to: string) =>
-    typeof head === "string"
-      ? head
-      : reassigned(head, { from, to: { owner: to, user: `"${to}"` }, at: 0 });
-  const jsonOf = (head: Head): unknown => JSON.parse(new TextDecoder().decode(encodeHead(head)));
+  const move = (manifest: Manifest | string, from: string, to: string) =>
+    typeof manifest === "string"
+      ? manifest
+      : reassigned(manifest, { from, to: { owner: to, user: `"${to}"` }, at: 0 });
+  const jsonOf = (manifest: Manifest): unknown =>
+    JSON.parse(new TextDecoder().decode(encodeManifest(manifest)));
 
   it("gets a newer version only with a reassignment", () => {
-    const moved = move(started, "ann", "ben") as Head;
+    const moved = move(started, "ann", "ben") as Manifest;
     expect([started, moved].map(jsonOf)).toMatchObject([{ version: 2 }, { version: 3 }]);
-    expect(decodeHead(encodeHead(moved))).toEqual(moved);
+    expect(decodeManifest(encodeManifest(moved))).toEqual(moved);
   });
 
   it("holds at most 1,000 reassignments", () => {
-    let head = move(started, "ann", "user 1");
+    let manifest = move(started, "ann", "user 1");
     for (let count = 1; count < 1000; count += 1)
-      head = move(head, `user ${count}`, `user ${count + 1}`);
-    expect([typeof head, move(head, "user 1000", "ann")]).toEqual(["object", "full"]);
+      manifest = move(manifest, `user ${count}`, `user ${count + 1}`);
+    expect([typeof manifest, move(manifest, "user 1000", "ann")]).toEqual(["object", "full"]);
   });
 });
 

@@ -1,10 +1,10 @@
-/** Reading many sessions takes memory for one page of heads, however many there are. */
+/** Reading many sessions takes memory for one page of manifests, however many there are. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, expect, onTestFinished, vi } from "vitest";
 import { listingOf } from "../../../../cli/sessions/listing.ts";
-import type { Head } from "../../../../hosts/server/state/head.ts";
+import type { Manifest } from "../../../../hosts/server/state/manifest.ts";
 import { SessionRow } from "../../../../hosts/server/store/session-row.ts";
 import { readStore } from "../../../../hosts/server/store/store-reader.ts";
 import { ANY_STORE, usePostgres } from "../cluster.ts";
@@ -16,28 +16,28 @@ setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc") as () => void;
 
 const IDS = Array.from({ length: 48 }, (_, at) => `claim-${at}`);
-/** A head has the params in hex and in its prompt, so 22 of them fill a page. */
+/** A manifest has the params in hex and in its prompt, so 22 of them fill a page. */
 const params = { cents: 30, currency: "x".repeat(64_000) };
 
-/** Returns what `read` returns, and the most decoded heads that were alive at once, during it or afterwards. */
-async function headsHeld<Result>(read: () => Promise<Result>) {
-  const headOf = Reflect.get(SessionRow.prototype, "headOf");
-  const heads: WeakRef<Head>[] = [];
+/** Returns what `read` returns, and the most decoded manifests that were alive at once, during it or afterwards. */
+async function manifestsHeld<Result>(read: () => Promise<Result>) {
+  const manifestOf = Reflect.get(SessionRow.prototype, "manifestOf");
+  const manifests: WeakRef<Manifest>[] = [];
   let most = 0;
   const count = (): void => {
     collectGarbage();
-    most = Math.max(most, heads.filter((head) => head.deref() !== undefined).length);
+    most = Math.max(most, manifests.filter((manifest) => manifest.deref() !== undefined).length);
   };
   // A spy would keep its results alive.
-  SessionRow.prototype.headOf = function (row) {
-    const head = headOf.call(this, row);
-    if (heads.push(new WeakRef(head)) % 16 === 0) setImmediate(count);
-    return head;
+  SessionRow.prototype.manifestOf = function (row) {
+    const manifest = manifestOf.call(this, row);
+    if (manifests.push(new WeakRef(manifest)) % 16 === 0) setImmediate(count);
+    return manifest;
   };
-  onTestFinished(() => void (SessionRow.prototype.headOf = headOf));
+  onTestFinished(() => void (SessionRow.prototype.manifestOf = manifestOf));
   const result = await read();
   await nextTurn();
-  SessionRow.prototype.headOf = headOf;
+  SessionRow.prototype.manifestOf = manifestOf;
   count();
   return { result, most };
 }
@@ -60,7 +60,7 @@ describe.each(ANY_STORE)("sessions with large heads on %s", (store, test) => {
         }),
     };
     for (const [name, read] of Object.entries(reads)) {
-      const { result, most } = await headsHeld<readonly { readonly id: string }[]>(read);
+      const { result, most } = await manifestsHeld<readonly { readonly id: string }[]>(read);
       expect(
         result.map(({ id }) => id),
         name,
@@ -86,7 +86,7 @@ describe.each(ANY_STORE)("sessions with large heads on %s", (store, test) => {
     });
     await cluster.pass(10);
     expect(cluster.outcomes).toHaveLength(IDS.length);
-    // A head and its log have over 256 kB, so at most nine make a group.
+    // A manifest and its log have over 256 kB, so at most nine make a group.
     expect(reads.most).toBeLessThanOrEqual(9);
   });
 });

@@ -1,12 +1,12 @@
-/** The stored form of a session's head. */
+/** The stored form of a session's manifest. */
 import * as v from "valibot";
 import type { ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
 import { REASONS } from "../../../dsl/errors/reasons.ts";
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
 import { restore } from "../../../runtime/value/snapshot.ts";
-import { isWorkflow } from "../state/head.ts";
-import type { AskedSlot, Head, Inbox, Seat } from "../state/head.ts";
+import { isWorkflow } from "../state/manifest.ts";
+import type { AskedSlot, Manifest, Inbox, Seat } from "../state/manifest.ts";
 import { isAt, isPending } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
 import { REFUSAL_CODES } from "../../wire/web-frames.ts";
@@ -154,7 +154,7 @@ const stepCount = v.object({
   next: v.array(v.tuple([v.string(), v.number()])),
   counted: v.array(v.tuple([v.string(), v.number(), v.number()])),
 });
-const head = v.object({
+const manifest = v.object({
   digest: v.string(),
   since: v.number(),
   order: time,
@@ -218,21 +218,21 @@ const head = v.object({
   lastTry: v.optional(v.picklist(["undo", "report"])),
 });
 
-export function encodeHead(value: Head): Uint8Array {
+export function encodeManifest(value: Manifest): Uint8Array {
   return utf8ToBytes(JSON.stringify({ version: versionOf(value), ...value }));
 }
 
 /** An earlier release refuses a higher version, so only the sessions that it would run wrongly get one. */
-function versionOf(value: Head): number {
+function versionOf(value: Manifest): number {
   if (value.reassignments !== undefined) return VERSION;
   return isWorkflow(value) ? 2 : 1;
 }
 
-/** @throws ProtocolError `Outdated` for the head of a newer release */
-export function decodeHead(bytes: Uint8Array): Head {
+/** @throws ProtocolError `Outdated` for the manifest of a newer release */
+export function decodeManifest(bytes: Uint8Array): Manifest {
   const value: unknown = JSON.parse(new TextDecoder().decode(bytes));
   refuseNewer("a session in the server's store", value, VERSION);
-  const { inbox: stored, ...read } = v.parse(head, value);
+  const { inbox: stored, ...read } = v.parse(manifest, value);
   return {
     ...read,
     ...(stored && { inbox: withTakenTurns(stored) }),

@@ -1,20 +1,20 @@
-/** Reads the heads of many sessions in pages. A head may have megabytes, so a page is bounded in rows and in bytes. */
-import type { KeyRange, KeyedHead, SessionTables, StoredHead } from "./session-tables.ts";
+/** Reads the manifests of many sessions in pages. A manifest may have megabytes, so a page is bounded in rows and in bytes. */
+import type { KeyRange, KeyedManifest, SessionTables, StoredManifest } from "./session-tables.ts";
 
 /** Each query is short, so that it holds up no checkpoint or vacuum. */
 const PAGE_ROWS = 500;
-/** A page ends with the head that reaches this size. */
+/** A page ends with the manifest that reaches this size. */
 const PAGE_BYTES = 4 * 1024 * 1024;
 /** For a caller that wanted fewer keys, but has skipped some. */
 const MIN_FURTHER_ROWS = 32;
 
 /**
  * A query that adds `version`, `kind` and `head` to the first rows of another, until the page is full. Both databases
- * know the length of a head without reading it.
+ * know the length of a manifest without reading it.
  *
  * @param rows selects the `id` of sessions of the service `$1`, with a limit
  */
-export function withHeads(rows: string, order: string): string {
+export function withManifests(rows: string, order: string): string {
   // Subqueries, because with stale statistics a join may read all of the service's sessions.
   const own = (column: string): string =>
     `(SELECT ${column} FROM aura_sessions WHERE service = $1 AND id = page.id)`;
@@ -27,7 +27,9 @@ export function withHeads(rows: string, order: string): string {
     WHERE coalesce(earlier, 0) < ${PAGE_BYTES} ORDER BY ${order}`;
 }
 
-export async function* pagesOf(page: SessionTables["list"]): AsyncIterable<readonly StoredHead[]> {
+export async function* pagesOf(
+  page: SessionTables["list"],
+): AsyncIterable<readonly StoredManifest[]> {
   for (let last: string | undefined = ""; last !== undefined;) {
     const rows = await page(last, PAGE_ROWS);
     yield rows;
@@ -39,7 +41,7 @@ export async function* pagesOf(page: SessionTables["list"]): AsyncIterable<reado
 export async function* indexPagesOf(
   tables: SessionTables,
   range: KeyRange,
-): AsyncIterable<readonly KeyedHead[]> {
+): AsyncIterable<readonly KeyedManifest[]> {
   const { isReversed } = range;
   let { above, below } = range;
   for (let limit = Math.min(range.limit, PAGE_ROWS); ; limit = Math.max(limit, MIN_FURTHER_ROWS)) {
@@ -53,7 +55,7 @@ export async function* indexPagesOf(
   }
 }
 
-function isFull(rows: readonly (StoredHead | undefined)[], limit: number): boolean {
+function isFull(rows: readonly (StoredManifest | undefined)[], limit: number): boolean {
   const bytes = rows.reduce((sum, row) => sum + (row?.head.length ?? 0), 0);
   return rows.length >= limit || bytes >= PAGE_BYTES;
 }

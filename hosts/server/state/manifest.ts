@@ -13,7 +13,7 @@ import type { TurnSet } from "./turn-set.ts";
 export type { Ending };
 
 /** Times are in seconds. Keys are in hex. */
-export interface Head {
+export interface Manifest {
   readonly digest: string;
   readonly since: number;
   /** As `orderClock`, at the beginning. Version 0.2 stored none. */
@@ -25,7 +25,7 @@ export interface Head {
   /** The oldest first. */
   readonly reassignments?: readonly Reassignment[] | undefined;
   readonly departures?: readonly Departure[] | undefined;
-  /** Which messages the server's roles have counted. Absent if an earlier release wrote the head. */
+  /** Which messages the server's roles have counted. Absent if an earlier release wrote the manifest. */
   readonly stepCounts?: readonly StepCount[] | undefined;
   /** A snapshot of what the server's roles have returned, if it is kept. */
   readonly result?: string | undefined;
@@ -329,25 +329,25 @@ export interface Wait {
 /** The latest time that a `Date` can hold. Unlike `Infinity`, it survives JSON. */
 export const NEVER = 8.64e12;
 
-export type Change = (head: Head) => Head;
+export type Change = (manifest: Manifest) => Manifest;
 
-/** The head start of a process that has the role in memory, over one that would have to replay it. */
+/** The manifest start of a process that has the role in memory, over one that would have to replay it. */
 export const HOLDER_SECONDS = 2;
 
-export function isGathering({ room, session, ending }: Head): boolean {
+export function isGathering({ room, session, ending }: Manifest): boolean {
   return room !== undefined && session === undefined && ending === undefined;
 }
 
 /** An open session is counted and listed, and occupies its room. */
-export function isOpen(head: Head): boolean {
-  const { room, seats, isDone, isAborted, ending, overAt } = head;
+export function isOpen(manifest: Manifest): boolean {
+  const { room, seats, isDone, isAborted, ending, overAt } = manifest;
   if ((overAt ?? ending) !== undefined) return false;
-  if (!isDone || isGathering(head)) return true;
+  if (!isDone || isGathering(manifest)) return true;
   return room !== undefined && isAborted !== true && !seats.every(hasFinished);
 }
 
 /** Whether the application drives the session: it has started it, or answers its prompts. */
-export function isWorkflow({ start, inbox }: Head): boolean {
+export function isWorkflow({ start, inbox }: Manifest): boolean {
   return (start ?? inbox) !== undefined;
 }
 
@@ -355,38 +355,38 @@ export function isWorkflow({ start, inbox }: Head): boolean {
 export function ownParties({
   serverRoles,
   start,
-}: Head): readonly { id: string; roles: readonly string[]; key?: string }[] {
+}: Manifest): readonly { id: string; roles: readonly string[]; key?: string }[] {
   const members = (start?.users ?? []).flatMap(({ party: id, role, key }) =>
     id === undefined || key === undefined ? [] : { id, roles: [role], key },
   );
   return [{ id: SERVER, roles: serverRoles }, ...members];
 }
 
-export function isOwnParty(head: Head, party: string): boolean {
-  return ownParties(head).some(({ id }) => id === party);
+export function isOwnParty(manifest: Manifest, party: string): boolean {
+  return ownParties(manifest).some(({ id }) => id === party);
 }
 
 /** From when the roles could have acted, if they must now. `wake` is the second after that of their first timer. */
-export function dueSince(head: Head, now: number): number {
-  const { wake = Infinity, dueSince: since = head.activeAt } = head;
+export function dueSince(manifest: Manifest, now: number): number {
+  const { wake = Infinity, dueSince: since = manifest.activeAt } = manifest;
   return Math.min(wake === 0 ? since : wake - 1, now);
 }
 
 /** Marks the roles as needing a process now. */
-export function madeDue(head: Head, now: number): Head {
-  return { ...head, wake: 0, dueSince: dueSince(head, now) };
+export function madeDue(manifest: Manifest, now: number): Manifest {
+  return { ...manifest, wake: 0, dueSince: dueSince(manifest, now) };
 }
 
 /** Whether a timer of the roles has ended since they last ran. */
-export function isOverdue({ waits = [], isPaused }: Head, now: number): boolean {
+export function isOverdue({ waits = [], isPaused }: Manifest, now: number): boolean {
   return isPaused !== true && waits.some(({ deadline }) => deadline < now);
 }
 
-export function assigneeAt({ start }: Head, { party, role }: Seating): Assignee | undefined {
+export function assigneeAt({ start }: Manifest, { party, role }: Seating): Assignee | undefined {
   return start?.users.find((user) => user.party === party && user.role === role);
 }
 
-export function hasLeft({ departures = [] }: Head, party: string): boolean {
+export function hasLeft({ departures = [] }: Manifest, party: string): boolean {
   return departures.some((each) => each.party === party);
 }
 
@@ -395,15 +395,17 @@ export function hasFinished({ isDone, ending }: Seat): boolean {
 }
 
 /** The user against whose limit an open session's seat counts. A room goes on without those who have finished or left. */
-export function countedOwner({ room, isAborted }: Head, seat: Seat): string | undefined {
+export function countedOwner({ room, isAborted }: Manifest, seat: Seat): string | undefined {
   const isOver = isAborted === true || (room !== undefined && hasFinished(seat));
   return isOver ? undefined : seat.owner;
 }
 
 /** The tokens by which clients find the session, each with the user that it counts against. */
-export function tokensOf(head: Head): readonly { token: string; owner: string | undefined }[] {
-  return head.seats.flatMap((seat) => [
-    { token: seat.token, owner: countedOwner(head, seat) },
+export function tokensOf(
+  manifest: Manifest,
+): readonly { token: string; owner: string | undefined }[] {
+  return manifest.seats.flatMap((seat) => [
+    { token: seat.token, owner: countedOwner(manifest, seat) },
     ...(seat.formerTokens ?? []).map((token) => ({ token, owner: undefined })),
   ]);
 }
@@ -413,13 +415,13 @@ export function isAway({ awayAt = Infinity }: Seat, now: number): boolean {
 }
 
 export function withSeat(id: string, fields: Partial<Seat>): Change {
-  return (head) => ({
-    ...head,
-    seats: head.seats.map((seat) => (seat.id === id ? { ...seat, ...fields } : seat)),
+  return (manifest) => ({
+    ...manifest,
+    seats: manifest.seats.map((seat) => (seat.id === id ? { ...seat, ...fields } : seat)),
   });
 }
 
 /** The first ending counts. */
 export function withEnding(ending: Ending): Change {
-  return (head) => (head.ending === undefined ? { ...head, ending } : head);
+  return (manifest) => (manifest.ending === undefined ? { ...manifest, ending } : manifest);
 }
