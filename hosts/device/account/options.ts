@@ -1,4 +1,7 @@
-/** What an account's device is given: by its application, and by its holder. */
+/**
+ * The public option and result types of account operations, and the `Policy` through which a device
+ * asks its user for consent.
+ */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Duration } from "../../../dsl/model/duration.ts";
 import type { Verdict } from "../../../dsl/index.ts";
@@ -51,7 +54,10 @@ export interface Policy {
   readonly sign?: (asked: StatementAsked, asking: Asking) => Awaitable<boolean | Verdict>;
   /** Whether to help link the account with another one. */
   readonly link?: (linking: Linking, asking: Asking) => Awaitable<boolean | Verdict>;
-  /** Without it, a guardian refuses every recovery, and one of the owner's devices vetoes it. */
+  /**
+   * Decides on recoveries. Without it, a guardian refuses every recovery, and one of the owner's
+   * devices vetoes it.
+   */
   readonly recovery?: RecoveryPolicy;
 }
 

@@ -1,4 +1,7 @@
-/** Ends a waiting call when its own device is removed, since the other members no longer answer it. */
+/**
+ * Ends a waiting call when this device is removed from the account, since the other members then
+ * stop answering it.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { lossReports, lossesIn } from "../../../runtime/membership/loss.ts";
 import { anySignal, isSignal } from "../../../runtime/time/signals.ts";
@@ -21,13 +24,13 @@ export async function unlessRemoved<Result>(
   const check = (): void => {
     if (isRemoved(context)) removal.abort();
   };
-  // A call that starts after the removal may need no other member.
+  // Do not abort a call that starts after the removal, since it may need no other member.
   const stops = isRemoved(context)
     ? []
     : [reconciler.watch(check), ledger.subscribe(check, { session: lossReports.session })];
   const given = signal ?? removal.signal;
   try {
-    // A polyfill's signal cannot be combined.
+    // A polyfilled `AbortSignal` cannot be combined with another, so it is passed on unchanged.
     return await work(isSignal(given) ? anySignal([given, removal.signal]) : given);
   } catch (cause) {
     if (!removal.signal.aborted) throw cause;
@@ -43,7 +46,10 @@ export async function unlessRemoved<Result>(
   }
 }
 
-/** A device that was reported lost, or replaced in a recovery, stays a member in its own constitution. */
+/**
+ * Returns true if this device has been removed. A device that was reported lost or replaced in a
+ * recovery is still a member in its own constitution, so both cases are checked too.
+ */
 function isRemoved({ ledger, device, hooks }: AccountContext): boolean {
   return (
     ledger.state.member(device.id) === undefined ||

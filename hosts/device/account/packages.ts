@@ -1,7 +1,10 @@
 /**
- * Who holds each key. The constitution names only the hash of the devices' package, and nothing of the guardians'.
- * Both are read from resharing sessions and recorded in notes, which outlast compaction. No author is trusted: a
- * devices' package is checked by its hash, a guardians' package by its certificate.
+ * Tracks the key packages, which list each key's holders and their public commitments. The
+ * constitution has only the hash of the devices' package, and nothing about the guardians' package.
+ *
+ * Both are read from resharing sessions and recorded in notes, which survive compaction. No author
+ * is trusted: a devices' package is verified by its hash, and a guardians' package by its
+ * certificate.
  */
 import { packageHash, resharingProtocol } from "../../../protocols/index.ts";
 import type { PublicPackage, ResharingParams } from "../../../protocols/index.ts";
@@ -32,7 +35,7 @@ import { guardiansOf, idsOf, withoutFormer } from "./sharing.ts";
 
 interface GuardianRecord {
   readonly certificate: PackageCertificate;
-  /** Of a key's packages, the highest serial is current. */
+  /** Orders the guardians' packages of one key. The package with the highest serial is current. */
   readonly serial: number;
   /** Guardians who belonged to the account at the time and were given no share. */
   readonly excluded: readonly string[];
@@ -40,9 +43,12 @@ interface GuardianRecord {
 
 export interface GuardianPackage extends PublicPackage, GuardianRecord {
   readonly hash: Uint8Array;
-  /** Identifies this dealing. The hash does not: every 1-of-1 package of a key and a holder is the same. */
+  /**
+   * Identifies the dealing that produced this package. The hash cannot, since all 1-of-1 packages
+   * of the same key and holder are equal.
+   */
   readonly id: Uint8Array;
-  /** The serial that each author recorded. */
+  /** Maps each member that has recorded this package to the serial that it recorded. */
   readonly recordedBy: ReadonlyMap<string, number>;
 }
 
@@ -58,7 +64,10 @@ const guardianRecords = noteType(
     excluded: list(deviceId, { max: 64 }),
   }),
 );
-/** A guardian no longer has its share, for example after restoring a backup. */
+/**
+ * Notes in which a guardian reports that it has lost its share of a package, for example by
+ * restoring a backup.
+ */
 const missingShares = noteType(
   "keys",
   "ReportMissingShare",
@@ -70,7 +79,10 @@ export const PACKAGES_SESSION: string = guardianRecords.session;
 export class Packages {
   readonly resharings: SessionLog<ResharingParams>;
   readonly #context: AccountContext;
-  /** Results of the elliptic-curve checks, by note hash or by content. */
+  /**
+   * Caches the results of verifying packages, which takes elliptic-curve operations. Keyed by note
+   * hash or by content.
+   */
   readonly #checked = new Map<string, Hashed | undefined>();
   readonly #certificates = new Map<string, PackageCertificate | undefined>();
   readonly #found = new Map<string, PublicPackage | undefined>();
@@ -99,7 +111,9 @@ export class Packages {
     reconciler.add({ kind: "erase", due: () => this.#dueErasures() });
   }
 
-  /** The devices' package with this hash. */
+  /**
+   * Returns the devices' key package with this hash, from the notes or from a finished resharing.
+   */
   find(hash: Uint8Array): PublicPackage | undefined {
     const found = this.#found.get(toHex(hash)) ?? this.#recorded(hash) ?? this.#reshared(hash);
     this.#found.set(toHex(hash), found);
@@ -121,13 +135,19 @@ export class Packages {
       .find((shared) => shared !== undefined && equalBytes(shared.hash, hash));
   }
 
-  /** The devices' current package. Unknown for a key generated in format 1 until one of its holders upgrades. */
+  /**
+   * Returns the devices' current package of a key. For a key generated in format 1, it is unknown
+   * until one of the holders upgrades.
+   */
   ofDevices(keyset: string): PublicPackage | undefined {
     const named = this.#context.keys.named(keyset);
     return named && this.find(named.packageHash);
   }
 
-  /** The guardians' current package. Right after `replaceKey`, it is still one of the old key. */
+  /**
+   * Returns the guardians' latest package of a key. Right after `replaceKey`, that package still
+   * belongs to the old key.
+   */
   ofGuardians(keyset: string): GuardianPackage | undefined {
     const { keys } = this.#context;
     return this.#allOfGuardians()
@@ -137,19 +157,28 @@ export class Packages {
       .at(-1);
   }
 
-  /** The guardians' current package, if enough of them still hold it to recover the account and open its escrows. */
+  /**
+   * Returns the guardians' latest package of a key, if a threshold of them still hold their shares
+   * and so can recover the account.
+   */
   held(keyset: string): GuardianPackage | undefined {
     const shared = this.ofGuardians(keyset);
     return shared && this.holdersOf(shared).length >= shared.threshold ? shared : undefined;
   }
 
-  /** The same, if it also recovers the account's current key. */
+  /**
+   * Like `held`, but only if the package belongs to the account's current key and not to a replaced
+   * one.
+   */
   recoverable(keyset: string): GuardianPackage | undefined {
     const shared = this.held(keyset);
     return shared && this.isOfCurrentKey(shared) ? shared : undefined;
   }
 
-  /** The package's guardians that still belong to the account and still have their share. */
+  /**
+   * Returns the package's guardians that are still members and have not reported their share
+   * missing.
+   */
   holdersOf(shared: GuardianPackage): readonly string[] {
     const { ledger } = this.#context;
     const missing = missingShares
@@ -160,7 +189,7 @@ export class Packages {
     );
   }
 
-  /** Whether the guardians have been dealt a newer package than this one. */
+  /** Returns true if the guardians have been dealt a newer package than the one with this hash. */
   isReplaced(hash: Uint8Array): boolean {
     const old = this.#allOfGuardians().find((one) => equalBytes(one.hash, hash));
     const current = old && this.ofGuardians(old.keyset);
@@ -172,14 +201,17 @@ export class Packages {
     return named !== undefined && equalBytes(named.groupKey, groupKey);
   }
 
-  /** Records a devices' package, unless the ledger has it. */
+  /** Writes a devices' key package to the ledger as a note, unless it is already recorded. */
   record(shared: PublicPackage): void {
     const { keyset, members, commitments } = shared;
     if (this.#recorded(packageHash(shared)) === undefined)
       deviceRecords.write(this.#context, { keyset, members, commitments });
   }
 
-  /** The thief of a replaced key can certify any package of it, so a device must have recorded it or led its dealing. */
+  /**
+   * Returns true if one of the account's devices recorded the package or led its dealing. For a
+   * replaced key the certificate is not enough, since the key's thief can certify any package.
+   */
   #isVouched({ recordedBy, certificate }: GuardianPackage): boolean {
     const devices = idsOf(devicesEver(this.#context.ledger));
     if (devices.some((id) => recordedBy.has(id))) return true;
@@ -232,7 +264,7 @@ export class Packages {
     return ids.every((id) => all.some((one) => one.id === id && one.kind === "guardian"));
   }
 
-  /** Oldest first. */
+  /** Returns all verified packages that were dealt to guardians, oldest first. */
   #allOfGuardians(): readonly GuardianPackage[] {
     if (this.#guardianPackages !== undefined) return this.#guardianPackages;
     const recorded = this.#fromNotes();
@@ -246,7 +278,11 @@ export class Packages {
     return this.#guardianPackages;
   }
 
-  /** The lowest serial counts, so a replayed certificate gains nothing; the guardians' own word outranks a device's. */
+  /**
+   * Reads the guardians' packages from notes. A package gets the lowest serial recorded for it, so
+   * that replaying an old certificate cannot make it current. Serials recorded by its own guardians
+   * take precedence over the devices'.
+   */
   #fromNotes(): readonly GuardianPackage[] {
     const found = new Map<string, GuardianPackage & { readonly recordedBy: Map<string, number> }>();
     for (const { author, hash, payload } of guardianRecords.read(this.#context.ledger)) {
@@ -281,7 +317,8 @@ export class Packages {
       step: "Propose",
       authors: [session.leader],
     });
-    // Format 1 sessions have no expiry, and may be older than what is recorded: only their clock orders them.
+    // A session without an expiry is in format 1 and may predate the recorded packages, so only its
+    // proposal's epoch determines its serial.
     const earlier =
       session.expires === undefined
         ? []
@@ -330,7 +367,10 @@ export class Packages {
     return work;
   }
 
-  /** Whether an open session may be dealing this guardian a 1-of-1 package that it has held before. */
+  /**
+   * Returns true if an open resharing has this guardian as its only receiver. It may be dealing the
+   * same 1-of-1 package again, whose share must then not be erased.
+   */
   #isReceivingAlone(): boolean {
     const { device, time } = this.#context;
     return this.resharings
@@ -338,7 +378,11 @@ export class Packages {
       .some(({ participants }) => membersOf(participants, "member").join() === device.id);
   }
 
-  /** A removed guardian erases all its shares. The others erase superseded ones, in case it does not. */
+  /**
+   * Returns the guardian shares to erase. A removed guardian erases all its shares. The remaining
+   * guardians erase superseded shares, so that a removed guardian's copy is useless if it keeps
+   * one.
+   */
   async #dueErasures(): Promise<readonly DueWork[]> {
     const { device, shares, ledger } = this.#context;
     if (
@@ -372,7 +416,11 @@ export class Packages {
     return [...work, ...(await this.#replacedShares())];
   }
 
-  /** A guardian's shares of replaced keys, once the guardians hold the current one. An unfinished dealing leaves one without a package. */
+  /**
+   * Returns the work of erasing this guardian's shares of replaced keys, once the guardians hold
+   * the current key. It scans the stored shares, because an unfinished dealing leaves a share
+   * without a package.
+   */
   async #replacedShares(): Promise<readonly DueWork[]> {
     const { device, shares, ledger, keys } = this.#context;
     if (!guardiansOf(ledger).includes(device.id)) return [];

@@ -1,4 +1,7 @@
-/** Shows whom this device's proposals and sessions are waiting for. */
+/**
+ * Lists this device's open proposals and sessions for `status().pending`, with the members that
+ * each is waiting for.
+ */
 import {
   countProtocol,
   dkdProtocol,
@@ -14,7 +17,10 @@ import type { AccountContext } from "./context.ts";
 import type { PendingWork } from "./reconcile.ts";
 import { idsOf } from "./sharing.ts";
 
-/** The sessions of everyday operations. Key changes and recoveries have entries of their own. */
+/**
+ * The protocols whose sessions appear as pending calls, with their display names. Key changes and
+ * recoveries have entries of their own.
+ */
 const OPERATIONS: ReadonlyMap<string, string> = new Map([
   [dkdProtocol.name, "key derivation"],
   [signingProtocol.name, "signing"],

@@ -12,7 +12,10 @@ type Questions = {
 };
 type Options = Pick<AccountDeviceOptions, "policy" | "time">;
 
-/** The verdict of one policy function. If that is missing or returns something else, the rejection's reason says so. */
+/**
+ * Calls one policy function and returns its verdict. If the function is missing or returns an
+ * invalid value, the result is a rejection that says so.
+ */
 export async function askPolicy<Name extends keyof Requests>(
   policy: Questions | undefined,
   name: Name,
@@ -36,25 +39,37 @@ export function verdictOf(answer: unknown): Verdict | undefined {
   return typeof verdict.reason === "string" ? refusal(verdict.reason) : uncounted;
 }
 
-/** Ledger notes hold a reason of at most 200 characters. */
+/**
+ * Builds a rejection whose public reason is cut to 200 characters, the most that a ledger note
+ * holds.
+ */
 function refusal(reason: string): Verdict {
   return rejected(reason.slice(0, 200), reason);
 }
 
-/** For a refused recovery's reason: names the policy function if it is missing, and is empty otherwise. */
+/**
+ * Returns a suffix for the reason of a refused recovery, which says that `policy.recovery.isWanted`
+ * is missing. It is empty if the function exists.
+ */
 export function recoveryPolicyNote({ policy }: Options): string {
   return policy?.recovery?.isWanted === undefined ? ": it has no policy.recovery.isWanted" : "";
 }
 
-/** `policy.recovery.cooldown` in epochs. Numbers have a wider range than durations: released programs may pass any. */
+/**
+ * Returns `policy.recovery.cooldown` in epochs. Any non-negative number is accepted without the
+ * limit on durations, since existing programs may pass one.
+ */
 export function cooldownOf({ policy, time }: Options): number | undefined {
   const cooldown = policy?.recovery?.cooldown ?? undefined;
   if (cooldown === undefined || (typeof cooldown === "number" && cooldown >= 0)) return cooldown;
-  // A veto triples it, and the protocol's limit is 2^32.
+  // The limit is 2^30 because a veto triples the cooldown, and the protocol accepts at most 2^32.
   return epochsOf("policy.recovery.cooldown", cooldown, time, { max: 2 ** 30 });
 }
 
-/** @throws ProtocolError `InvalidInput` */
+/**
+ * Validates the `policy` option.
+ * @throws ProtocolError `InvalidInput` if it is not an object, or its cooldown is invalid
+ */
 export function checkPolicy(options: Options): void {
   if (typeof (options.policy ?? {}) !== "object")
     throw new ProtocolError({

@@ -1,6 +1,7 @@
 /**
- * Runs the work that the account's state calls for. Nothing is queued: each pass derives the work again, so a crash or
- * an offline device delays it and never skips it.
+ * A reconciliation loop for an account's follow-up work, such as resharing after a removal. Nothing
+ * is queued: each pass derives the work from the current state, so a crash or an offline device can
+ * delay it but not lose it.
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { errorMessage } from "../../../dsl/support/built-ins.ts";
@@ -21,12 +22,15 @@ export interface PendingWork {
   readonly subject: string;
   /** Ids of the members that must come online, answer or upgrade first. */
   readonly waitingFor: readonly string[];
-  /** Why the last attempt failed, or what else holds the work up. */
+  /** Why the last attempt failed, or what else blocks the work. */
   readonly error?: string;
 }
 
 export interface DueWork extends Pick<PendingWork, "subject" | "waitingFor"> {
-  /** Absent while the work cannot start, or is another device's. Retried with backoff for as long as it stays due. */
+  /**
+   * Does the work. Absent while the work cannot start or is another device's job. It is retried
+   * with backoff for as long as the work stays due.
+   */
   readonly run?: (() => Promise<unknown>) | undefined;
   /** A cause of failure that the ledger shows, so that every member can report it. */
   readonly obstacle?: ProtocolError | undefined;
@@ -36,7 +40,10 @@ export interface FollowUp {
   readonly kind: string;
   /** Derives the work from the ledger and the device's storage. Called often: it must be cheap and change nothing. */
   readonly due: () => Awaitable<readonly DueWork[]>;
-  /** The epochs at which work becomes due without an event. */
+  /**
+   * Returns the epochs at which work becomes due through the passing of time, so that the
+   * reconciler can set a timer.
+   */
   readonly dueAt?: () => readonly number[];
 }
 
@@ -56,14 +63,17 @@ interface Waiting {
 interface Attempts {
   count: number;
   isRunning: boolean;
-  /** The first epoch for the next attempt. */
+  /** The earliest epoch at which the next attempt may start. */
   retryAt: number;
   error?: string;
 }
 
-/** Backoff, in epochs. */
+/** The exponential backoff between attempts, in epochs. */
 const RETRY = { first: 4, max: 86_400, factor: 4 };
-/** No event tells this device that another has corrected its clock. */
+/**
+ * After a `ClockSkew` failure, retry at least hourly, since no event signals that another device
+ * has corrected its clock.
+ */
 const RETRY_AFTER_SKEW = { ...RETRY, max: 3600 };
 
 export class Reconciler {
@@ -106,7 +116,10 @@ export class Reconciler {
     this.wake();
   }
 
-  /** Lists a wait that the ledger does not show in `pending`. Returns how to remove it. */
+  /**
+   * Adds an entry to `pending` for a wait that cannot be derived from the ledger. Returns a
+   * function that removes the entry.
+   */
   show(describe: () => PendingWork): () => void {
     this.#shown.add(describe);
     this.#changes.notify();
@@ -116,13 +129,16 @@ export class Reconciler {
     };
   }
 
-  /** Schedules a pass. Account events and the start and end of sessions do so by themselves. */
+  /**
+   * Schedules a pass. Account events, and the start and end of any session, call this
+   * automatically.
+   */
   wake(): void {
     this.#changes.notify();
     this.#isStale = true;
     if (this.#isPassing) return;
     this.#isPassing = true;
-    // Deferred: the ledger may be in the middle of notifying its subscribers.
+    // Defer the pass, since the ledger may be in the middle of notifying its subscribers.
     void Promise.resolve().then(() => this.#drain());
   }
 
@@ -133,8 +149,7 @@ export class Reconciler {
   }
 
   /**
-   * Waits for a condition on the state that the reconciler watches.
-   *
+   * Waits for a condition, checking it each time that the reconciler wakes.
    * @returns false if the deadline comes first
    * @throws ProtocolError `Aborted` if the signal fires or the device closes first
    */
@@ -222,7 +237,8 @@ export class Reconciler {
     } catch (error) {
       attempts.error = errorMessage(error);
       if (error instanceof ProtocolError && error.reason === "ClockSkew") retry = RETRY_AFTER_SKEW;
-      // A refusal or a timeout is ordinary and shows in `pending`.
+      // Refusals and timeouts are expected and already appear in `pending`, so only other errors go
+      // to `onError`.
       const isOrdinary = error instanceof ProtocolError && error.code !== "Storage";
       if (!isOrdinary) this.#report(error);
     }

@@ -1,4 +1,7 @@
-/** What the ledger says about recoveries. Every member reads the same from it, whether or not it took part. */
+/**
+ * Derives the state of each recovery attempt from the ledger. Every member gets the same result,
+ * whether or not it took part.
+ */
 import { recoveryProtocol } from "../../../protocols/index.ts";
 import type {
   KeyShare,
@@ -27,11 +30,14 @@ export type Attempt = LoggedSession<RecoveryParams>;
 /** A recovery whose constitution this device has adopted. */
 export interface AdoptedRecovery {
   readonly attempt: Attempt;
-  /** The constitutions before and after it. */
+  /** The constitution that the recovery started from. `constitution` is its result. */
   readonly base: Constitution;
   readonly constitution: Constitution;
   readonly newDevices: Sharing;
-  /** The key that the session itself handed over. */
+  /**
+   * The name of the key that the recovery session itself handed over. The other keys are fetched
+   * afterwards.
+   */
   readonly keyset: string;
 }
 
@@ -53,7 +59,10 @@ export class RecoveryLog {
     });
   }
 
-  /** The guardians that have dealt their share, which each does only after its cooldown has passed without a veto. */
+  /**
+   * Returns the guardians that have dealt their share, which each does only after its cooldown has
+   * passed without a veto.
+   */
   dealersOf(attempt: Attempt): readonly string[] {
     const { ledger } = this.#context;
     const dealt = new Set(
@@ -64,10 +73,14 @@ export class RecoveryLog {
     return membersOf(attempt.participants, "guardian").filter((id) => dealt.has(id));
   }
 
-  /** The commit point: enough guardians have dealt, and the sponsor has seen that the new devices have their shares. */
+  /**
+   * Returns true once the recovery has passed its commit point: a threshold of guardians have
+   * dealt, and the sponsor has confirmed that the new devices have their shares.
+   */
   isCommitted(attempt: Attempt): boolean {
     const { ledger } = this.#context;
-    // A format 1 sponsor, which sets no expiry, rolls back even after that point.
+    // A format 1 sponsor, which sets no expiry, can still roll back after the commit point, so its
+    // session must have completed.
     if (attempt.expires === undefined && ledger.state.session(attempt.id)?.status !== "Completed")
       return false;
     return (
@@ -100,10 +113,11 @@ export class RecoveryLog {
     return this.#adopted.get(attempt.id);
   }
 
-  /** All attempts, in the same order on every member. */
+  /** Returns all recovery attempts, oldest first and in the same order on every member. */
   chronological(): readonly Attempt[] {
     const height = ({ params }: Attempt): number => params.add[0]?.votingKey.from ?? 0;
-    // The expiry is a fixed time after the start and the cooldown.
+    // An attempt expires a fixed time after its start plus its cooldown, so this difference orders
+    // attempts by their start.
     const start = ({ expires = 0, params }: Attempt): number => expires - params.cooldown;
     return this.sessions
       .all()
@@ -115,7 +129,10 @@ export class RecoveryLog {
     return all.toSorted((a, b) => a.base.height - b.base.height).at(-1);
   }
 
-  /** The latest recovery, if the account still names the package that the key had before it. */
+  /**
+   * Returns the latest adopted recovery, if the key has not been reshared since, so that the
+   * constitution still lists its old package.
+   */
   awaitingKey(keyset: string): AdoptedRecovery | undefined {
     const recovery = this.latest();
     const named = this.#context.keys.named(keyset);
@@ -125,7 +142,10 @@ export class RecoveryLog {
     return isUnchanged === true ? recovery : undefined;
   }
 
-  /** The share of the key that the guardians have dealt to this new device. */
+  /**
+   * Finds, among `shares`, the share of the key that the guardians dealt to this new device in the
+   * latest recovery.
+   */
   recoveredShare(shares: readonly KeyShare[], keyset: string): KeyShare | undefined {
     const { newDevices } = this.awaitingKey(keyset) ?? {};
     return shares.findLast(
@@ -136,7 +156,10 @@ export class RecoveryLog {
     );
   }
 
-  /** The constitution before this device admitted the attempt's new devices without a vote, if it has. */
+  /**
+   * Returns the constitution from just before this device admitted the attempt's new devices
+   * without a vote, or `undefined` if it has not admitted them.
+   */
   baseOf({ params: { add } }: Attempt): Constitution | undefined {
     const first = this.#lineage().findLast(({ devices }) =>
       add.every(({ device }) => idsOf(devices).includes(device)),
@@ -146,7 +169,10 @@ export class RecoveryLog {
     return this.#context.ledger.state.past(first.previous ?? "");
   }
 
-  /** @throws ProtocolError `InvalidInput` if the attempt does not fit that constitution */
+  /**
+   * Computes the roster that results from applying the recovery to the constitution `base`.
+   * @throws ProtocolError `InvalidInput` if the attempt does not fit `base`
+   */
   rosterAfter({ params }: Attempt, base: Constitution): AccountRoster {
     const { account, earlier } = this.#context.ledger.state.roster;
     const roster = {
@@ -171,7 +197,10 @@ export class RecoveryLog {
     );
   }
 
-  /** What the user is shown; with `base`, including the code to compare. */
+  /**
+   * Describes the attempt for `policy.recovery.isWanted`. With `base`, it includes the confirmation
+   * code that the users compare.
+   */
   request(attempt: Attempt, base?: Constitution): RecoveryRequest {
     const { add, remove, cooldown, nextThreshold: threshold } = attempt.params;
     return {
@@ -199,7 +228,7 @@ export class RecoveryLog {
       .filter((child) => child.caller === id && child.leader === leader);
   }
 
-  /** Newest first. */
+  /** Returns the current constitution and its known ancestors, newest first. */
   #lineage(): readonly Constitution[] {
     const { state } = this.#context.ledger;
     const lineage: Constitution[] = [];

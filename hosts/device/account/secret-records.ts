@@ -1,4 +1,7 @@
-/** The ledger notes through which devices share secrets. */
+/**
+ * The types of the ledger notes through which an account's devices share data keys and other
+ * secrets.
+ */
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
 import type { NoteType } from "../../../runtime/ledger/notes.ts";
@@ -8,7 +11,10 @@ import { voterIds } from "./calls.ts";
 import type { AccountContext } from "./context.ts";
 
 export interface SecretRecords {
-  /** The author stops using the data keys that a replaced key opens, and follows a recovery with one. Version 0.2 does neither. */
+  /**
+   * Announces that the author's version retires the data keys escrowed to a replaced key, and can
+   * follow a recovery that uses a replaced key. Version 0.2 does neither.
+   */
   readonly RetiresReplacedKeys: Readonly<Record<string, never>>;
   /** The author's long-term HPKE public key. */
   readonly RecipientKey: { readonly key: Uint8Array };
@@ -27,7 +33,10 @@ export interface SecretRecords {
     readonly proof: Uint8Array;
     readonly sealed: Uint8Array;
   };
-  /** The author's part in opening an escrow. `subject` identifies the escrow and the key package. */
+  /**
+   * The author's partial decryption of an escrow, sealed to the device `to`. `subject` identifies
+   * the escrow and the key package.
+   */
   readonly DecryptionShare: {
     readonly subject: string;
     readonly to: string;
@@ -44,7 +53,7 @@ export interface SecretRecords {
     readonly leftAt: number;
     readonly removed: readonly string[];
   };
-  /** Ends an `UncopiedRelay`. */
+  /** The documents have been fetched from the `UncopiedRelay` with this id. */
   readonly FetchedRelay: { readonly id: string };
 }
 
@@ -94,11 +103,14 @@ export const SECRETS_SESSION: string = secretNotes.RecipientKey.session;
 interface Origin {
   readonly author: string;
   readonly hash: string;
-  /** False once the author has been removed. */
+  /** True if the author is still a voter, and false once it has been removed. */
   readonly isByVoter: boolean;
 }
 
-/** The records by present and removed devices. Guardians and devices without a vote have no say. */
+/**
+ * Returns the records of one type that current voters and removed members wrote. Those of current
+ * guardians and non-voting devices are ignored.
+ */
 export function readRecords<Type extends keyof SecretRecords>(
   context: AccountContext,
   type: Type,

@@ -1,4 +1,7 @@
-/** The sessions of one protocol as the ledger records them, whether or not this device takes part. */
+/**
+ * An index of one protocol's sessions on the ledger, including those in which this device takes no
+ * part.
+ */
 import { abortedStep, openedStep, readRecord } from "../../../runtime/event/record.ts";
 import { callerOf, membersOf } from "../../../runtime/event/session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
@@ -11,29 +14,29 @@ import { recentSessions } from "../../../runtime/ledger/live.ts";
 
 export interface LoggedSession<Params> extends Session {
   readonly params: Params;
-  /** The device in the leading role. */
+  /** The id of the device in the role that opens the session. */
   readonly leader: string;
-  /** The session that called this one. */
+  /** The id of the parent session, if this is a sub-protocol's session. */
   readonly caller: string | undefined;
 }
 
-interface Logged<Params> {
+interface SessionLogOptions<Params> {
   readonly protocol: string;
   readonly params: Schema<Params>;
   /** The role that opens such sessions. Sessions opened in its name by another device are ignored. */
   readonly leader: string;
-  /** Called once for each session. */
+  /** Called once for each session that is added to the log. */
   readonly onSession?: (session: Session, params: Params) => void;
 }
 
 export class SessionLog<Params> {
   readonly #ledger: Ledger;
-  readonly #logged: Logged<Params>;
+  readonly #options: SessionLogOptions<Params>;
   readonly #sessions = new Map<string, LoggedSession<Params>>();
 
-  constructor({ ledger, signal }: AccountContext, logged: Logged<Params>) {
+  constructor({ ledger, signal }: AccountContext, logged: SessionLogOptions<Params>) {
     this.#ledger = ledger;
-    this.#logged = logged;
+    this.#options = logged;
     for (const { id: session, protocol } of recentSessions(ledger)) {
       if (protocol !== logged.protocol) continue;
       for (const event of ledger.events({ session, step: openedStep })) this.#add(event);
@@ -50,7 +53,7 @@ export class SessionLog<Params> {
     return [...this.#sessions.values()];
   }
 
-  /** Sessions that their leader can still finish. */
+  /** Returns the sessions that have not ended or expired, and whose leader is still a member. */
   open(epoch: number): readonly LoggedSession<Params>[] {
     return this.all().filter((session) => this.isOpen(session, epoch));
   }
@@ -62,31 +65,34 @@ export class SessionLog<Params> {
     return status === "Pending" || status === "Active" || status === "Cooldown";
   }
 
-  /** Adds a session whose opening record this device may never admit. */
+  /**
+   * Adds a session directly, without its opening record, which this device's ledger may never
+   * admit.
+   */
   include(session: Session): void {
     const { id, params, origin } = session;
-    if (!fits(this.#logged.params, params) || this.#sessions.has(id)) return;
+    if (!fits(this.#options.params, params) || this.#sessions.has(id)) return;
     const leader = this.#leaderOf(session);
     this.#sessions.set(id, { ...session, params, leader, caller: callerOf(origin) });
-    this.#logged.onSession?.(session, params);
+    this.#options.onSession?.(session, params);
   }
 
   #add(event: SignedEvent): void {
     const record = readRecord(event);
-    if (record.kind !== "opened" || record.session.protocol !== this.#logged.protocol) return;
+    if (record.kind !== "opened" || record.session.protocol !== this.#options.protocol) return;
     const { session, origin } = record;
     if (origin.kind === "called" || event.author === this.#leaderOf(session))
       this.include({ ...session, origin, account: event.account });
   }
 
   #leaderOf({ participants }: Cast): string {
-    return membersOf(participants, this.#logged.leader)[0] ?? "";
+    return membersOf(participants, this.#options.leader)[0] ?? "";
   }
 }
 
 type Cast = Pick<Session, "id" | "participants">;
 
-/** The devices in the role that have written the step. */
+/** Returns the devices in `role` that have written an event for `step`. */
 export function authorsOf(
   ledger: Ledger,
   { id, participants }: Cast,
@@ -97,7 +103,7 @@ export function authorsOf(
   return membersOf(participants, role).filter((one) => events.some(({ author }) => author === one));
 }
 
-/** The devices that have aborted the role. */
+/** Returns the devices in `role` that have aborted the session. */
 export function abortedBy(ledger: Ledger, session: Cast, role: string): readonly string[] {
   return authorsOf(ledger, session, role, abortedStep(role));
 }

@@ -1,4 +1,4 @@
-/** This device's share of a threshold key. */
+/** Gets this device's share of a threshold key for an operation such as `sign` or `derive`. */
 import type { KeyShare } from "../../../protocols/index.ts";
 import type { Call } from "./calls.ts";
 import { readOnly } from "./context.ts";
@@ -7,7 +7,10 @@ import type { AccountContext } from "./context.ts";
 /** Epochs to wait for the votes on a key package that this device has just helped to make. */
 const ADOPTION_WAIT = 10;
 
-/** A suspended device can still use a key that takes no other device, because that needs no event. */
+/**
+ * Returns the context for using a key. A suspended device gets a read-only context if the threshold
+ * is 1, because such a key needs no ledger event.
+ */
 export async function contextFor(context: AccountContext, keyset: string): Promise<AccountContext> {
   const share = context.suspension() && (await context.keys.present(keyset));
   return share?.publicPackage.threshold === 1 ? readOnly(context) : context;
@@ -18,7 +21,7 @@ export async function ownShare(
   call: Call,
   keyset: string,
 ): Promise<KeyShare> {
-  // A guardian's share is for recovery only.
+  // Throw on a guardian or a removed device. A guardian's share is for recovery only.
   if (ledger.state.member(device.id)?.kind !== "device") call.requireVoter();
   const isSettled = async (): Promise<boolean> =>
     (await keys.present(keyset)) !== undefined || (await shares.latest(keyset)) === undefined;

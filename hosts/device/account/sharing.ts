@@ -1,4 +1,6 @@
-/** Rules for who holds a key. */
+/**
+ * Compares, adjusts and validates sharings. A sharing is a key's list of holders and its threshold.
+ */
 import { ProtocolError } from "../../../dsl/index.ts";
 import type { Ledger, Member } from "../../../runtime/index.ts";
 import type { Sharing } from "./options.ts";
@@ -16,12 +18,12 @@ export function isSameSet(a: readonly string[], b: readonly string[]): boolean {
   return a.toSorted().join() === b.toSorted().join();
 }
 
-/** The sharing without the members that have left the account. */
+/** Returns the sharing without the members that have left the account. */
 export function withoutFormer({ state }: Ledger, { members, threshold }: Sharing): Sharing {
   return { members: members.filter((id) => state.member(id) !== undefined), threshold };
 }
 
-/** Adds as many candidates as the threshold needs, if there are enough. */
+/** Adds candidates to the members until they reach the threshold or the candidates run out. */
 export function filledUp({ members, threshold }: Sharing, candidates: readonly string[]): Sharing {
   const all = [...new Set([...members, ...candidates])];
   return { members: all.slice(0, Math.max(threshold, members.length)), threshold };
@@ -35,7 +37,11 @@ export function guardiansOf({ state }: Ledger): readonly string[] {
   return idsOf(state.constitution.members.filter(({ kind }) => kind === "guardian"));
 }
 
-/** @throws ProtocolError `InvalidInput` unless members of this kind can share a key like this */
+/**
+ * Checks that the holders are distinct members of the given kind, and that the threshold suits
+ * their number.
+ * @throws ProtocolError `InvalidInput` otherwise
+ */
 export function requireSharing(
   { state }: Ledger,
   { members, threshold }: Sharing,
@@ -58,7 +64,10 @@ export function requireSharing(
   );
 }
 
-/** @throws ProtocolError `InvalidInput` if untyped code has passed no list of members */
+/**
+ * Checks that `members` is an array, for callers without type checking.
+ * @throws ProtocolError `InvalidInput` otherwise
+ */
 export function requireMembers(sharing: Partial<Sharing> | undefined): void {
   if (!Array.isArray(sharing?.members))
     throw invalid(

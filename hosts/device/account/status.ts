@@ -28,36 +28,51 @@ export interface KeyStatus extends Sharing {
   readonly loweredFrom?: number;
   /** Whether enough holders are left to use the key. */
   readonly usable: boolean;
-  /** The guardians that hold a share of it. Absent if it was never entrusted. */
+  /**
+   * The guardians that hold a share of the key, and their threshold. Absent if the key was never
+   * entrusted.
+   */
   readonly guardians?: Sharing;
-  /** Whether a threshold of these guardians hold their share and have acknowledged the current recovery set. */
+  /**
+   * Whether a threshold of the key's guardians hold their share and have acknowledged the current
+   * recovery set.
+   */
   readonly recoverable: boolean;
 }
 
 interface GuardianStatus {
   /** The guardian's device id. */
   readonly id: string;
-  /** The epoch since which it has had to come online, to acknowledge a change or to get a share. Absent if it is up to date. */
+  /**
+   * The epoch since which the guardian has needed to come online, to acknowledge a change or to get
+   * a share. Absent if it is up to date.
+   */
   readonly behindSince?: number;
 }
 
 /** The state of one recovery attempt. */
 export interface RecoveryStatus {
-  /** The id of its session. */
+  /** The id of the recovery's session. */
   readonly session: string;
   /**
    * `committed` means that the guardians have handed the account over, and this device has not adopted the result yet.
    */
   readonly state: "open" | "committed" | "adopted" | "failed";
-  /** Id of the guardian that started it. */
+  /** Id of the guardian that started the recovery. */
   readonly sponsor: string;
   /** Ids of the new devices. */
   readonly add: readonly string[];
   /** Ids of the devices reported as lost. */
   readonly remove: readonly string[];
-  /** Ids of the members whose next step it needs. Empty during the cooldown and after the session. */
+  /**
+   * Ids of the members whose next step the recovery needs. Empty during the cooldown and after the
+   * session.
+   */
   readonly waitingFor: readonly string[];
-  /** The epoch after which the guardians must come online again. Present in an open attempt that enough have approved. */
+  /**
+   * The epoch at which the cooldown ends and the guardians must come online again. Present in an
+   * open attempt that enough guardians have approved.
+   */
   readonly cooldownEndsAt?: number;
   /** The guardians that have refused or left an open attempt, each with its reason in words. Absent if there are none. */
   readonly refusals?: readonly { readonly guardian: string; readonly why: string }[];
@@ -67,7 +82,10 @@ export interface RecoveryStatus {
 export interface AccountStatus {
   /** The account's threshold keys. */
   readonly keys: readonly KeyStatus[];
-  /** At least one key is entrusted, and the guardians can recover every entrusted key and all encrypted data. */
+  /**
+   * True if at least one key is entrusted, and the guardians can recover every entrusted key and
+   * all encrypted data.
+   */
   readonly recoverable: boolean;
   /** The guardians, and whether each has to come online. */
   readonly guardians: readonly GuardianStatus[];
@@ -106,7 +124,8 @@ export async function statusOf(
       guardians !== undefined ||
       pending.some(({ kind, subject }) => kind === "guardians" && subject === keyset),
   );
-  // Guardians that have committed a recovery no longer serve the constitution that this device has.
+  // Guardians that have committed a recovery have moved to its constitution, so they cannot recover
+  // the one that this device has.
   const hasGuardians = attempts.every(({ state }) => state !== "committed");
   const recoverable =
     hasGuardians &&

@@ -6,13 +6,16 @@ import type { AccountContext } from "./context.ts";
 import { findOnline } from "./helpers.ts";
 
 interface Election {
-  /** The subject of the error that names the devices to upgrade. */
+  /** The operation's name, for the error that lists the devices to upgrade. */
   readonly feature: string;
   readonly voters: readonly string[];
   readonly needed: number;
 }
 
-/** The voters that support format 2, once enough of them are online. */
+/**
+ * Waits until `needed` voters that support format 2 are online, and returns all the voters that
+ * support it.
+ */
 export async function upgradedVoters(
   context: AccountContext,
   call: Call,
@@ -28,8 +31,9 @@ export async function upgradedVoters(
 }
 
 /**
- * The voters of a session that wrote no event of this type in its last round. One that is online and answered an earlier
- * round may only have been late, and is named only if no other is silent.
+ * Returns the voters that wrote no event of this type in a session's last round. A voter that is
+ * online and answered an earlier round may only have been late, so it is listed only if no other is
+ * silent.
  */
 export function silentVoters(
   context: AccountContext,

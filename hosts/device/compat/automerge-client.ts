@@ -1,5 +1,6 @@
 /** The client for a relay that is an Automerge sync server: logs are documents, and topics use ephemeral messages. */
-// A Repo's documents work only with its own copy of Automerge, which need not be this package's.
+// Loads the Repo's own copy of Automerge, which need not be this package's. A Repo's documents work
+// only with that copy.
 import { Automerge, Repo, isValidDocumentId } from "@automerge/automerge-repo/slim";
 import type { DocumentId, NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
 import { isBytes } from "../../../dsl/support/built-ins.ts";
@@ -20,8 +21,7 @@ const EMPTY_LOG = documentOf([{ bytes: utf8ToBytes("aura/mailbox/v1") }]);
 const EMPTY_TOPIC = documentOf([{ bytes: utf8ToBytes("aura/meeting/v1") }]);
 
 /**
- * Call `loadRepoAutomerge` first.
- *
+ * Connects to an Automerge sync server as the relay. Call `loadRepoAutomerge` first.
  * @param onUnreachable called once per outage; the client keeps trying
  */
 export function connectAutomerge(
@@ -31,10 +31,10 @@ export function connectAutomerge(
 ): RelayClient {
   const adapter: NetworkAdapterInterface =
     relayAdapter?.(url) ?? new RelaySocket(url, onUnreachable);
-  // With any adapter, nothing leaves the device before it is on disk.
+  // Delay each message until pending writes are on disk, also with the application's own adapter.
   const send = adapter.send.bind(adapter);
   adapter.send = (message) => afterWriting(() => send(message));
-  // The peer id is random, so the relay cannot link connections by it.
+  // The Repo below picks a random peer id, so the relay cannot use the id to link connections.
   dropThrottleWarning();
   const repo = new Repo({ network: [adapter] });
   return withUuidFallback(automergeClient(repo), repo, wallClock({ epochMs: 1 }));

@@ -37,7 +37,7 @@ import { keptByDevice } from "../account/history/keep.ts";
 import { retentionOf } from "../account/history/retention.ts";
 import { SECRETS_SESSION } from "../account/secret-records.ts";
 import {
-  delayAfter,
+  uploadDelayAfter,
   membershipEvents,
   recordEvents,
 } from "../account/recovery-set/relay-contents.ts";
@@ -255,7 +255,7 @@ function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents
       name: "recovery-set",
       isPermanent: false,
       events: () => recordEvents(ledger),
-      delayAfter: (event) => delayAfter(ledger, event),
+      delayAfter: (event) => uploadDelayAfter(ledger, event),
       isUrgent: ({ session }) => decidesRecovery(ledger, session),
       position: positionStore(store, "recovery-set-position", setPosition, isWhole),
     },

@@ -1,4 +1,7 @@
-/** This device's part in a recovery session: as sponsor, guardian, new device, or an owner's device that can veto. */
+/**
+ * Plays this device's role in recovery sessions: the sponsor (the guardian that starts one),
+ * another guardian, a new device, or one of the owner's remaining devices, which can veto.
+ */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
@@ -65,7 +68,11 @@ export class Recoveries {
     return base !== undefined && isSuperseded(ledger, attempt, base);
   }
 
-  /** Only an approved attempt counts as vetoed, because that is what raises the terms of the next one. */
+  /**
+   * Returns true if enough of the owner's devices have vetoed an attempt that a threshold of
+   * guardians approved. Approval is required because only such a veto makes the next attempt's
+   * terms stricter.
+   */
   #isVetoed(attempt: Attempt): boolean {
     const { ledger } = this.#context;
     const { vetoes, threshold } = attempt.params;
@@ -83,7 +90,8 @@ export class Recoveries {
       cooldown: cooldownOf(this.#context) ?? 1,
       confirm: (request, asking) => confirmRecovery(this.#context, session(), request, asking),
       approve: () => this.#mayDeal(session()),
-      // Only a recovery hands over a replaced key, and it serves only to open escrows.
+      // A recovery may deliver a share of a replaced key, which an ordinary resharing would refuse.
+      // That share is used only to open escrowed data keys.
       save: (share) =>
         keys.isReplaced(share.publicPackage) &&
         !this.#resharings.hasWritten(session(), "Acknowledge")
@@ -94,9 +102,9 @@ export class Recoveries {
   }
 
   /**
-   * Ends a session that cannot succeed, instead of waiting for it to expire.
-   *
-   * @returns a signal that fires when this device's part has ended
+   * Cancels the sponsor's run as soon as it cannot succeed (vetoed, refused or superseded), instead
+   * of waiting for it to expire.
+   * @returns a signal that fires when this device's run has ended
    */
   supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
     const { reconciler, ledger, device, recoveries } = this.#context;
@@ -145,7 +153,10 @@ export class Recoveries {
     return ended.signal;
   }
 
-  /** A guardian that was offline while its cooldown ran out may not have heard a veto yet. */
+  /**
+   * Decides whether this guardian deals its share after the cooldown. If it approved before its
+   * last restart, it first waits briefly for any veto that it missed while offline.
+   */
   async #mayDeal(session: string): Promise<Verdict> {
     const { reconciler, recoveries, ledger, device } = this.#context;
     if (this.#resharings.hasWritten(session, "DistributeSubShare")) return accepted;
@@ -169,20 +180,22 @@ export class Recoveries {
     const { agent, recoveries, reconciler, shares, ledger, device, signal } = this.#context;
     const { session, roles } = invitation;
     const attempt = recoveries.sessions.get(session.id);
-    // Guardians refuse a session that its sponsor has not opened; an owner's refusal is a veto.
+    // The log omits sessions that their sponsor did not open. Decline those: from an owner's
+    // device, that counts as a veto.
     if (attempt === undefined) return agent.decline(invitation, "its sponsor has not asked for it");
     if (recoveries.isCommitted(attempt)) {
       const steps = ["DistributeSubShare", "Acknowledge", "Finalize"];
       if (!steps.some((step) => this.#resharings.hasWritten(session.id, step))) return;
     } else {
-      const fault = this.#faultOf(invitation);
+      const fault = this.#invalidParticipants(invitation);
       if (fault !== undefined) return agent.decline(invitation, fault);
       if (roles.includes("sponsor")) await this.outcomes.markAdmitted(session.id);
       else if (roles.includes("guardian") && !(await this.#admit(invitation, attempt))) return;
     }
     const inputs = await this.inputs(await shares.of(session.params.packageHash), () => session.id);
     if (signal.aborted) return;
-    // An owner's device can veto only during its own cooldown, so that runs from when it hears of the approvals.
+    // An owner's device can veto only during its own cooldown, so that cooldown starts when the
+    // device sees the approvals, and not when they were written.
     const sleepsSince = (): number | undefined =>
       roles.includes("owner") ? undefined : cooldownStart(this.#context, attempt);
     const run = agent.join(invitation, { inputs, untilExpiry: true, sleepsSince });
@@ -198,7 +211,12 @@ export class Recoveries {
       run.cancel(`the user of ${device.id} does not want it${recoveryPolicyNote(this.#context)}`);
   }
 
-  /** @param isSurvivor a device that stays must still answer after the commit */
+  /**
+   * Asks this device's user whether the recovery should go ahead. Resolves with `undefined` if the
+   * answer is not needed any more.
+   * @param isSurvivor true for a device that stays in the account, which must answer even after the
+   * commit
+   */
   #ask(
     { session, roles }: RecoveryInvitation,
     attempt: Attempt,
@@ -219,11 +237,15 @@ export class Recoveries {
     );
   }
 
-  /** Admits the new devices once this guardian's user has compared the code. Returns whether to join the session. */
+  /**
+   * Adds the new devices to this guardian's roster once its user has compared the confirmation
+   * code. Returns true if the guardian should join the session.
+   */
   async #admit(invitation: RecoveryInvitation, attempt: Attempt): Promise<boolean> {
     const { agent, ledger, onRoster, reconciler, recoveries, signal, time } = this.#context;
     const { params } = attempt;
-    // The code depends on the constitution, so catch up with the ledger and with earlier attempts first.
+    // The confirmation code depends on the constitution, so first catch up with the ledger and with
+    // earlier attempts.
     const height = Math.min(...params.add.map(({ votingKey }) => votingKey.from)) - 2;
     const isCurrent = async (): Promise<boolean> =>
       ledger.state.constitution.height >= height &&
@@ -253,8 +275,13 @@ export class Recoveries {
     return reconciler.until(() => isRecovering(ledger, params));
   }
 
-  /** The opener has chosen the roles, and the result changes the account without a vote. */
-  #faultOf({ session: { params, participants } }: RecoveryInvitation): string | undefined {
+  /**
+   * Returns a reason to decline if the session's participants do not fit the account. They must be
+   * checked, because the opener chose them and a recovery changes the account without a vote.
+   */
+  #invalidParticipants({
+    session: { params, participants },
+  }: RecoveryInvitation): string | undefined {
     const { ledger } = this.#context;
     const { sponsor, guardian, seeker } = participants;
     const guardians = guardiansOf(ledger);

@@ -1,4 +1,4 @@
-/** Reshares the keys that a removal or a recovery has left behind. */
+/** Automatically reshares the keys whose holders have changed through a removal or a recovery. */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { onlineMembers } from "../context.ts";
 import { WEEK, isUpgraded, standBy } from "../key-change/context.ts";
@@ -78,7 +78,7 @@ export class Removals {
     return work;
   }
 
-  /** Reshares the key, unless an earlier leader does. */
+  /** Reshares the key, unless a device earlier in `leaders` does so first. */
   async #reshare(keyset: string, leaders: readonly string[]): Promise<void> {
     await standBy(this.#context, leaders, () => dueSharing(this.#context, keyset) === undefined);
     return this.#proposer.inTurn(async () => {

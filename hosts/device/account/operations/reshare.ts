@@ -1,4 +1,7 @@
-/** This device's part in every resharing. */
+/**
+ * Joins resharing sessions, and supplies this device's actions in them: approving, storing the new
+ * share and adopting the new package.
+ */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
@@ -43,7 +46,10 @@ export class Resharings {
     });
   }
 
-  /** @param session absent for a session that this device is about to open */
+  /**
+   * Returns this device's inputs for a resharing session.
+   * @param session the session's id; absent if this device is about to open it
+   */
   inputs(key: KeyShare | undefined, session?: string): ResharingDevice & VotingDevice {
     const { ledger, keeper, keys } = this.#context;
     return {
@@ -52,11 +58,13 @@ export class Resharings {
       ...present({ key }),
       approve: (request, asking) =>
         this.hasWritten(session, "DistributeSubShare") ? accepted : this.#approve(request, asking),
-      // A replay must not bring back a share that has been erased since.
+      // Skip saving if the share was already acknowledged, so that a replay after a restart cannot
+      // bring back a share that has since been erased.
       save: (share) => (this.hasWritten(session, "Acknowledge") ? undefined : this.#save(share)),
       adopt: async (next: GroupKey, remove: readonly string[], asking?: Asking): Promise<void> => {
         if (show(keys.named(next.keyset)) === show(next)) return;
-        // A format 1 voter says no by silence, which must not hold up later changes beyond the lease.
+        // A format 1 voter refuses by staying silent. Expire the proposal with the lock's lease, so
+        // that it does not block later changes.
         const expires = ledger.state.lock("resharing")?.until;
         await keeper.change(
           { keys: [next], remove },
@@ -66,7 +74,10 @@ export class Resharings {
     };
   }
 
-  /** Whether this device has written the step in the resharing that the session is or calls. */
+  /**
+   * Returns true if this device has written `step` in the given resharing session, or in a
+   * resharing nested in the given session.
+   */
   hasWritten(session: string | undefined, step: string): boolean {
     const { ledger, packages, device } = this.#context;
     return packages.resharings
@@ -79,7 +90,8 @@ export class Resharings {
     const { keys, reconciler, time, ledger, device, plans } = this.#context;
     const { height } = ledger.state.constitution;
     const isBehind = plans.open(time.epoch()).some(({ params }) => params.height > height);
-    // A guardian, or a device whose vote was not needed, may hear of a new key after the session that shares it.
+    // A guardian, or a device whose vote was not needed, may receive a share before the
+    // constitution that lists its key, so wait for that.
     if (isBehind || guardiansOf(ledger).includes(device.id))
       await reconciler.until(() => keys.isOwn(share), { deadline: time.epoch() + ROUND_TRIP });
     await keys.saveReshared(share);

@@ -1,4 +1,8 @@
-/** The follow-up that gives every device every data key, rotates the key after a removal or `replaceKey`, and maintains the escrow. */
+/**
+ * Background work on data keys, the symmetric keys that encrypt the account's data. It sends every
+ * key to every device, rotates the key after a removal or `replaceKey`, and escrows the keys for
+ * recovery.
+ */
 import { oneByOne } from "../../../../runtime/event/one-by-one.ts";
 import { anySignal } from "../../../../runtime/time/signals.ts";
 import { Call, voterIds } from "../calls.ts";
@@ -18,7 +22,10 @@ import {
 } from "../secret-records.ts";
 import { guardiansOf } from "../sharing.ts";
 
-/** Epochs for which the other devices leave a rotation to the first online one. Two new keys would only waste space. */
+/**
+ * Epochs that the other devices wait for the first online device to rotate the data key. Two new
+ * keys would be safe, but waste space.
+ */
 const ROTATION_DELAY = 3;
 const SETTLE_WAIT = 10;
 
@@ -26,10 +33,13 @@ export class Rewrap {
   readonly keys: DataKeys;
   readonly #context: KeyContext;
   readonly #escrow: EscrowSteps;
-  readonly #inTurn = oneByOne();
+  readonly #serialized = oneByOne();
   /** Hashes of the wrapped keys that this device has tried to open. */
   readonly #opened = new Set<string>();
-  /** Completed runs. Part of the subject, so that new work does not inherit the backoff of finished work. */
+  /**
+   * Counts completed runs. It is part of each work item's `subject`, so that new work does not
+   * inherit the backoff of finished work.
+   */
   #round = 1;
 
   constructor(context: KeyContext) {
@@ -45,14 +55,20 @@ export class Rewrap {
     anySignal([signal]).addEventListener("abort", stop, { once: true });
   }
 
-  /** A rotation may have waited for the relay to be read. */
+  /**
+   * Wakes the reconciler if there is no current data key, since a rotation may have been waiting
+   * for the relay to be read.
+   */
   noteRelayProgress(): void {
     if (this.keys.currentIds().length === 0) this.#context.reconciler.wake();
   }
 
-  /** The key to encrypt with. Before it is used, it is on the ledger for the other devices and in escrow. */
+  /**
+   * Returns the data key to encrypt with, generating one if needed. A key is wrapped for the other
+   * devices and escrowed before it is used.
+   */
   async currentKey(): Promise<DataKey> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       await this.#catchUp();
       if (this.#context.suspension() === undefined && (await this.#needsRotation()))
         return this.#generate("regular");
@@ -61,8 +77,8 @@ export class Rewrap {
   }
 
   /**
-   * After a change of keys or members: waits briefly for the new data key and its escrows, and for the online guardians
-   * to acknowledge them, so that `status()` shows the result.
+   * Waits briefly for the new data key and its escrows, and for the online guardians to acknowledge
+   * them. Called after a change of keys or members, so that `status()` shows the result.
    */
   async settle(): Promise<void> {
     const context = this.#context;
@@ -73,7 +89,7 @@ export class Rewrap {
     await reconciler.until(isSettled, { deadline: time.epoch() + SETTLE_WAIT });
   }
 
-  /** Whether each data key of this device is in escrow. */
+  /** Returns true if every data key of this device has been escrowed. */
   async isEscrowed(): Promise<boolean> {
     return this.#escrow.deposits(await this.keys.all()).length === 0;
   }
@@ -82,7 +98,7 @@ export class Rewrap {
     return (await this.keys.all()).find((key) => key.id === id);
   }
 
-  /** The other devices for which the ledger has this key. */
+  /** Returns the other devices for which the ledger has a wrapped copy of this data key. */
   holdersOf(id: string): readonly string[] {
     const wrapped = readRecords(this.#context, "WrappedDataKey").filter((one) => one.id === id);
     return voterIds(this.#context).filter(
@@ -99,7 +115,7 @@ export class Rewrap {
       work.push({ subject: `${name} (round ${this.#round})`, waitingFor: [], run });
     };
     if ((await this.#nextStep()) !== undefined)
-      add("data keys", () => this.#inTurn(() => this.#catchUp()));
+      add("data keys", () => this.#serialized(() => this.#catchUp()));
     else if (await this.#needsRotation()) add("new data key", () => this.#rotate());
     const outdated = this.keys.rotationBlockers();
     if (outdated.length > 0)
@@ -109,7 +125,10 @@ export class Rewrap {
     return waitingFor.length === 0 ? work : [...work, { subject: "recipient keys", waitingFor }];
   }
 
-  /** A new device knows of no current key until it has read the ledger, which does not mean that the account has none. */
+  /**
+   * Returns true if a new data key must be generated. A new device that knows no current key must
+   * first read the relay, since the account may already have one.
+   */
   async #needsRotation(): Promise<boolean> {
     const context = this.#context;
     const held = await this.keys.all();
@@ -128,7 +147,10 @@ export class Rewrap {
     return made;
   }
 
-  /** Runs ahead of the first `encrypt`, so that data encrypted offline is readable even if its device never returns. */
+  /**
+   * Generates a new data key, unless another device does so first. Rotating before the first
+   * `encrypt` means that data encrypted offline is readable even if its device never returns.
+   */
   async #rotate(): Promise<void> {
     const recipients = recipientKeys(this.#context);
     const first = onlineMembers(this.#context).find((id) => recipients.has(id));
@@ -172,7 +194,11 @@ export class Rewrap {
       });
   }
 
-  /** Also for this device, in case it is restored from an older backup. A removed device's work is done again. */
+  /**
+   * Returns a step for each data key that is not yet wrapped for some device. That includes this
+   * device, which may be restored from an older backup. Wraps written by a removed device are
+   * redone.
+   */
   #wraps(keys: readonly DataKey[]): readonly Step[] {
     const context = this.#context;
     const wrapped = readRecords(context, "WrappedDataKey").filter(({ isByVoter }) => isByVoter);

@@ -1,4 +1,7 @@
-/** Threshold signatures on statements, sealed from guardians. */
+/**
+ * Implements `Home.sign`: threshold signatures (FROST, RFC 9591) on statements. A statement is
+ * encrypted on the ledger, so that guardians cannot read it.
+ */
 import { ProtocolError, accepted } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import {
@@ -40,7 +43,10 @@ export interface SignOptions extends ApprovalOptions, DeviceChoice {
   readonly devices?: readonly string[];
 }
 
-/** Marks parameters whose message is an encrypted statement. Read as a plain statement, it has always expired. */
+/**
+ * Session parameters that mark `message` as an encrypted statement. A device that reads them as a
+ * plain statement sees an expired one.
+ */
 const SEALED = { purpose: "aura/sealed/v2", until: 0 };
 
 const unsealedStatement = record<UnsealedStatement>({
@@ -158,7 +164,10 @@ export class Signing {
     return maskSignature({ session: run.session.id, device: inputs }, (await run.result).signature);
   }
 
-  /** The signers for a sealed session, or nothing if the signature needs a device that has not been upgraded. */
+  /**
+   * Returns the signers that can read an encrypted statement, or `undefined` if the signature needs
+   * a device that has not upgraded, so that the statement must be sent in the clear.
+   */
   async #sealableSigners(
     call: Call,
     asked: readonly string[],

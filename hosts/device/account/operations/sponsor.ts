@@ -1,4 +1,6 @@
-/** A guardian's calls that start and withdraw a recovery. */
+/**
+ * Implements `recover` and `cancelRecovery`. The guardian that starts a recovery is its *sponsor*.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { planRecovery, recoveryProtocol } from "../../../../protocols/index.ts";
@@ -26,8 +28,9 @@ export class Sponsor {
   }
 
   /**
-   * This guardian's share of the key that the session hands over; `dkd` if possible, the only one format 1 knows.
-   * Without a current key, it is the one replaced last, which opens the most escrows.
+   * Returns this guardian's share of the key that the recovery session hands over. It prefers
+   * `dkd`, the only key that format 1 can recover. If the guardians hold no current key, it picks
+   * the most recently replaced one, which opens the most escrows.
    */
   async #share(): Promise<KeyShare> {
     const { ledger, packages, shares, keys, device } = this.#context;
@@ -64,7 +67,11 @@ export class Sponsor {
     );
   }
 
-  /** @throws ProtocolError `InvalidState` if a recovery that this device starts now could not succeed */
+  /**
+   * Checks that this guardian could start a recovery now.
+   * @throws ProtocolError `InvalidState` if it has no usable share, or enough guardians support
+   * another recovery
+   */
   async requireSponsoring(): Promise<void> {
     const { ledger, device, keys, recoveries, time } = this.#context;
     const { threshold } = (await this.#share()).publicPackage;
@@ -119,7 +126,10 @@ export class Sponsor {
     return [run, attempt];
   }
 
-  /** They would not follow a recovery with a replaced key, and the account would split. */
+  /**
+   * Throws if a surviving device is too old to follow a recovery that uses a replaced key, since
+   * the account would then split.
+   */
   #requireUpgradedSurvivors(lost: readonly string[]): void {
     const missing = voterIds(this.#context).filter(
       (id) => !lost.includes(id) && !retiresReplacedKeys(this.#context, id),
@@ -133,7 +143,9 @@ export class Sponsor {
     });
   }
 
-  /** Resolves once `onRoster` has been given the recovered roster. */
+  /**
+   * Starts a recovery as its sponsor. Resolves once `onRoster` has been given the recovered roster.
+   */
   async recover(recovery: NewRecovery): Promise<void> {
     const { time, recoveries, reconciler, signal: closing } = this.#context;
     const [run, attempt] = await this.#start(recovery).finally(() =>
@@ -153,7 +165,10 @@ export class Sponsor {
     });
   }
 
-  /** Leaves the uncommitted recoveries that this guardian supports, and waits until their new devices are dropped. */
+  /**
+   * Withdraws from the uncommitted recoveries that this guardian supports, and waits until their
+   * new devices have been dropped from its roster.
+   */
   async cancel(): Promise<void> {
     const { ledger, agent, device, recoveries, reconciler, time, onRoster } = this.#context;
     if (!guardiansOf(ledger).includes(device.id)) return;
@@ -165,7 +180,8 @@ export class Sponsor {
     await Promise.allSettled(running.map(({ result }) => result));
     const isClear = (): boolean => beforeAdmission(ledger) === undefined;
     await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });
-    // A crash may have come between admitting a device and opening its session.
+    // Also undo an admission that has no session, which a crash between admitting the device and
+    // opening the session leaves behind.
     const before = beforeAdmission(ledger);
     if (before !== undefined) onRoster?.(before);
     await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });

@@ -29,7 +29,10 @@ export class Tickets {
     this.#context = context;
   }
 
-  /** Supports another device's revocation. That needs no consent, since a device can always issue a new ticket. */
+  /**
+   * Votes for each revocation of tickets that another device requests. No consent is needed, since
+   * a device can always issue a new ticket.
+   */
   respond(): void {
     const context = this.#context;
     const { reconciler, ledger, device } = context;
@@ -118,7 +121,10 @@ export class Tickets {
   }
 }
 
-/** Bound to the issuer, so that another device cannot claim the ticket by copying its digest. */
+/**
+ * Hashes a ticket together with its issuer's id, so that another device cannot claim the ticket by
+ * copying its digest.
+ */
 function digestOf(device: string, ticket: Uint8Array): Uint8Array {
   return labelled("aura/presence-ticket/v1", device, ticket);
 }
@@ -127,7 +133,10 @@ function voteToRevoke({ keeper }: AccountContext, to: number): Promise<unknown> 
   return keeper.vote(() => ({ type: "BumpSessionEpoch", payload: { to } }));
 }
 
-/** Votes count only under one constitution, so they are cast again after it changes. */
+/**
+ * Returns the voters that have not voted for session epoch `to` under the current constitution.
+ * Votes under an earlier constitution must be cast again.
+ */
 function missingVotes({ ledger }: AccountContext, to: number): readonly string[] {
   const votes = ledger
     .events({ session: ledger.account, step: "BumpSessionEpoch", iteration: to })

@@ -1,4 +1,8 @@
-/** Keeps counter values and lock tokens from repeating when devices that voted on them are lost or restored. */
+/**
+ * Keeps counter values and lock tokens from repeating when the devices that voted on them are lost
+ * or restored from a backup. Devices record a *high mark* for each counter and lock, and *skip* all
+ * of them far ahead when the votes may have been forgotten.
+ */
 import {
   MAX_AGE,
   MAX_MARKS,
@@ -33,7 +37,10 @@ import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
 
 type Author = Pick<AccountContext, "ledger" | "device" | "time">;
 
-/** The author was restored from a backup at this height, after so many skips of each kind. It may have forgotten votes. */
+/**
+ * Records that the author was restored from a backup and may have forgotten votes. It holds the
+ * constitution's height and the number of skips of each kind at that time.
+ */
 interface Restored extends Readonly<Record<SkipKind, number>> {
   readonly height: number;
 }
@@ -46,7 +53,7 @@ const restoreNotes = noteType(
 );
 
 const KINDS: readonly SkipKind[] = ["counters", "locks"];
-/** The fewest votes that can decide. */
+/** The fewest votes that can issue a counter value or grant a lock. */
 const DECIDED_BY: Readonly<Record<SkipKind, VotesNeeded>> = {
   counters: byQuorum,
   locks: byMajority,
@@ -57,10 +64,16 @@ export function counterAndLockVotes(ledger: Ledger): readonly SignedEvent[] {
   return recentEvents(ledger, { session: ledger.account, type: VOTES });
 }
 
-/** Raises the floors that votes have moved away from, and skips once too many voters have been restored. */
+/**
+ * Starts the background work that raises a high mark once votes have gone far above it, and that
+ * skips ahead once too many voters have been restored.
+ */
 export function startHighMarks(context: AccountContext): void {
   const { ledger, device, reconciler, signal } = context;
-  /** The highest value voted for, by the steps that have not been checked since. */
+  /**
+   * The highest value voted for, for each counter or lock (by step name) that has not yet been
+   * compared with its high mark.
+   */
   const unchecked = new Map<string, number>();
   const notice = ({ type, step, iteration }: SignedEvent): void => {
     const known = unchecked.get(step) ?? SKIP_SIZE[kindOf(step)] / 2;
@@ -89,8 +102,9 @@ export function startHighMarks(context: AccountContext): void {
 }
 
 /**
- * Call it before this device adopts a constitution that no quorum has voted for. That retracts the votes of the removed
- * devices unless their last events are known.
+ * Skips ahead and raises high marks as needed, before this device adopts a constitution that no
+ * quorum has voted for. Such an adoption retracts the removed devices' votes, unless their last
+ * events are known.
  */
 export function beforeAdopting(author: Author, next: Constitution): void {
   const { ledger, device } = author;
@@ -110,7 +124,10 @@ export function beforeAdopting(author: Author, next: Constitution): void {
   raiseMarks(author, stepsIn(ledger).filter(hasMissedLast));
 }
 
-/** Call it when a restored device has read all that it can. */
+/**
+ * Records that this device was restored, and skips ahead if needed. Call it once the device has
+ * read all the history that it can.
+ */
 export function afterRestoring(author: Author): void {
   const { ledger, device } = author;
   if (!voterIds(author).includes(device.id)) return;
@@ -122,7 +139,10 @@ export function afterRestoring(author: Author): void {
   for (const kind of kindsToSkip(ledger)) skip(author, kind);
 }
 
-/** The kinds for which voters of `next` could decide without any device that remembers an earlier decision. */
+/**
+ * Returns the kinds (counters, locks) that must skip ahead, because the voters of `next` could
+ * decide without any device that remembers an earlier decision.
+ */
 function kindsToSkip(
   ledger: Ledger,
   next: Constitution = ledger.state.constitution,
@@ -135,7 +155,11 @@ function kindsToSkip(
   });
 }
 
-/** The voters that leave, or were restored since the last skip. One that has since voted on a change has caught up. */
+/**
+ * Returns the voters that may not remember earlier votes: those absent from `next`, those restored
+ * since the last skip and, if there are any such, those that a recovery added. A restored voter
+ * that has since voted on a change has caught up.
+ */
 function forgetfulVoters(ledger: Ledger, kind: SkipKind, next: Constitution): readonly string[] {
   const restored = restoreNotes
     .read(ledger)
@@ -152,7 +176,10 @@ function forgetfulVoters(ledger: Ledger, kind: SkipKind, next: Constitution): re
   return forgetful.length === 0 ? [] : [...new Set([...forgetful, ...newcomers(ledger)])];
 }
 
-/** The voters that a recovery has added since the last vote on a change. They may never have met a survivor. */
+/**
+ * Returns the voters that a recovery has added since the last voted change. They may never have
+ * synced with a surviving device.
+ */
 function newcomers(ledger: Ledger): readonly string[] {
   const { state } = ledger;
   const voted = votedConstitutions(ledger);
@@ -174,14 +201,18 @@ function skip(author: Author, kind: SkipKind, next?: Constitution): void {
   skipNotes.write(author, {
     kind,
     count: Math.min(skipsIn(ledger, kind, device.id).count + 1, MAX_SKIPS),
-    // A device that remembers knows of every earlier skip.
-    age: forgetful.length === voterIds(author).length ? ageOf(author) : 0,
+    // The account's age is needed only if every voter may have forgotten earlier skips. Any other
+    // voter knows them all.
+    age: forgetful.length === voterIds(author).length ? accountAge(author) : 0,
     constitution: next?.hash ?? "",
   });
 }
 
-/** Counted from an event that every backup and every guardian has. */
-function ageOf({ ledger, time }: Author): number {
+/**
+ * Returns the account's age in epochs, counted from an early event that every backup and every
+ * guardian has.
+ */
+function accountAge({ ledger, time }: Author): number {
   const votes = recentEvents(ledger, {
     session: ledger.account,
     type: "AdoptConstitution",
@@ -221,7 +252,7 @@ function isFarAbove(
   return Math.min(value, MAX_OFFSET) > floorOf(ledger, step) + SKIP_SIZE[kindOf(step)] / 2;
 }
 
-/** Whether this device has been restored, and has no later event of another voter. */
+/** Returns true if this device has been restored and has seen no later event from another voter. */
 export function isUnheardSinceRestore({
   ledger,
   device,

@@ -1,16 +1,24 @@
-/** The events that decide recoveries. The relay keeps them, because a veto or a commit may go unread past its retention. */
+/**
+ * Selects the events that decide recoveries. The relay stores them without expiry, because a member
+ * may come back to read a veto or a commit after the relay's retention period.
+ */
 import { membersOf } from "../../../../runtime/event/session.ts";
 import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
 import { recentSessions } from "../../../../runtime/ledger/live.ts";
 import { endorsements } from "../../../../runtime/membership/endorsement.ts";
 
-/** By protocol, the roles of the guardians and of the new devices. */
+/**
+ * Maps a protocol's name to the role that guardians play in it and the role that new devices play.
+ */
 const ROLES: ReadonlyMap<string, readonly [string, string]> = new Map([
   ["recovery", ["sponsor", "seeker"]],
   ["resharing", ["dealer", "member"]],
 ]);
 
-/** Whether the session is a recovery, or hands a key from guardians to devices. False once either side has been removed. */
+/**
+ * Returns true for a recovery session, a resharing from guardians to devices, and the guardians'
+ * endorsements. A session stops counting once its guardians or a new device have been removed.
+ */
 export function decidesRecovery({ state }: Ledger, session: string): boolean {
   const { protocol = "", participants = {} } = state.session(session) ?? {};
   const [guardians, added] = (ROLES.get(protocol) ?? []).map((role) =>

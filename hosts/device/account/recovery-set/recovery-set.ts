@@ -1,7 +1,10 @@
 /**
- * The recovery set: what a recovery needs beyond the guardians' shares. It is the membership and the devices' records of
- * escrowed data keys, links, high marks, lowered thresholds and relay moves. A guardian acknowledges it by copying the
- * records into a note of its own, which names its constitution. `relay-contents.ts` lists what the relay keeps.
+ * Tracks the recovery set, the data that a recovery needs besides the guardians' shares: the
+ * membership, and the devices' records of escrowed data keys, links, high marks, lowered thresholds
+ * and relay moves.
+ *
+ * A guardian acknowledges the set by copying the records into a note of its own, which also names
+ * its constitution. `relay-contents.ts` lists the part that the relay stores.
  */
 import { markNotes, skipNotes } from "../../../../protocols/ballot/high-marks.ts";
 import { equalBytes, labelled, toHex } from "../../../../runtime/crypto/hash.ts";
@@ -25,19 +28,25 @@ import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { integer, record } from "../../../../runtime/schema.ts";
 import { pendingSwitches, separatedSince } from "./relay-switches.ts";
 
-/** One record. Several devices may have signed the same one. */
+/**
+ * One record of the recovery set, with the devices that signed it (`authors`) and the members that
+ * copied it (`keepers`).
+ */
 interface Entry {
   readonly note: SignedEvent;
   readonly authors: Set<string>;
   readonly keepers: Set<string>;
-  /** When it was first signed. */
+  /** The epoch at which the record was first signed. */
   epoch: number;
 }
 
-/** Leaves space in an event for its envelope. */
+/** The most bytes of copied records in one note, which leaves room for the event's envelope. */
 const COPY_BYTES = 48 * 1024;
 
-/** The account, or one device, has moved to another relay. A guardian that acknowledges this has heard of the move. */
+/**
+ * Notes that the account, or one device, has moved to another relay. They belong to the recovery
+ * set, so a guardian's acknowledgement shows that it knows of the move.
+ */
 export const moveNotes: NoteType<{ readonly epoch: number }> = noteType(
   "keys",
   "RelayMoved",
@@ -49,7 +58,10 @@ const contentIds = new WeakMap<SignedEvent, string>();
 export class RecoverySet {
   readonly #context: AccountContext;
   readonly #packages: Packages;
-  /** The reconciler asks after every account event, and few of those change the set. */
+  /**
+   * Caches the entries, since the reconciler reads them after every account event and few events
+   * change them.
+   */
   #cached: { readonly constitution: string; readonly entries: readonly Entry[] } | undefined;
 
   constructor(context: AccountContext, packages: Packages) {
@@ -67,14 +79,18 @@ export class RecoverySet {
   }
 
   /**
-   * The notes that a device, or enough guardians to recover the account, stand for. A single guardian could have copied
-   * what the thief of a removed device signed.
+   * Returns the notes that are on the ledger, or were copied by a device or by a threshold of
+   * guardians. One guardian's copy is not enough, since it could be of a note that the thief of a
+   * removed device signed.
    */
   trusted<Payload>(type: NoteType<Payload>): readonly Note<Payload>[] {
     return this.#trusted(type).map(({ note }) => note);
   }
 
-  /** Whether the guardian holds the current recovery set, and would recover through this device's relay. */
+  /**
+   * Returns true if the guardian has copied the current recovery set, and uses the same relay as
+   * this device.
+   */
   hasAcknowledged(id: string): boolean {
     const { ledger } = this.#context;
     return (
@@ -84,13 +100,19 @@ export class RecoverySet {
     );
   }
 
-  /** Whether a threshold of the package's holders have the current recovery set. */
+  /**
+   * Returns true if a threshold of the package's holders have acknowledged the current recovery
+   * set.
+   */
   isAcknowledgedFor(shared: GuardianPackage): boolean {
     const holders = this.#packages.holdersOf(shared);
     return holders.filter((id) => this.hasAcknowledged(id)).length >= shared.threshold;
   }
 
-  /** The epoch of the oldest change that the guardian has not acknowledged. */
+  /**
+   * Returns the epoch of the oldest change that the guardian has not acknowledged, or `undefined`
+   * if it is up to date.
+   */
   behindSince(id: string): number | undefined {
     if (this.hasAcknowledged(id)) return undefined;
     const { ledger, time } = this.#context;
@@ -105,19 +127,23 @@ export class RecoverySet {
     });
     const records = this.#entries().filter(({ keepers }) => !keepers.has(id));
     const missed = known.length === 0 && votes.length > 0 ? votes : [...votes, ...records];
-    // A manual override leaves no event.
+    // A manual override leaves no event to take the epoch from, so fall back to the guardian's last
+    // acknowledgement.
     const epochs =
       missed.length > 0 ? missed.map(({ epoch }) => epoch) : [this.lastAcknowledgedAt(id)];
     return epochs.reduce((oldest, epoch) => Math.min(oldest, epoch), time.epoch());
   }
 
-  /** The epoch of the guardian's latest acknowledgement, or 0. */
+  /** Returns the epoch of the guardian's latest acknowledgement, or 0 if it has none. */
   lastAcknowledgedAt(id: string): number {
     const own = copies.read(this.#context.ledger).filter(({ author }) => author === id);
     return own.reduce((latest, { epoch }) => Math.max(latest, epoch), 0);
   }
 
-  /** Whether every guardian that is online, and recent enough to acknowledge, has done so. */
+  /**
+   * Returns true if every online guardian has acknowledged the current recovery set. Guardians that
+   * have never acknowledged one are ignored, since their version may be too old.
+   */
   isDelivered(): boolean {
     const online = onlineMembers(this.#context);
     return guardiansOf(this.#context.ledger)
@@ -160,14 +186,16 @@ export class RecoverySet {
   #entries(): readonly Entry[] {
     const { ledger, signal } = this.#context;
     const { hash: constitution } = ledger.state.constitution;
-    // A suspended device has no subscriptions.
+    // A closed or suspended device has no subscriptions to invalidate the cache, so it always reads
+    // afresh.
     if (this.#cached?.constitution !== constitution || signal.aborted)
       this.#cached = { constitution, entries: this.#readEntries() };
     return this.#cached.entries;
   }
 
   #readEntries(): readonly Entry[] {
-    // The escrows to a replaced key stay until the guardians have the new one.
+    // Include the key of the guardians' package: escrows to a replaced key stay in the set until
+    // the guardians have the new key.
     const keys = this.#context.ledger.state.constitution.keys.flatMap((key) => [
       key,
       this.#packages.ofGuardians(key.keyset) ?? key,
@@ -197,7 +225,10 @@ export class RecoverySet {
     return [...entries.values()];
   }
 
-  /** A guardian copies every record. A device copies those that no present device has signed or copied. */
+  /**
+   * Returns the records that this member must copy. A guardian copies every record, and a device
+   * copies those that no current device has signed or copied.
+   */
   #uncopied(): readonly SignedEvent[] {
     const { ledger, device } = this.#context;
     const voters = voterIds(this.#context);
@@ -238,7 +269,10 @@ export class RecoverySet {
   }
 }
 
-/** Skips add up by author. Every other record means the same whoever signed it. */
+/**
+ * Returns an id under which equal records are merged, whichever device signed them. Skip notes are
+ * counted per author, so their id includes the author.
+ */
 function contentIdOf(note: SignedEvent): string {
   return getOrMake(contentIds, note, () => {
     const author = skipNotes.matches(note) ? note.author : "";

@@ -1,4 +1,7 @@
-/** The events of the recovery set that the relay keeps without expiry, for members that return after its retention. */
+/**
+ * Selects the events of the recovery set that the relay stores without expiry, for members that
+ * return after its retention period.
+ */
 import { skipNotes } from "../../../../protocols/ballot/high-marks.ts";
 import { FORMAT_SESSION } from "../../../../runtime/ledger/format-support.ts";
 import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
@@ -11,14 +14,21 @@ import { SECRETS_SESSION, secretNotes } from "../secret-records.ts";
 import { guardiansOf } from "../sharing.ts";
 import { counterAndLockVotes } from "./lost-history.ts";
 
-/** Skips cover the counters and locks that were used less recently. */
+/**
+ * The number of most recently used counters and locks whose votes are stored. The others are
+ * protected by skipping ahead.
+ */
 const MAX_NAMES = 128;
 
 export function membershipEvents(ledger: Ledger): readonly SignedEvent[] {
   return recentEvents(ledger, { session: ledger.account, type: "AdoptConstitution" });
 }
 
-/** Only those of present members: a reader that lacks a removed member's whole chain would not admit the others. */
+/**
+ * Returns the events, other than membership votes, that the relay stores without expiry. Those of
+ * removed members are omitted, since a reader would not admit them without the author's whole
+ * chain.
+ */
 export function recordEvents(ledger: Ledger): readonly SignedEvent[] {
   const { state, account } = ledger;
   const notes = (session: string, ...omitted: readonly string[]): readonly SignedEvent[] =>
@@ -39,15 +49,18 @@ export function recordEvents(ledger: Ledger): readonly SignedEvent[] {
     ...notes(PACKAGES_SESSION, "AnswerKeyChange"),
     ...notes(skipNotes.session),
     ...acknowledgements.filter(({ payload }) => payload.events.length > 0),
-    ...latest([...acknowledgements, ...offers, ...epochVotes]),
+    ...latestPerAuthorAndStep([...acknowledgements, ...offers, ...epochVotes]),
     ...recentlyUsed(ledger),
     ...recoveryEvents(ledger),
   ];
   return [...new Set(events)].filter(({ author }) => state.member(author) !== undefined);
 }
 
-/** Epochs after which the relay should have the event's effect on the records. Frequent votes are collected for longer. */
-export function delayAfter(
+/**
+ * Returns the epochs to wait after this event before updating the relay's stored set, or
+ * `undefined` if the event does not affect the set. Frequent votes are batched for longer.
+ */
+export function uploadDelayAfter(
   ledger: Ledger,
   { account, session, type }: SignedEvent,
 ): number | undefined {
@@ -57,15 +70,15 @@ export function delayAfter(
   return decidesRecovery(ledger, session) ? 1 : undefined;
 }
 
-/** Each author's last event of each step. */
-function latest(events: readonly SignedEvent[]): readonly SignedEvent[] {
+/** Returns each author's last event of each step. */
+function latestPerAuthorAndStep(events: readonly SignedEvent[]): readonly SignedEvent[] {
   return [...grouped(events, ({ author, step }) => `${author} ${step}`).values()].flatMap((group) =>
     group.toSorted((a, b) => b.iteration - a.iteration || (a.hash < b.hash ? -1 : 1)).slice(0, 1),
   );
 }
 
 function recentlyUsed(ledger: Ledger): readonly SignedEvent[] {
-  const newestFirst = latest(counterAndLockVotes(ledger)).toSorted(
+  const newestFirst = latestPerAuthorAndStep(counterAndLockVotes(ledger)).toSorted(
     (a, b) => b.epoch - a.epoch || (a.hash < b.hash ? -1 : 1),
   );
   return [...grouped(newestFirst, ({ step }) => step).values()].slice(0, MAX_NAMES).flat();

@@ -1,6 +1,7 @@
 /**
- * Members that were opened with another relay. URLs cannot be compared, since one relay may have many. Instead a member
- * posts `left` at both relays and `arrived` only at the new one, so a reader that has only the first is elsewhere.
+ * Detects members that were opened with a different relay. URLs cannot be compared, since one relay
+ * may have many. Instead, a member posts `left` at both relays and `arrived` only at the new one,
+ * so a reader that sees only `left` is at another relay.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import type { Ledger } from "../../../../runtime/index.ts";
@@ -13,9 +14,12 @@ import type { DueWork } from "../reconcile.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 
 export interface RelaySwitch {
-  /** Identifies the switch among its author's. */
+  /** The epoch of the switch, which distinguishes it from the author's other switches. */
   readonly epoch: number;
-  /** `met`: a guardian has heard from a device at its new relay. */
+  /**
+   * The progress of the switch. `met` means that a guardian has heard from a device at its new
+   * relay.
+   */
   readonly stage: "left" | "arrived" | "met";
 }
 
@@ -29,7 +33,7 @@ export function switchesOf(ledger: Ledger, id: string): readonly Note<RelaySwitc
   return switchNotes.read(ledger).filter(({ author }) => author === id);
 }
 
-/** The epochs of the member's switches that have not reached the stage. */
+/** Returns the epochs of the member's relay switches that have not reached `stage`. */
 export function switchesBefore(
   ledger: Ledger,
   id: string,
@@ -42,7 +46,10 @@ export function switchesBefore(
     .filter((epoch) => !notes.some((note) => note.epoch === epoch && note.stage === stage));
 }
 
-/** The epoch since which another member and this device may have been using different relays. */
+/**
+ * Returns the epoch since which this device and the member `id` may have been using different
+ * relays, or `undefined` if they use the same one.
+ */
 export function separatedSince(
   { ledger, device, hooks }: AccountContext,
   id: string,

@@ -1,4 +1,7 @@
-/** A sponsor admits the new device before it opens the session. This handles an admission that no session follows. */
+/**
+ * The guardian that starts a recovery adds the new device to its roster before it opens the
+ * session. This file rolls that admission back if no session follows, as after a crash.
+ */
 import { amended } from "../../../../runtime/account/amendment.ts";
 import { fromHex, toHex } from "../../../../runtime/crypto/hash.ts";
 import { changedBack } from "../../../../runtime/index.ts";
@@ -8,7 +11,10 @@ import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork, PendingWork } from "../reconcile.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 
-/** Holds the hash of the constitution that admits the device. */
+/**
+ * The name of the stored marker of an admission in progress. It holds the hash of the admitting
+ * constitution.
+ */
 const MARK = "sponsor-admission";
 
 export class SponsorAdmission {
@@ -21,13 +27,16 @@ export class SponsorAdmission {
     context.reconciler.add({ kind: "recovery", due: () => this.#due() });
   }
 
-  /** Call it before adopting the roster. */
+  /** Stores the marker of an admission in progress. Call it before adopting the roster. */
   async begin({ constitution }: AccountRoster): Promise<void> {
     this.#isInProgress = true;
     await this.#context.device.erasable.save(MARK, fromHex(constitution.hash));
   }
 
-  /** The session is open, or could not be opened. */
+  /**
+   * Ends the admission, whether or not its session could be opened, and lets the reconciler check
+   * the marker.
+   */
   end(): void {
     this.#isInProgress = false;
     this.#mayHaveMark = true;
@@ -52,7 +61,8 @@ export class SponsorAdmission {
         );
       const before =
         constitution.hash === toHex(mark) && !hasSession ? changedBack(roster) : undefined;
-      // The mark goes in the next run, once the rollback is stored.
+      // After a rollback, keep the marker. The next run erases it, once the rolled-back roster is
+      // stored.
       if (before === undefined) await device.erasable.erase(MARK);
       else onRoster?.(before);
     };
@@ -60,7 +70,10 @@ export class SponsorAdmission {
   }
 }
 
-/** The previous roster, if the latest change did nothing but admit devices without a vote, and nobody voted for it. */
+/**
+ * Returns the previous roster if the latest change only admitted non-voting devices and was made
+ * without a vote, as at the start of a recovery.
+ */
 export function beforeAdmission(ledger: Ledger): AccountRoster | undefined {
   const { constitution, roster } = ledger.state;
   const before = changedBack(roster);
@@ -76,7 +89,10 @@ export function beforeAdmission(ledger: Ledger): AccountRoster | undefined {
   return isAdmission && !votedConstitutions(ledger).has(constitution.hash) ? before : undefined;
 }
 
-/** What a new device waits for until it hears of its session. Only the session tells it which guardian is the sponsor. */
+/**
+ * Returns a pending entry for a new device that has not yet seen its recovery session. It lists all
+ * guardians, since only the session says which one is the sponsor.
+ */
 export function pendingOpening({ ledger, device, recoveries }: KeyContext): readonly PendingWork[] {
   const before = beforeAdmission(ledger);
   const waitingFor = guardiansOf(ledger);

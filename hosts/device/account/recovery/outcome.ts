@@ -1,4 +1,7 @@
-/** Follows a recovery's outcome: adopts its constitution, rolls back after a failure, or tells the owner. */
+/**
+ * Acts on a recovery's outcome: adopts its constitution, rolls back after a failure, or reports to
+ * the user why this device cannot follow it.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { memberNumber } from "../../../../protocols/shared-key.ts";
 import { endorse, endorsements } from "../../../../runtime/membership/endorsement.ts";
@@ -17,13 +20,16 @@ import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";
 
-/** Epochs for a committed session to write its end records before the roster changes under it. */
+/** Epochs to let a committed session write its end records before the roster changes. */
 const WIND_DOWN = 3;
 
 const REJOIN = "join again from a new folder under a new name";
 const DIVERGED = "this device cannot follow, because the account has changed here meanwhile";
-/** Why a member does not follow, and the remedy. A device that stays a voter blocks invitations, so it cannot just rejoin. */
-const LEFT_OUT = {
+/**
+ * For each reason why a member does not follow a recovery, the error's consequence and remedy. A
+ * device that is still a voter blocks invitations, so it must be removed before it can rejoin.
+ */
+const NOT_FOLLOWED = {
   removed: ["this device was removed from it", REJOIN],
   refused: [
     "this device has not agreed, and no longer belongs to the same account",
@@ -38,8 +44,8 @@ const LEFT_OUT = {
 
 export class RecoveryOutcomes {
   readonly #context: KeyContext;
-  /** By session, the outcome that the application has been given. */
-  readonly #outcomes = new Map<string, "adopted" | "rolledBack" | keyof typeof LEFT_OUT>();
+  /** The outcome already reported to the application, by session id. */
+  readonly #outcomes = new Map<string, "adopted" | "rolledBack" | keyof typeof NOT_FOLLOWED>();
 
   constructor(context: KeyContext) {
     this.#context = context;
@@ -51,7 +57,8 @@ export class RecoveryOutcomes {
     );
     reconciler.add({
       kind: "record",
-      due: () => this.#due(async (attempt) => this.#opening(attempt) ?? this.#endorsement(attempt)),
+      due: () =>
+        this.#due(async (attempt) => this.#dueOpening(attempt) ?? this.#dueEndorsement(attempt)),
     });
     reconciler.add({
       kind: "recovery",
@@ -59,12 +66,18 @@ export class RecoveryOutcomes {
     });
   }
 
-  /** Notes that this guardian admits the new devices for this session. Only that session's failure undoes it. */
+  /**
+   * Stores a marker that this guardian admitted new devices for this session, so that only this
+   * session's failure rolls the admission back.
+   */
   async markAdmitted(session: string): Promise<void> {
     await this.#context.device.erasable.save(`admitted-${session}`, Uint8Array.of(1));
   }
 
-  /** Whether this guardian's roster still rests on another attempt. */
+  /**
+   * Returns true if this guardian's roster still holds the new devices that it admitted for a
+   * different attempt.
+   */
   async isAdmittedForOther({ id }: Attempt): Promise<boolean> {
     const { recoveries, device } = this.#context;
     for (const other of recoveries.sessions.all()) {
@@ -74,20 +87,27 @@ export class RecoveryOutcomes {
     return false;
   }
 
-  /** Takes the step that is due without waiting for the reconciler. */
+  /**
+   * Adopts, rolls back or reports the attempt now if that is due, without waiting for the
+   * reconciler.
+   */
   async follow(attempt: Attempt): Promise<void> {
     await (
       await this.#nextStep(attempt)
     )?.();
   }
 
-  /** Whether enough of the account's present guardians have committed the recovery, with every voter invited to veto. */
+  /**
+   * Returns true if the recovery is committed, and its dealers include a threshold of the current
+   * guardians who hold the key.
+   */
   isAuthentic(attempt: Attempt): boolean {
     const { recoveries, packages, ledger } = this.#context;
     if (!recoveries.isCommitted(attempt)) return false;
     const shared = packages.ofGuardians(recoveries.keysetOf(attempt) ?? "");
     if (shared === undefined) return false;
-    // The package may have been refreshed since. The dealers must then be enough for the current one.
+    // The guardians' package may have been replaced since the attempt. The dealers must then reach
+    // the current package's threshold.
     const { packageHash } = attempt.params;
     if (!equalBytes(shared.hash, packageHash) && !packages.isReplaced(packageHash)) return false;
     const dealers = recoveries
@@ -97,8 +117,9 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Whether a committed recovery is not adopted here, and this device can follow it or say why it does not. It can do
-   * neither if it has missed an earlier change, such as a manual override.
+   * Returns true if there is a committed recovery that this device has not adopted, and that it can
+   * either follow or report. It can do neither if it has missed an earlier change, such as a manual
+   * override.
    */
   hasUnadopted(): boolean {
     const { recoveries } = this.#context;
@@ -114,7 +135,11 @@ export class RecoveryOutcomes {
       );
   }
 
-  /** Set while a committed recovery has removed a device that is still a member here, unless this device's user has refused it. */
+  /**
+   * Returns a status if a committed recovery has removed a device that is still a member here:
+   * `diverged` if this device cannot follow it, and otherwise `pending`. Recoveries that this
+   * device's user refused are ignored.
+   */
   unfollowedRemoval(): "pending" | "diverged" | undefined {
     const { recoveries, ledger } = this.#context;
     const attempt = recoveries.sessions
@@ -130,8 +155,8 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * A device that a recovery has removed keeps its old constitution, by which it could give out the same values and
-   * tokens as the new devices.
+   * Throws if a recovery has removed this device. It keeps its old constitution, under which it
+   * could issue the same counter values and lock tokens as the new devices.
    */
   requireNotReplaced(action: string): void {
     const { recoveries, device } = this.#context;
@@ -146,7 +171,7 @@ export class RecoveryOutcomes {
     });
   }
 
-  /** The committed recovery that has removed this device. */
+  /** Returns the committed recovery that has removed this device, if any. */
   #replacement(): Attempt | undefined {
     const { recoveries, device } = this.#context;
     return recoveries.sessions
@@ -184,7 +209,7 @@ export class RecoveryOutcomes {
       return () => this.#adopt(attempt, admittedOn);
     if (!this.isAuthentic(attempt)) return undefined;
     if (remove.some((one) => one.device === device.id))
-      return async () => this.#tell(attempt, "removed");
+      return async () => this.#reportNotFollowed(attempt, "removed");
     const base = this.#knownBase(attempt);
     if (base === undefined) return undefined;
     const isGuardian = guardiansOf(ledger).includes(device.id);
@@ -193,17 +218,24 @@ export class RecoveryOutcomes {
       idsOf(constitution.voters),
     );
     if (!wereAllAsked || (!isGuardian && base.hash !== constitution.hash))
-      return async () => this.#tell(attempt, isGuardian ? "guardianDiverged" : "diverged");
+      return async () =>
+        this.#reportNotFollowed(attempt, isGuardian ? "guardianDiverged" : "diverged");
     return isGuardian ? () => this.#adopt(attempt, base) : () => this.#askSurvivor(attempt, base);
   }
 
-  /** The base, while the admission of the attempt's new devices is this device's latest change. */
+  /**
+   * Returns the constitution that the attempt started from, if admitting the attempt's new devices
+   * is this device's latest change.
+   */
   #admittedOn(attempt: Attempt): Constitution | undefined {
     const base = this.#context.recoveries.baseOf(attempt);
     return base?.hash === this.#context.ledger.state.constitution.previous ? base : undefined;
   }
 
-  /** A device that has dealt or received a share in the session has checked the package itself. */
+  /**
+   * Returns true if this device dealt, received or finalized shares in the attempt, and so has
+   * verified the key package itself.
+   */
   #hasTakenPart(attempt: Attempt): boolean {
     const { ledger, recoveries, device } = this.#context;
     return recoveries
@@ -212,7 +244,10 @@ export class RecoveryOutcomes {
       .some(({ step }) => ["DistributeSubShare", "Acknowledge", "Finalize"].includes(step));
   }
 
-  /** The constitution that the recovery changes. A format 1 recovery has no expiry and no endorsements. */
+  /**
+   * Returns the constitution that the recovery changes, according to the guardians' endorsements. A
+   * format 1 recovery, which has no expiry, has no endorsements, so this device's own is assumed.
+   */
   #knownBase(attempt: Attempt): Constitution | undefined {
     const assumed = this.#admittedOn(attempt) ?? this.#context.ledger.state.constitution;
     return this.#endorsedBase(attempt) ?? (attempt.expires === undefined ? assumed : undefined);
@@ -233,36 +268,39 @@ export class RecoveryOutcomes {
     const isWanted = await confirmRecovery(this.#context, attempt.id, recoveries.request(attempt), {
       signal,
     });
-    if (!isWanted) this.#tell(attempt, "refused");
+    if (!isWanted) this.#reportNotFollowed(attempt, "refused");
     else if (ledger.state.constitution.hash === base.hash) await this.#adopt(attempt, base);
   }
 
   async #adopt(attempt: Attempt, base: Constitution): Promise<void> {
     const { recoveries, reconciler, time } = this.#context;
     await (
-      await this.#endorsement(attempt)
+      await this.#dueEndorsement(attempt)
     )?.();
     await reconciler.until(() => !this.#isPlaying(attempt), { deadline: time.epoch() + WIND_DOWN });
     const roster = recoveries.rosterAfter(attempt, base);
     if (!this.#isSettled(attempt)) beforeAdopting(this.#context, roster.constitution);
-    this.#move(attempt, "adopted", roster);
+    this.#changeRoster(attempt, "adopted", roster);
   }
 
-  /** A guardian that has rolled back may still hear of the commit. */
+  /**
+   * Returns true if the attempt's outcome is final here. A rollback is not final, since the
+   * guardian may still learn of a commit.
+   */
   #isSettled({ id }: Attempt): boolean {
     return (this.#outcomes.get(id) ?? "rolledBack") !== "rolledBack";
   }
 
-  #move(attempt: Attempt, outcome: "adopted" | "rolledBack", roster: AccountRoster): void {
+  #changeRoster(attempt: Attempt, outcome: "adopted" | "rolledBack", roster: AccountRoster): void {
     const isDone = this.#isSettled(attempt) || this.#outcomes.get(attempt.id) === outcome;
     if (isDone || this.#context.signal.aborted) return;
     this.#outcomes.set(attempt.id, outcome);
     this.#context.onRoster?.(roster);
   }
 
-  #tell(attempt: Attempt, outcome: keyof typeof LEFT_OUT): void {
+  #reportNotFollowed(attempt: Attempt, outcome: keyof typeof NOT_FOLLOWED): void {
     const { recoveries, onError, device } = this.#context;
-    const [consequence, remedy] = LEFT_OUT[outcome];
+    const [consequence, remedy] = NOT_FOLLOWED[outcome];
     this.#outcomes.set(attempt.id, outcome);
     const { add } = recoveries.request(attempt);
     onError(
@@ -289,14 +327,18 @@ export class RecoveryOutcomes {
     if (before !== undefined)
       return this.#outcomes.has(attempt.id)
         ? undefined
-        : async () => this.#move(attempt, "rolledBack", before);
-    // The mark goes once the rollback is stored, so that a retry with the same device is not rolled back too.
+        : async () => this.#changeRoster(attempt, "rolledBack", before);
+    // Erase the admission marker once the rollback is stored, so that a later attempt with the same
+    // new device is not rolled back too.
     if (recoveries.baseOf(attempt) === undefined) await device.erasable.erase(mark);
     return undefined;
   }
 
-  /** Version 0.3 follows a recovery only if a member that it knows has opened the resharing. */
-  #opening(attempt: Attempt): DueWork["run"] {
+  /**
+   * Returns the work of writing an opening record for the nested resharing, if no existing member
+   * has written one. Version 0.3 follows a recovery only if a member that it knows has done so.
+   */
+  #dueOpening(attempt: Attempt): DueWork["run"] {
     const { recoveries, ledger, device } = this.#context;
     const known = ["guardian", "owner"].flatMap((role) => membersOf(attempt.participants, role));
     if (!known.includes(device.id) || ledger.state.member(device.id) === undefined)
@@ -311,14 +353,20 @@ export class RecoveryOutcomes {
     return session && (async () => writeOpening({ ...this.#context, session }));
   }
 
-  /** Call it before this guardian deals. It may be closed right after that step, and not return for a year. */
+  /**
+   * Writes this guardian's signed endorsement of the recovery. Call it before dealing, since the
+   * guardian may close right after that step and stay offline for a long time.
+   */
   async endorse(attempt: Attempt): Promise<void> {
     const write = await this.#missingEndorsement(attempt);
     await write?.();
   }
 
-  /** For a sponsor that has not dealt, or a guardian that dealt with an earlier version. */
-  async #endorsement(attempt: Attempt): Promise<DueWork["run"]> {
+  /**
+   * Returns the work of endorsing after the fact, for a sponsor that has not dealt or a guardian
+   * that dealt with an earlier version.
+   */
+  async #dueEndorsement(attempt: Attempt): Promise<DueWork["run"]> {
     return this.#hasTakenPart(attempt) ? this.#missingEndorsement(attempt) : undefined;
   }
 

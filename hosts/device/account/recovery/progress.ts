@@ -1,4 +1,7 @@
-/** How far an open recovery has come, and whom it needs next. */
+/**
+ * Computes the progress of an open recovery for `status()`: its cooldown, its refusals, and the
+ * members that it is waiting for.
+ */
 import { abortReasons, hasApproved } from "../../../../protocols/recovery/account.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
 import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
@@ -9,7 +12,7 @@ import { abortedBy } from "../session-log.ts";
 
 const APPROVAL = "CollectGuardianApproval";
 
-/** One for each guardian that has approved, oldest first. */
+/** Returns one approval event for each guardian that has approved, oldest first. */
 function approvalsOf(ledger: Ledger, { id, participants }: Attempt): readonly SignedEvent[] {
   return membersOf(participants, "guardian")
     .filter((guardian) => hasApproved(ledger, id, guardian))
@@ -20,8 +23,9 @@ function approvalsOf(ledger: Ledger, { id, participants }: Attempt): readonly Si
 }
 
 /**
- * The epoch after the approval that reached the threshold, so that the cooldown also runs while this device is closed. On a
- * guardian it is never before its own approval: another's clock cannot shorten the owner's time to veto.
+ * Returns the epoch at which the cooldown starts, just after the approval that reached the
+ * threshold, so that it also runs while this device is closed. On a guardian it never precedes that
+ * guardian's own approval, so another's clock cannot shorten the owner's time to veto.
  */
 export function cooldownStart(
   { ledger, device }: KeyContext,
@@ -38,7 +42,7 @@ export function cooldownEnd(context: KeyContext, attempt: Attempt): number | und
   return start === undefined ? undefined : start + attempt.params.cooldown;
 }
 
-/** The members whose next step the session needs. */
+/** Returns the members whose next step the recovery is waiting for. */
 export function awaitedIn(context: KeyContext, attempt: Attempt): readonly string[] {
   const { ledger, recoveries, time } = context;
   const { leader, params, participants } = attempt;
@@ -56,15 +60,16 @@ export function awaitedIn(context: KeyContext, attempt: Attempt): readonly strin
   const seekers = membersOf(participants, "seeker");
   const dealt = recoveries.dealersOf(attempt);
   const dealers = dealt.length < params.threshold ? lacking("DistributeSubShare", approvers) : [];
-  // A member that has not admitted the new devices cannot see their steps.
+  // A member that has not admitted the new devices cannot see their events, so it also lists the
+  // members that act after them.
   const isBlind = seekers.some((id) => ledger.state.member(id) === undefined);
-  const turns = [
+  const stages = [
     dealt.length > 0 ? [] : [...lacking("Join", seekers), ...(isBlind ? dealers : [])],
     dealers,
     lacking("PinDealers", [leader]),
     [...lacking("Acknowledge", seekers), ...(isBlind ? [leader] : [])],
   ];
-  return turns.find((ids) => ids.length > 0) ?? [leader];
+  return stages.find((ids) => ids.length > 0) ?? [leader];
 }
 
 export function refusalsOf(
@@ -81,7 +86,10 @@ export function refusalsOf(
   });
 }
 
-/** Leaving at the expiry is no refusal. */
+/**
+ * Returns the guardians that have not refused or left the attempt. After the expiry it returns all,
+ * since aborting then is not a refusal.
+ */
 export function remainingGuardians(
   { ledger, time }: KeyContext,
   attempt: Attempt,

@@ -1,4 +1,7 @@
-/** The user's answer to a recovery, and what a guardian hands over because of it. */
+/**
+ * Asks the user to confirm a recovery, and decides which further keys a guardian releases to the
+ * new devices.
+ */
 import type { Asking, RecoveryRequest, Resharing } from "../../../../protocols/index.ts";
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
@@ -8,7 +11,10 @@ import { idsOf, isSameSharing } from "../sharing.ts";
 
 const questions = new WeakMap<KeyContext, Map<string, Promise<boolean>>>();
 
-/** Asks once per session. A yes is stored; after a no or no answer, a restart asks again. */
+/**
+ * Asks `policy.recovery.isWanted` once per session. An approval is stored. After a refusal or no
+ * answer, a restart asks again.
+ */
 export function confirmRecovery(
   context: KeyContext,
   session: string,
@@ -31,7 +37,10 @@ export function confirmRecovery(
   });
 }
 
-/** Whether a guardian deals a further key: only to the new devices of a committed recovery that its user has approved. */
+/**
+ * Decides whether this guardian deals a further key. It deals only to the new devices of a
+ * committed recovery that its user has approved.
+ */
 export async function releasesShare(
   context: KeyContext,
   request: Resharing,

@@ -1,4 +1,7 @@
-/** Detects that surviving devices have left the constitution that a recovery builds on. Committing it would split the account. */
+/**
+ * Detects that the surviving devices have changed the constitution that a recovery started from.
+ * Committing that recovery would split the account.
+ */
 import { amended } from "../../../../runtime/account/amendment.ts";
 import { successorIn } from "../../../../runtime/account/successor.ts";
 import { isPayloadOf } from "../../../../runtime/account/events.ts";
@@ -8,7 +11,11 @@ import { lossProof, lossReports, lossSignatures } from "../../../../runtime/memb
 import { idsOf } from "../sharing.ts";
 import type { Attempt } from "../recovery-log.ts";
 
-/** A thief gains nothing from this: a quorum can veto anyway, and a loss counts only if a survivor has signed it. */
+/**
+ * Returns true if a quorum has voted for a successor of `base`, or a survivor has signed a loss
+ * report on it. This gives a thief no new power: a quorum can veto anyway, and a loss counts only
+ * with a survivor's signature.
+ */
 export function isSuperseded(ledger: Ledger, { params }: Attempt, base: Constitution): boolean {
   const survivors = idsOf(base.voters).filter((id) =>
     params.remove.every(({ device }) => device !== id),

@@ -1,4 +1,7 @@
-/** The data keys that this device has. They are also stored locally, because removing a device can retract its records. */
+/**
+ * This device's data keys, the symmetric keys that encrypt the account's data. They are stored
+ * locally as well as on the ledger, because removing a device can retract its records.
+ */
 import { labelled, toHex } from "../../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
 import { loadValues } from "../../../../runtime/event/erasable.ts";
@@ -11,21 +14,27 @@ import { recipientKeys } from "./recipients.ts";
 export const KEY_ID_BYTES = 16;
 
 export interface DataKey {
-  /** Hex. A hash of the key. */
+  /** A hash of the key, in hex. */
   readonly id: string;
   readonly key: Uint8Array;
 }
 
 /**
- * A device that must encrypt before it has the account's key makes an `interim` one. Other devices keep and escrow it, but
- * move no documents to it. Earlier releases take it for the key of a past generation, with the same effect.
+ * A device that must encrypt before it has the account's data key generates an `interim` key. Other
+ * devices store and escrow such a key, but move no documents to it. Earlier releases treat it as a
+ * key of a past generation, with the same effect.
  */
 export type KeyKind = "regular" | "interim";
 
-/** An inviter's data keys, with which a new device needs neither the ledger nor another device. */
+/**
+ * The data keys that an inviter gives a new device, so that the new device can decrypt without the
+ * ledger or another device.
+ */
 interface Handover {
   readonly keys: readonly Uint8Array[];
-  /** The announcements of the current ones, which may not have reached the relay yet. */
+  /**
+   * The `NewDataKey` announcements of the current keys, which may not have reached the relay yet.
+   */
   readonly current: readonly { readonly id: string; readonly generation: string }[];
 }
 
@@ -42,7 +51,10 @@ const damaged = {
   todo: "Move the data-keys file out of the device's keys folder. The device then reads its keys from the ledger again",
 };
 
-/** Changes must not overlap: `Rewrap` makes them one at a time. */
+/**
+ * The store of this device's data keys. Changes must not run concurrently, so `Rewrap` serializes
+ * them.
+ */
 export class DataKeys {
   /** Called when a key has been stored. */
   onAdd: (() => void) | undefined;
@@ -58,7 +70,7 @@ export class DataKeys {
     if (this.#keys !== undefined) return this.#keys;
     const { erasable } = this.#context.device;
     const file = await loadValues(erasable, FILE, stored, damaged);
-    // The ledger makes up for a damaged copy of the announcements.
+    // Ignore a damaged file of announcements, since the ledger has them too.
     const handed =
       file &&
       (await loadValues(erasable, HANDED_FILE, storedHanded, damaged).catch(() => undefined));
@@ -66,21 +78,24 @@ export class DataKeys {
     return (this.#keys ??= file?.keys.map(identified) ?? []);
   }
 
-  /** Ids of the keys that neither a removed device nor the thief of a replaced key can know. */
+  /**
+   * Returns the ids of the data keys that neither a removed device nor the thief of a replaced key
+   * can know.
+   */
   currentIds(kind: KeyKind = "regular"): readonly string[] {
     const exposed = this.rotationBlockers().length > 0 ? [] : this.#exposed(kind);
     return this.#sinceRemoval(kind).filter((id) => !exposed.includes(id));
   }
 
-  /** Nothing if the ledger lacks the key's announcement. */
+  /** Returns the key's kind, or `undefined` if the ledger lacks the key's announcement. */
   kindOf({ id }: DataKey): KeyKind | undefined {
     const announced = readRecords(this.#context, "NewDataKey").find((one) => one.id === id);
     return announced && (announced.generation.startsWith(INTERIM) ? "interim" : "regular");
   }
 
   /**
-   * The devices that must upgrade before the keys that a replaced key opens are retired. They would keep moving the
-   * documents back to such a key.
+   * Returns the devices that must upgrade before the data keys escrowed to a replaced key can be
+   * retired. Until then, they would keep moving the documents back to such a key.
    */
   rotationBlockers(): readonly string[] {
     if (this.#exposed("regular").length === 0) return [];
@@ -96,7 +111,7 @@ export class DataKeys {
       .map(({ id }) => id);
   }
 
-  /** A remaining device generated them after the last removal. */
+  /** Returns the ids of the data keys that a remaining device generated after the last removal. */
   #sinceRemoval(kind: KeyKind): readonly string[] {
     const current = this.#generation(kind);
     const idsIn = (all: Handover["current"]): readonly string[] =>
@@ -111,7 +126,7 @@ export class DataKeys {
     return encode({ keys, current: this.currentIds().map((id) => ({ id, generation })) });
   }
 
-  /** The key to encrypt with. */
+  /** Returns the data key to encrypt with: a current regular key, or else a current interim key. */
   async current(): Promise<DataKey | undefined> {
     const keys = await this.all();
     const among = (ids: readonly string[]): DataKey | undefined =>
@@ -126,7 +141,7 @@ export class DataKeys {
     return made;
   }
 
-  /** Stores the key if it is the one that the id names. */
+  /** Stores a data key, unless it is already stored or does not hash to `id`. */
   async add(id: string, key: Uint8Array | undefined): Promise<void> {
     const before = await this.all();
     if (key?.length !== 32 || identified(key).id !== id || before.some((own) => own.id === id))
@@ -148,10 +163,10 @@ export class DataKeys {
   }
 }
 
-/** For a device that has joined, and has not been opened yet. */
+/** Stores the inviter's data keys on a device that has joined and has not been opened yet. */
 export async function saveHandover(device: Device, encoded: Uint8Array): Promise<void> {
   const reading = readCbor(encoded, { maxBytes: encoded.length, maxDepth: 4 });
-  // The keys also arrive through the ledger.
+  // Ignore an unreadable handover, since the keys also arrive through the ledger.
   if (!reading.ok || !fits(handover, reading.value)) return;
   const handed: Handover = reading.value;
   const { keys, current } = handed;

@@ -1,4 +1,7 @@
-/** Keeps every data key in escrow, and opens the escrows after a recovery. */
+/**
+ * Escrows every data key to the threshold keys that guardians hold, and opens the escrows after a
+ * recovery.
+ */
 import type { Awaitable } from "../../../../dsl/model/action.ts";
 import { packageHash } from "../../../../protocols/index.ts";
 import type { KeyShare } from "../../../../protocols/index.ts";
@@ -18,13 +21,16 @@ import type { Escrow } from "./escrow.ts";
 import { recipientKeys, sealTo, unseal } from "./recipients.ts";
 import { readRecords, secretNotes, writeRecord } from "../secret-records.ts";
 
-/** Local work that is due. Once it has run, it is no longer due. */
+/** One piece of local work. Running it records its result, so that it is not returned again. */
 export type Step = () => Awaitable<unknown>;
 
 const escrows = secretNotes.EscrowedDataKey;
 const FIELDS = ["groupKey", "ephemeral", "proof", "sealed"] as const;
 
-/** Whether a recovery today would obtain the data key, or none at all. Until then, data must also stay under its earlier keys. */
+/**
+ * Returns true if a recovery now would obtain this data key, or if no recovery is possible anyway.
+ * While it is false, data must also stay under its earlier keys.
+ */
 export function isRecoverableWith(context: KeyContext, dataKeyId: string): boolean {
   const { ledger, packages, recoverySet } = context;
   const held = ledger.state.constitution.keys.flatMap(({ keyset }) => packages.held(keyset) ?? []);
@@ -41,7 +47,10 @@ export class EscrowSteps {
   readonly #keys: DataKeys;
   readonly #expected = new Map<string, Escrow>();
   readonly #wellFormed = new Map<string, boolean>();
-  /** The sets of decryption shares that have been combined. */
+  /**
+   * Identifies the sets of decryption shares that have already been combined, so that a failed set
+   * is not tried again.
+   */
   readonly #tried = new Set<string>();
 
   constructor(context: KeyContext, keys: DataKeys) {
@@ -49,7 +58,10 @@ export class EscrowSteps {
     this.#keys = keys;
   }
 
-  /** To every entrusted key, since any one of them may be the only key that a recovery restores. */
+  /**
+   * Returns the steps that escrow the data keys to every entrusted key, since any one of those may
+   * be the only key that a recovery restores.
+   */
   deposits(keys: readonly DataKey[]): readonly Step[] {
     const { ledger, packages } = this.#context;
     return ledger.state.constitution.keys
@@ -60,7 +72,10 @@ export class EscrowSteps {
       .flatMap(({ groupKey }) => this.#depositsTo(groupKey, keys));
   }
 
-  /** A guardian that comes online only to take its share must find the escrows then. */
+  /**
+   * Returns true while this device is dealing the key to guardians. The escrows must exist by then,
+   * since a guardian may come online only to take its share.
+   */
   #isBeingEntrusted({ packageHash: hash }: GroupKey): boolean {
     const { packages, ledger, device, time } = this.#context;
     return packages.resharings
@@ -91,7 +106,8 @@ export class EscrowSteps {
     const { ledger } = this.#context;
     const held = new Set((await this.#keys.all()).map(({ id }) => id));
     const steps: Step[] = [];
-    // One guardian's copy is enough: the key's id shows whether the escrow held it.
+    // Accept an escrow that only one guardian has copied, since the opened key is verified against
+    // its id.
     for (const { note } of keptNotes(ledger, escrows)) {
       const escrow = note.payload;
       const share = held.has(escrow.id) ? undefined : await this.#shareFor(escrow);
@@ -101,7 +117,10 @@ export class EscrowSteps {
     return steps;
   }
 
-  /** A device has a share of a replaced key only from a recovery. */
+  /**
+   * Returns this device's share of the key that an escrow is encrypted to. That can be a replaced
+   * key, of which a device gets a share only in a recovery.
+   */
   async #shareFor({ groupKey }: Escrow): Promise<KeyShare | undefined> {
     const { ledger, keys, shares } = this.#context;
     const named = ledger.state.constitution.keys.find((key) => equalBytes(key.groupKey, groupKey));
@@ -110,7 +129,10 @@ export class EscrowSteps {
     return all.findLast(({ publicPackage }) => equalBytes(publicPackage.groupKey, groupKey));
   }
 
-  /** Exchanges decryption shares with the other holders, and combines them when there are enough. */
+  /**
+   * Returns the next steps in opening an escrow: combining the decryption shares if there are
+   * enough, or else sending this device's share to the other holders.
+   */
   #withdrawal(escrow: Escrow, share: KeyShare): readonly Step[] {
     const context = this.#context;
     const self = context.device.id;

@@ -16,7 +16,10 @@ export type Escrow = SecretRecords["EscrowedDataKey"];
 
 const LABEL = "aura/escrow/v1";
 
-/** Deterministic in the data key, so that every device with the key can check another device's escrow. */
+/**
+ * Encrypts a data key to a group key. The result is deterministic, so that every device with the
+ * data key can verify another device's escrow.
+ */
 export function escrowOf(id: string, key: Uint8Array, groupKey: Uint8Array): Escrow {
   const random = deriveEntropy(key, LABEL, groupKey);
   const factor = scalarFrom(random(64));
@@ -27,19 +30,23 @@ export function escrowOf(id: string, key: Uint8Array, groupKey: Uint8Array): Esc
 }
 
 /**
- * Whether the author knows the logarithm of the ephemeral key. Without this check, a device could present the input of
- * a derivation as an escrow and have it evaluated with nobody's approval.
+ * Verifies the proof that the author knows the discrete logarithm of the ephemeral key. Without it,
+ * a device could present the input of a key derivation as an escrow, and have it evaluated without
+ * approval.
  */
 export function isWellFormed(escrow: Escrow): boolean {
   return provesFactor(statementOf(escrow), escrow.proof);
 }
 
-/** Only for a well-formed escrow. */
+/** Computes this device's partial decryption of an escrow. Check `isWellFormed` first. */
 export function decryptionShare({ ephemeral }: Escrow, { secret }: KeyShare): Uint8Array {
   return times(ephemeral, scalars.fromBytes(secret));
 }
 
-/** The data key, or nothing if the shares are too few or wrong. */
+/**
+ * Combines decryption shares and returns the escrowed data key, or `undefined` if the shares are
+ * too few or wrong.
+ */
 export function openEscrow(
   { ephemeral, groupKey, sealed }: Escrow,
   shares: readonly PartialValue[],

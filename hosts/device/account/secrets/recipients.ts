@@ -1,6 +1,7 @@
 /**
- * HPKE to a device's long-term key, so that sender and recipient need not be online together. One-time keys would add
- * no forward secrecy here, because a device keeps every data key.
+ * Encrypts to a device's long-term key with HPKE (RFC 9180), so that sender and recipient need not
+ * be online together. One-time keys would add no forward secrecy here, because a device keeps every
+ * data key.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
@@ -11,7 +12,7 @@ import { readRecords, writeRecord } from "../secret-records.ts";
 
 const info = "aura/rewrap/v2";
 
-/** The public keys that the account's voters have published, by device. */
+/** Returns the HPKE public keys that the account's voters have published, by device id. */
 export function recipientKeys(context: AccountContext): ReadonlyMap<string, Uint8Array> {
   const published = readRecords(context, "RecipientKey").filter(({ isByVoter }) => isByVoter);
   return new Map(published.map(({ author, key }) => [author, key]));
@@ -21,7 +22,10 @@ export async function publishRecipientKey(context: AccountContext): Promise<void
   writeRecord(context, "RecipientKey", { key: await sealingKeyOf(secretOf(context)) });
 }
 
-/** Returns no bytes if the recipient's key is invalid, so that one bad key does not stop the work for other devices. */
+/**
+ * Encrypts to a recipient's HPKE key. Returns an empty array if that key is invalid, so that one
+ * bad key does not stop the work for other devices.
+ */
 export async function sealTo(
   { ledger, device }: AccountContext,
   recipient: Uint8Array,
@@ -42,7 +46,10 @@ export function unseal(
   return open(secretOf(context), { info, aad, sealed }).catch(ignoreInvalid);
 }
 
-/** Derived from the device's identity, so that every backup of the device has it. */
+/**
+ * Derives this device's HPKE secret from its signing key, so that every backup of the device has
+ * it.
+ */
 function secretOf({ device }: AccountContext): Uint8Array {
   return hkdf(device.signing.secretKey, "aura/recipient-key/v1", device.id, 32);
 }
