@@ -1,4 +1,7 @@
-/** Changing a script, which is data: other nodes in the place of some. */
+/**
+ * Transformations of scripts, which are plain data. Attacks and fault injection use them to make a
+ * device misbehave.
+ */
 import { accepted } from "../../dsl/model/action.ts";
 import type { Awaitable } from "../../dsl/model/action.ts";
 import type { AnyEvent } from "../../dsl/model/event.ts";
@@ -13,15 +16,18 @@ import type { EventWrite, Script, ScriptBody, ScriptNode } from "../../dsl/proje
 import { isForEmptyMessage } from "../session/actions/empty-message.ts";
 import { andThen } from "../task.ts";
 
-/** The function that gives the write's payload. That of an empty message is not its action's answer. */
+/**
+ * Returns the function that computes a write's payload. An empty message sends `{}`, whatever its
+ * action returns.
+ */
 export function payloadOf({ payload }: EventWrite): EventWrite["payload"] {
   return isForEmptyMessage(payload)
     ? (context: never) => andThen(payload(context), () => ({}))
     : payload;
 }
 
-/** Whether a choice of somebody else's is told by the event that the node waits for. */
-export function isTold({ steps }: Script, node: ScriptNode): boolean {
+/** Checks whether the node waits for the event that announces another role's choice. */
+export function announcesChoice({ steps }: Script, node: ScriptNode): boolean {
   return allNodes(steps).some(
     (choice) =>
       choice.instruction === "Branch" &&
@@ -30,17 +36,17 @@ export function isTold({ steps }: Script, node: ScriptNode): boolean {
   );
 }
 
-/** Every list of the script: its own, and those of branches, loops and blocks. */
+/** Returns `body` and every list of steps nested in its branches, loops and blocks. */
 export function listsOf(body: ScriptBody): readonly ScriptBody[] {
   return [body, ...body.flatMap((node) => bodiesIn(node).flatMap(listsOf))];
 }
 
-/** The script with other nodes in the place of this one. */
+/** Returns the script with `node` replaced by the nodes in `by`. */
 export function replaced(script: Script, node: ScriptNode, by: ScriptBody): Script {
   return changed(script, (body) => body.flatMap((each) => (each === node ? by : [each])));
 }
 
-/** The script with this node before another of its list, or after it. */
+/** Returns the script with `node` moved before or after `other`, which is in the same list. */
 export function moved(
   script: Script,
   node: ScriptNode,
@@ -53,17 +59,20 @@ export function moved(
   );
 }
 
-/** The script with its lists changed, each before those inside it. */
+/** Applies `change` to every list of steps in the script, outer lists first. */
 function changed(script: Script, change: (body: ScriptBody) => ScriptBody): Script {
   return { ...script, steps: changedBody(script.steps, change) };
 }
 
-/** The write, of something else than it would say. */
-export function saying(node: EventWrite, change: (honest: unknown) => unknown): EventWrite {
+/** Returns the write with its payload passed through `change`. */
+export function withPayload(node: EventWrite, change: (honest: unknown) => unknown): EventWrite {
   return { ...node, payload: async (context: never) => change(await payloadOf(node)(context)) };
 }
 
-/** The script with all that it says changed, and all that the scripts say which it calls. */
+/**
+ * Passes every payload of the script through `change`, including those of the scripts that it
+ * calls.
+ */
 export function rewritten(
   script: Script,
   change: (node: EventWrite, honest: unknown) => unknown,
@@ -73,12 +82,12 @@ export function rewritten(
       if (node.instruction === "RunSubProtocol") {
         return { ...node, script: rewritten(node.script, change) };
       }
-      return isEventWrite(node) ? saying(node, (honest) => change(node, honest)) : node;
+      return isEventWrite(node) ? withPayload(node, (honest) => change(node, honest)) : node;
     }),
   );
 }
 
-/** The script in which these choices are made: the branch, by the label of the choice. */
+/** Forces the script's choices. `branches` maps a choice's label to the branch to take. */
 export function deciding(script: Script, branches: Readonly<Record<string, string>>): Script {
   return changed(script, (body) =>
     body.map((node) => {
@@ -90,10 +99,10 @@ export function deciding(script: Script, branches: Readonly<Record<string, strin
 }
 
 /**
- * The script of a device that nothing keeps from going on: it checks nobody, and where an action of its own
- * fails, for it has not heard enough, it says what an honest device has said in another session.
+ * Makes an attacker's script run to its end: it accepts every payload, and ignores errors in its
+ * own actions. A write whose action throws sends the honest payload from `payloads` instead.
  */
-export function bold(script: Script, payloads: ReadonlyMap<string, unknown>): Script {
+export function ignoringFailures(script: Script, payloads: ReadonlyMap<string, unknown>): Script {
   const attempt = <Value>(action: (context: never) => Awaitable<Value>, instead: Value) => {
     return async (context: never): Promise<Value> => {
       try {
@@ -120,12 +129,13 @@ export function bold(script: Script, payloads: ReadonlyMap<string, unknown>): Sc
   );
 }
 
-/** How often a script repeats a loop whose iterations it cannot count, before it fails. */
-const MOST_REPEATS = 20;
+/** The number of iterations after which a mutated loop that cannot count its iterations fails. */
+const MAX_REPEATS = 20;
 
 /**
- * A script counts a loop's iterations by the steps that begin and end them. Without one of those, it would never reach
- * `atMost`, and could write for ever while no time passes.
+ * Limits the loops of a mutated script. A script counts iterations by the steps that begin and end
+ * them. If one was removed, the loop would never reach `atMost`, and could write for ever while no
+ * time passes.
  */
 export function bounded(script: Script): Script {
   const labels = new Set(allNodes(script.steps).map(({ label }) => label));
@@ -135,9 +145,9 @@ export function bounded(script: Script): Script {
       .map(({ label }) => label),
   );
   let repeats = 0;
-  const count = aside(() => {
+  const count = extraStep(() => {
     repeats += 1;
-    if (repeats > MOST_REPEATS) throw new RangeError("the changed script repeats without end");
+    if (repeats > MAX_REPEATS) throw new RangeError("the changed script repeats without end");
   });
   return changed(script, (body) =>
     body.flatMap((node) =>
@@ -146,18 +156,20 @@ export function bounded(script: Script): Script {
   );
 }
 
-/** The same event to others; a liar does not check what it says itself. */
+/** Returns the same event type with a schema that accepts any payload. */
 export function unchecked(event: AnyEvent): AnyEvent {
   const validate = (value: unknown) => ({ value });
   return { ...event, schema: { "~standard": { version: 1, vendor: "liar", validate } } };
 }
 
-/** Something that the device does between two steps, of which its script knows nothing. */
-export function aside(action: () => void): ScriptNode {
+/**
+ * Returns an extra step that runs `action`, for an attacker to act between two steps of its script.
+ */
+export function extraStep(action: () => void): ScriptNode {
   return { instruction: "Compute", label: "Aside", action };
 }
 
-/** Long enough for all that is under way to arrive. */
+/** A step that sleeps long enough for all messages in flight to arrive. */
 export const pause: ScriptNode = Object.freeze({
   instruction: "WaitEpochs",
   label: "Pause",

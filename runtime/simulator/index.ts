@@ -1,6 +1,7 @@
 /**
- * A simulated world for protocols: one seed, one run. `world/` is what sessions play in, `runs/` makes things go
- * wrong there and judges what comes of it, and in `attack/` one device cheats.
+ * A deterministic simulator for protocols: the same seed gives the same run. `world/` simulates
+ * devices, disks and the network, `runs/` injects faults and checks properties, and `attack/` adds
+ * a Byzantine device.
  */
 export { attack } from "./attack/attack.ts";
 export type { AttackOptions, AttackReport } from "./attack/attack.ts";

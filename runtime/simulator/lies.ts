@@ -1,12 +1,12 @@
-/** Payloads that differ from an honest one in one field. */
+/** Generates forged payloads that differ from an honest payload in one field. */
 import { isBytes, isDate } from "../../dsl/support/built-ins.ts";
 import type { AnyEvent } from "../../dsl/model/event.ts";
 import { validatePayload } from "../event/record.ts";
 
-/** A way to change a payload. */
+/** One forgery of a payload. */
 export interface Lie {
   readonly kind: Kind;
-  /** The field, and what stands in it. */
+  /** The changed field and the kind of change, such as `element=zeros`. */
   readonly name: string;
   readonly does: string;
   readonly tell: (honest: unknown) => unknown;
@@ -25,9 +25,8 @@ const sentences = {
 const kinds = ["other", "moved", "unfit", "empty", "zeros"] as const;
 
 /**
- * The lies that can be told in the place of `honest`, a payload of `event`.
- *
- * @param names ids of devices: where a field holds one, another is a lie
+ * Lists the forgeries of `honest`, which is a payload of `event`.
+ * @param names the device ids; a field that holds one is forged by putting in another
  */
 export function liesAbout(
   event: AnyEvent,
@@ -58,7 +57,10 @@ export function liesAbout(
 
 type Changes = readonly ((value: unknown) => unknown)[];
 
-/** Candidates by kind; the first that does what its kind says is taken. */
+/**
+ * Returns candidate changes of a value, by kind. The caller takes the first candidate that has the
+ * kind's effect.
+ */
 function variants(value: unknown, names: readonly string[]): Partial<Record<Kind, Changes>> {
   const unfit = ["?", 7, ["?"]].map((wrong) => () => wrong);
   if (isBytes(value)) {
@@ -98,7 +100,7 @@ function variants(value: unknown, names: readonly string[]): Partial<Record<Kind
     case "bigint":
       return { other: [1n, -1n].map((step) => () => value + step), unfit };
     case "boolean":
-      // The attacker's own value can differ from the one that was overheard.
+      // Negate the attacker's own value, which can differ from the value in the honest session.
       return { other: [(own) => own !== true], unfit };
     default:
       return { unfit };
@@ -115,7 +117,10 @@ function moved(value: unknown): unknown {
   return [...items.slice(1), ...items.slice(0, 1)];
 }
 
-/** The payload itself where it is no record, its fields, and those of the last item of a list. */
+/**
+ * Lists the paths to forge: every value that is not a record. In a list, only the last item is
+ * visited.
+ */
 function fieldsOf(value: unknown, path: Path = []): readonly Path[] {
   const inner = entriesOf(value).flatMap(([name, field]) => fieldsOf(field, [...path, name]));
   const isRecord = !Array.isArray(value) && isContainer(value);

@@ -1,4 +1,7 @@
-/** Devices for tests: from a protocol to its result, in a world without networks, disks and clocks. */
+/**
+ * `fleet`, the helper for unit tests: it runs a protocol on simulated devices, without a real
+ * network, disk or clock.
+ */
 import type { Complete, Generated, RequiredIn } from "../../dsl/application/arguments-type.ts";
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
@@ -27,12 +30,18 @@ import type { End, Trial } from "./trial.ts";
 
 export type { FleetRun };
 
-/** What a session is about, who plays what, and what each device brings, by its id and its keeper of the account. */
+/**
+ * The options that `play` and `start` share: the session's participants, params, actions and each
+ * device's private inputs.
+ */
 type Setup<Params, Who, Brought, Actions> = Passing<Actions> & {
   readonly participants: Who;
-  /** The participants share no account: the session gets a private ledger. */
+  /** Set this if the participants share no account. The session then gets a private ledger. */
   readonly parties?: boolean;
-  /** The device that acts as `serve` with a store does, and whose end decides what is undone. The others are its clients, with folders. */
+  /**
+   * The device that acts as the server, like `serve` with a store. Its outcome decides which steps
+   * are undone. The other devices are its clients, with persistent storage.
+   */
   readonly server?: string;
   /**
    * How much real time an action may take, such as a query of a slow database: a duration, or seconds. Defaults to
@@ -47,33 +56,42 @@ type Setup<Params, Who, Brought, Actions> = Passing<Actions> & {
 
 /** The options of `play`. */
 export type Play<Params, Who, Brought, Actions = unknown> = Setup<Params, Who, Brought, Actions> & {
-  /** After so many iterations of a stream, the session is cancelled. Defaults to 20, or to 1,000 if the stream has an exit. */
+  /**
+   * The session is cancelled after this many iterations of a stream. Defaults to 20, or to 1,000 if
+   * the stream has an exit.
+   */
   readonly streamIterations?: number;
 };
 
 interface Ending<Result> extends Pick<Joining<unknown, Result>, "confirmWithin"> {
   /** Stores the result: on the `server`, or else on each device. A `server` without a role saves nothing. */
   readonly save?: (result: Result, device: string) => Awaitable<void>;
-  /** As in `serve`. `"stall"` needs a `server`, whose run then has `stalled`, `retry` and `cancel`. */
+  /**
+   * The server's response to a failed action, as in `serve`. `"stall"` needs a `server`, whose run
+   * then has `stalled`, `retry` and `cancel`.
+   */
   readonly onFailure?: "abort" | "stall" | undefined;
 }
 
 type IdsIn<Players> = Players extends readonly (infer Id extends string)[] ? Id : Players & string;
 
 export interface Played<Result> {
-  /** What the session ended with, the same on all devices. */
+  /** The session's result, which is the same on all devices. */
   readonly result: Result;
-  /** How long it took. */
+  /** The session's duration in simulated epochs. */
   readonly epochs: number;
-  /** Who was caught cheating on the way, with evidence. */
+  /** The accusations against devices that misbehaved during the session, with evidence. */
   readonly blamed: readonly Blame[];
-  /** What the devices did, one after the other. */
+  /** The notices of all devices, in the order in which they occurred. */
   readonly events: readonly Notice[];
 }
 
-/** Devices of one account. */
+/** The simulated devices of one account, as created by `fleet`. */
 export interface Fleet {
-  /** Runs a session on all devices that take part. @throws ProtocolError where one of them gave up; `Disagreement` if their results differ */
+  /**
+   * Runs a session to its end on all participating devices, and returns its result.
+   * @throws ProtocolError if a device aborted; `Disagreement` if the devices' results differ
+   */
   readonly play: <
     Params,
     Who extends Participants,
@@ -90,8 +108,8 @@ export interface Fleet {
       NoInfer<Play<GivenParams<Params, Input>, Who, Brought, Actions>>,
   ) => Promise<Played<Result>>;
   /**
-   * Starts a session, and gives each participant's run. Actions may be `ask`. While a prompt is open, only `skip` moves time. Otherwise
-   * it also moves while the test waits for a run.
+   * Starts a session, and returns each participant's run. Actions may be `ask`. While a prompt is
+   * open, only `skip` advances time. Otherwise time also advances while the test awaits a run.
    */
   readonly start: <
     Params,
@@ -121,25 +139,30 @@ export interface Fleet {
     >;
   }>;
   /**
-   * Moves the time of the started sessions by a duration, by seconds or to a date, with all that happens meanwhile. Time starts
-   * at 0, in 1970, so skip to a date before `start` if the contract has dates. The call does not return while a stream runs without any wait.
+   * Advances the time of the started sessions by a duration, by seconds or to a date, and runs
+   * everything that is due meanwhile. Time starts at 0, in 1970, so skip to a date before `start`
+   * if the contract has dates. The call does not return while a stream runs without any wait.
    */
   readonly skip: (duration: number | Duration | Date) => Promise<void>;
-  /** Ends a device's process, as closing its page does. Its storage stays. */
+  /** Stops a device's process, as closing its page does. Its storage is kept. */
   readonly stop: (device: string) => Promise<void>;
-  /** Stops a device, unless it is stopped, and starts it again. Its runs resume, with new prompts. */
+  /** Stops a device if it is running, and starts it again. Its runs resume, with new prompts. */
   readonly restart: (device: string) => Promise<void>;
   /**
-   * Cuts a device's connection. It keeps running. An offline client takes answers to open prompts, and starts no
-   * action.
+   * Disconnects a device, which keeps running. An offline client accepts answers to open prompts,
+   * but starts no action.
    */
   readonly offline: (device: string) => Promise<void>;
   readonly online: (device: string) => Promise<void>;
 }
 
-/** Simulated devices of these ids: the same calls give the same run, to the last byte. */
+/**
+ * Creates simulated devices with the given ids, for tests. The simulation is deterministic: the
+ * same calls give the same run, byte for byte.
+ */
 export function fleet(...devices: readonly string[]): Fleet;
-// The boundary between data and types: all roles return what the protocol does.
+// The implementation is untyped. The overload is sound because all roles return the protocol's
+// result.
 export function fleet(...devices: readonly string[]): Record<keyof Fleet, unknown> {
   let made: FleetWorld | undefined;
   const world = (): FleetWorld => (made ??= new FleetWorld(devices));
@@ -156,7 +179,9 @@ export function fleet(...devices: readonly string[]): Record<keyof Fleet, unknow
   };
 }
 
-/** After this epoch, replicas stop comparing their ledgers, so that a sleep of a month takes no work. */
+/**
+ * After this epoch, replicas stop their periodic sync, so that a sleep of a month costs no work.
+ */
 const HEARTBEATS_UNTIL = 10_000;
 
 async function play(
@@ -189,13 +214,16 @@ async function play(
   const ends = await simulation.run(roles);
   const errors = ends.flatMap(({ error }) => error ?? []);
   if (errors[0] !== undefined) throw withOrigin(errors[0], errors);
-  if (ends.length < roles.length) throw neverOver(simulation.waiting(), protocol.name);
+  if (ends.length < roles.length) throw hangError(simulation.waiting(), protocol.name);
   requireOneResult(ends, protocol);
   const [{ result, blamed = [] } = { result: undefined }] = ends;
   return { result, epochs: simulation.scheduler.epoch, blamed, events };
 }
 
-/** A device that only heard of an abort does not know why. Its error gets that of the device that failed as `cause`. */
+/**
+ * Adds the error of the device that failed as the `cause` of an `Aborted` error, which by itself
+ * does not explain the failure.
+ */
 function withOrigin(error: ProtocolError, all: readonly ProtocolError[]): ProtocolError {
   const cause = all.find(({ code }) => code !== "Aborted");
   if (error.code !== "Aborted" || error.cause !== undefined || cause === undefined) return error;
@@ -203,7 +231,10 @@ function withOrigin(error: ProtocolError, all: readonly ProtocolError[]): Protoc
   return new ProtocolError({ code, reason, detail, what, todo, where, blamed, missing, cause });
 }
 
-/** Also covers what devices do not compare themselves: format 1 scripts, and secrets that they cannot seal. */
+/**
+ * Throws `Disagreement` if the results differ. This also covers cases that devices do not compare
+ * themselves: format 1 scripts, and secrets that they cannot seal.
+ */
 function requireOneResult(
   ends: readonly End[],
   protocol: Pick<Trial, "scripts"> & { readonly name: string },
@@ -222,8 +253,11 @@ interface AnyPlay extends AnyStart {
   readonly streamIterations?: number;
 }
 
-/** Nothing is left to happen, no deadline either: only an action of the author's can be waited for. */
-function neverOver([waiter]: readonly Waiter[], protocol: string): ProtocolError {
+/**
+ * Builds the error for a session that hangs with no deadline pending, which only an action that
+ * never returns can cause.
+ */
+function hangError([waiter]: readonly Waiter[], protocol: string): ProtocolError {
   if (waiter === undefined) throw new TypeError("a role that has not ended waits for something");
   const { device, role, step } = waiter;
   return new ProtocolError({

@@ -1,4 +1,7 @@
-/** How a session of a protocol begins in a world of any size: what `aura simulate` runs a protocol by. */
+/**
+ * Trials: the fixtures that tell `aura simulate` how to start a protocol's session with any number
+ * of devices.
+ */
 import type { Awaitable, RandomBytes } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Blame } from "../../dsl/errors/errors.ts";
@@ -15,57 +18,72 @@ import type { FactsOf, ResultOf } from "../session/run/outcome-type.ts";
 import { bindRoles, unattended } from "../session/host/passed-actions.ts";
 import type { ActionsOfScripts, InputsOf, ParamsOf } from "./needs-type.ts";
 
-/** The world that a session begins in. */
+/** The simulated devices and account that a trial's `begin` receives. */
 export interface Setting {
   readonly devices: readonly Device[];
   readonly roster: AccountRoster;
-  /** How many devices can act for all, where the protocol has such a number. */
+  /** The number of devices needed to act for the group, if the protocol has a threshold. */
   readonly threshold: number;
-  /** All randomness of the trial, the same again for the same seed. */
+  /**
+   * A seeded source of random bytes. Use it for all of the trial's randomness, so that runs are
+   * reproducible.
+   */
   readonly random: RandomBytes;
 }
 
-/** What a session is about; what is left out is empty, or as {@link participantsOf} has it. */
+/**
+ * The setup of a session. Params and inputs default to empty, and participants to
+ * {@link participantsOf}.
+ */
 interface Beginning<Params = unknown, Inputs = unknown> {
   readonly participants?: Participants;
   readonly params?: Params;
   /**
-   * What a device brings and keeps to itself. Asked for again when it starts again after a crash. By its clock, a
-   * person can answer later; `keeper` keeps its account for it.
+   * Returns a device's private inputs, and is called again after each restart. Use `time`, the
+   * device's clock, to simulate a person who answers late. `keeper` manages the device's account.
    */
   readonly inputs?: (device: Device, time: TimeSource, keeper: AccountKeeper) => Inputs;
-  /** The epoch at which a device cancels its part, by its own clock; never where not given. */
+  /**
+   * Returns the epoch, on the device's own clock, at which the device cancels the session. By
+   * default it never does.
+   */
   readonly cancels?: (device: Device) => number | undefined;
 }
 
-/** How one role ended on one device: with its outcome, with an error, or not at all. */
+/** The outcome of one role on one device: its result and step values, or its error. */
 export type End<Scripts extends ScriptsByRole = ScriptsByRole> = {
   readonly [Role in keyof Scripts & string]: {
     readonly device: string;
     readonly role: Role;
     readonly result?: ResultOf<Scripts[Role]>;
     readonly facts?: FactsOf<Scripts[Role]>;
-    /** Whom a role that returned blames; one that gave up says it in its error. */
+    /** The accusations of a role that returned. A role that aborted has them in its `error`. */
     readonly blamed?: readonly Blame[];
     readonly error?: ProtocolError;
   };
 }[keyof Scripts & string];
 
-/** A trial as its author writes it: the types are those of the scripts. */
+/** The definition of a trial, with types inferred from its scripts. */
 export interface TrialFor<Scripts extends ScriptsByRole> {
   /** The local scripts of all roles. */
   readonly scripts: Scripts;
-  /** The participants share no account: the session gets a private ledger. */
+  /** Set this if the participants share no account. The session then gets a private ledger. */
   readonly parties?: boolean;
-  /** The device that acts as `serve` does, with the others as its clients: its end decides what is undone. It implies `parties`. */
+  /**
+   * The device that acts as the server, like `serve`, with the others as its clients. Its outcome
+   * decides which steps are undone. Implies `parties`.
+   */
   readonly server?: string;
-  /** After so many iterations of a stream, the session is cancelled. Defaults to 20, or to 1,000 if the stream has an exit. */
+  /**
+   * The session is cancelled after this many iterations of a stream. Defaults to 20, or to 1,000 if
+   * the stream has an exit.
+   */
   readonly streamIterations?: number;
-  /** Called once a session. */
+  /** Returns the participants, params and inputs of a session. Called once for each session. */
   readonly begin?: (setting: Setting) => Awaitable<Beginning<ParamsOf<Scripts>, InputsOf<Scripts>>>;
   /**
-   * A property of the author's own, of how honest devices ended and of the events that they wrote: the
-   * sentence that it gives is what is wrong.
+   * A custom property over the honest devices' outcomes and events. Returns a message if it is
+   * violated, or else `undefined`.
    */
   readonly holds?: (
     ends: readonly End<Scripts>[],
@@ -73,17 +91,27 @@ export interface TrialFor<Scripts extends ScriptsByRole> {
   ) => string | undefined;
 }
 
-/** Any trial, whatever its scripts. */
+/**
+ * A simulation fixture for any scripts: how a session starts, and what must hold afterwards. Create
+ * one with `trialOf`.
+ */
 export type Trial = TrialFor<ScriptsByRole> & {
-  /** Set by `trialOf`: the scripts without their actions, and those, so that the CLI can replace or reuse them. */
+  /**
+   * The unbound scripts and their actions, kept by `trialOf` so that the CLI can replace or reuse
+   * either.
+   */
   readonly contract?: { readonly scripts: ScriptsByRole; readonly actions: unknown };
 };
 
-/** A trial, checked against its scripts: the parameters and inputs are those that their actions take. A contract's trial also has `actions` for its roles. */
+/**
+ * Defines a trial, and type-checks its params and inputs against the actions of its scripts. A
+ * contract's trial also passes `actions` for its roles.
+ */
 export function trialOf<const Scripts extends ScriptsByRole>(
   trial: TrialFor<Scripts> & { readonly actions?: NoInfer<ActionsOfScripts<Scripts>> },
 ): Trial;
-// The boundary between types and data: the ends that a trial is given are those of its own scripts.
+// The implementation erases the scripts' types, which is sound because `holds` only gets outcomes
+// of those scripts.
 export function trialOf({ actions, ...trial }: Trial & { readonly actions?: unknown }): Trial {
   const { scripts, streamIterations = 1 } = trial;
   if (!Number.isInteger(streamIterations) || streamIterations < 1)
@@ -96,7 +124,10 @@ export function trialOf({ actions, ...trial }: Trial & { readonly actions?: unkn
   return Object.freeze({ ...trial, ...contract, scripts: withActions(scripts, actions) });
 }
 
-/** The scripts of all roles with their passed actions. @throws ProtocolError `InvalidInput` for a missing or unknown action */
+/**
+ * Binds the passed actions into the scripts of all roles.
+ * @throws ProtocolError `InvalidInput` for a missing or unknown action
+ */
 export function withActions(scripts: ScriptsByRole, actions: unknown): ScriptsByRole {
   if (actions === undefined) return scripts;
   const bound = unattended(bindRoles(scripts, Object.keys(scripts), actions));
@@ -104,8 +135,8 @@ export function withActions(scripts: ScriptsByRole, actions: unknown): ScriptsBy
 }
 
 /**
- * Who plays what where a trial does not say: roles of one device get a device each while there are
- * enough, and each family gets the others; where none is left, all.
+ * Returns the default assignment of devices to roles. Each single-device role gets its own device
+ * while there are enough. Every family gets the remaining devices, or all devices if none remain.
  */
 export function participantsOf(
   scripts: ScriptsByRole,
@@ -125,8 +156,8 @@ export function participantsOf(
 }
 
 /**
- * The roles that several devices can play, as far as the scripts show it: a family that only listens
- * looks like a role of one device.
+ * Infers from the scripts which roles are families. A family that only receives looks like a
+ * single-device role.
  */
 export function familiesIn(scripts: ScriptsByRole): ReadonlySet<string> {
   const nodes = Object.values(scripts).flatMap(({ role, steps }) =>
@@ -137,7 +168,10 @@ export function familiesIn(scripts: ScriptsByRole): ReadonlySet<string> {
   return new Set(several.filter((role) => !single.has(role)));
 }
 
-/** Roles that `node`, of the script of `own`, takes for families. In a call, a single device can play one, too. */
+/**
+ * Returns the roles that `node`, in the script of role `own`, treats as families. In a call, a
+ * single device can play a family too.
+ */
 function severalIn(node: ScriptNode, own: string): readonly string[] {
   switch (node.instruction) {
     case "AwaitThreshold":
@@ -161,7 +195,7 @@ function severalIn(node: ScriptNode, own: string): readonly string[] {
   }
 }
 
-/** Roles that `node` takes for those of one device. */
+/** Returns the roles that `node` treats as played by a single device. */
 function singleIn(node: ScriptNode): readonly string[] {
   switch (node.instruction) {
     case "AwaitEvent":

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { describe, expect, it } from "vitest";
 import { ask } from "../../index.ts";
-import { bold, rewritten } from "../../runtime/simulator/edit.ts";
+import { ignoringFailures, rewritten } from "../../runtime/simulator/edit.ts";
 import { runScenario, swarm, trialOf } from "../../runtime/simulator/index.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
 import { verify } from "../../runtime/verify/verify.ts";
@@ -73,7 +73,7 @@ describe("an empty message", () => {
     }).scripts;
     const scripts = {
       rider: rewritten(rider, (_, honest) => honest),
-      dispatch: bold(dispatch, new Map()),
+      dispatch: ignoringFailures(dispatch, new Map()),
     };
     await fleet("ann", "app").play({ ...pickup, scripts }, { participants });
     expect(seen).toEqual([{}]);

@@ -1,41 +1,43 @@
 /**
- * Attacks that nobody wrote: one device of a simulated world runs a changed script, and the others are
- * honest. A run is decided by its seed and the name of its attack.
+ * Generates and runs attacks on a protocol: one simulated Byzantine device runs a mutated script,
+ * and the others are honest. The seed and the attack's name determine a run.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { End, Trial } from "../trial.ts";
-import { bold, bounded, replaced, saying } from "../edit.ts";
+import { ignoringFailures, bounded, replaced, withPayload } from "../edit.ts";
 import { isStreamCut } from "../world/streams.ts";
-import { Liar, secondHalf } from "./liar.ts";
+import { ByzantineDevice, secondHalf } from "./byzantine-device.ts";
 import { judge } from "./judge.ts";
-import type { Course, Judgement } from "./judge.ts";
-import type { Attack, Overheard } from "./mutation.ts";
+import type { SessionReport, Judgement } from "./judge.ts";
+import type { Attack, BaselineFacts } from "./mutation.ts";
 import { orderMutations } from "./order.ts";
 import { payloadMutations } from "./payloads.ts";
 import { raceMutations } from "./races.ts";
-import { openWorld, playOut } from "./world.ts";
+import { openWorld, runSession } from "./world.ts";
 import type { WorldOptions } from "./world.ts";
 
 export interface AttackOptions extends WorldOptions {
-  /** The name of one attack, or a part of the names of several. */
+  /** Selects the attack with this exact name, or else all attacks whose name contains it. */
   readonly only?: string;
 }
 
-/** One attack, and what became of it. */
+/** The outcome of one attack. */
 export interface AttackReport extends Judgement {
-  /** The role, the mutation, the step, and how: `participant:lie:Reveal.element=zeros`. */
+  /**
+   * The attack's name, made of the role, mutation, step and variant:
+   * `participant:lie:Reveal.element=zeros`.
+   */
   readonly name: string;
-  /** What the device did: a sentence without its full stop. */
+  /** A sentence that describes the Byzantine device's behaviour, without a full stop. */
   readonly does: string;
 }
 
 /**
- * Runs every attack on every role of the protocol, each in a world of its own.
- *
- * @throws ProtocolError `InvalidInput` where `only` names no attack, or where an honest session does not end
- *   well, so that attacks would say nothing
+ * Runs every built-in attack on every role of the protocol, each in a fresh simulation.
+ * @throws ProtocolError `InvalidInput` if `only` matches no attack, or if the session fails even
+ * without an attack
  */
 export async function attack(
   trial: Trial,
@@ -47,26 +49,27 @@ export async function attack(
   return reports;
 }
 
-/** The attacks on a protocol, which can run in any order. */
+/** The attacks on a protocol. Each is independent, so they can run in any order. */
 interface Attacks {
   readonly count: number;
   run(index: number): Promise<AttackReport>;
 }
 
-/** @throws ProtocolError as {@link attack} */
+/**
+ * Runs one honest session, and derives the list of attacks from it.
+ * @throws ProtocolError as {@link attack} does
+ */
 export async function prepareAttacks(trial: Trial, options: AttackOptions): Promise<Attacks> {
-  const rehearsal = await rehearse(trial, options);
-  const plans = Object.values(trial.scripts).flatMap((script) =>
-    plansFor(script, trial, rehearsal),
-  );
+  const baseline = await runBaseline(trial, options);
+  const plans = Object.values(trial.scripts).flatMap((script) => plansFor(script, trial, baseline));
   const wanted = chosen(plans, options.only);
   const run = async (index: number): Promise<AttackReport> => {
     const plan = wanted[index];
     if (plan === undefined) throw new RangeError(`there is no attack ${index}`);
     const { name, liar, lies, does } = plan;
-    const course = await courseOf(plan, trial, rehearsal, options);
+    const course = await runAttack(plan, trial, baseline, options);
     const lie = lies === undefined ? {} : { lies };
-    const judgement = judge({ trial, course, honest: rehearsal.ends, liar, ...lie });
+    const judgement = judge({ trial, course, honest: baseline.ends, liar, ...lie });
     return { name, does: `${liar} ${does}`, ...judgement };
   };
   if (wanted.length > 0) return { count: wanted.length, run };
@@ -77,35 +80,37 @@ export async function prepareAttacks(trial: Trial, options: AttackOptions): Prom
   });
 }
 
-/** An attack, and the device that is to make it. */
+/** An attack, with the role and device that carry it out. */
 interface Plan extends Attack {
   readonly role: string;
-  /** Id of the device. */
+  /** The id of the Byzantine device. */
   readonly liar: string;
 }
 
-/** The one of this very name, or all that have it in theirs. */
+/** Returns the plan named exactly `only`, or else all plans whose name contains it. */
 function chosen(plans: readonly Plan[], only = ""): readonly Plan[] {
   const exact = plans.filter(({ name }) => name === only);
   return exact.length > 0 ? exact : plans.filter(({ name }) => name.includes(only));
 }
 
-/** What an honest session has shown. */
-interface Rehearsal {
+/**
+ * Observations from a session without an attack, which the attacks build on and are compared with.
+ */
+interface Baseline {
   readonly ends: readonly End[];
-  /** What each device plays, by its id. */
+  /** The roles of each device, by device id. */
   readonly rolesOf: ReadonlyMap<string, readonly string[]>;
-  readonly payloads: Overheard["payloads"];
+  readonly payloads: BaselineFacts["payloads"];
 }
 
-async function rehearse(trial: Trial, options: WorldOptions): Promise<Rehearsal> {
+async function runBaseline(trial: Trial, options: WorldOptions): Promise<Baseline> {
   const payloads = new Map<string, unknown>();
   const rolesOf = new Map<string, readonly string[]>();
   const world = openWorld(options, (script, { id }) => {
     rolesOf.set(id, [...(rolesOf.get(id) ?? []), script.role]);
-    return listening(script, payloads);
+    return recordingPayloads(script, payloads);
   });
-  const { ends } = await playOut(world, trial, options);
+  const { ends } = await runSession(world, trial, options);
   const cause = ends.flatMap(({ error }) => error ?? []).find((error) => !isStreamCut(error));
   if (cause === undefined) return { ends, rolesOf, payloads };
   throw new ProtocolError({
@@ -116,12 +121,12 @@ async function rehearse(trial: Trial, options: WorldOptions): Promise<Rehearsal>
   });
 }
 
-/** The script, which also tells what its steps say. */
-function listening(script: Script, payloads: Map<string, unknown>): Script {
+/** Wraps the script so that each payload it sends is recorded in `payloads`. */
+function recordingPayloads(script: Script, payloads: Map<string, unknown>): Script {
   return allNodes(script.steps)
     .filter(isEventWrite)
     .reduce((changed, node) => {
-      const heard = saying(node, (said) => {
+      const heard = withPayload(node, (said) => {
         payloads.set(node.label, said);
         return said;
       });
@@ -129,11 +134,13 @@ function listening(script: Script, payloads: Map<string, unknown>): Script {
     }, script);
 }
 
-/** All attacks of one device that plays the role: of the one that plays the least beside it. */
+/**
+ * Lists all attacks on one role. The attacker is the role's player that has the fewest other roles.
+ */
 function plansFor(
   script: Script,
   { scripts }: Trial,
-  { rolesOf, payloads }: Rehearsal,
+  { rolesOf, payloads }: Baseline,
 ): readonly Plan[] {
   const { role } = script;
   const players = [...rolesOf].filter(([, played]) => played.includes(role));
@@ -146,7 +153,7 @@ function plansFor(
   return mutations
     .flatMap((mutation) => mutation(script, known))
     .map((each) => {
-      // Two steps of one label, in two branches say, are told apart by a number.
+      // Steps that share a label, as in two branches, get a numeric suffix.
       const count = (counts.get(each.name) ?? 0) + 1;
       counts.set(each.name, count);
       const name = `${role}:${each.name}${count === 1 ? "" : `#${count}`}`;
@@ -154,29 +161,31 @@ function plansFor(
     });
 }
 
-async function courseOf(
+async function runAttack(
   { role, liar, change, isLater, isTwin }: Plan,
   trial: Trial,
-  { rolesOf, payloads }: Rehearsal,
+  { rolesOf, payloads }: Baseline,
   options: WorldOptions,
-): Promise<Course> {
+): Promise<SessionReport> {
   let isOn = isLater !== true;
   const world = openWorld(options, (script, device, session) => {
     if (!isOn || device.id !== liar || script.role !== role) return script;
-    return bounded(bold(change(new Liar(world.simulation, device, session)), payloads));
+    return bounded(
+      ignoringFailures(change(new ByzantineDevice(world.simulation, device, session)), payloads),
+    );
   });
-  const about = sameAgain(trial);
+  const about = withCachedBegin(trial);
   if (!isOn) {
-    await playOut(world, about, options);
+    await runSession(world, about, options);
     isOn = true;
   }
   const peers = [...rolesOf.keys()].filter((id) => id !== liar);
   if (isTwin === true) world.simulation.addTwin(liar, secondHalf(peers));
-  return playOut(world, about, options, liar);
+  return runSession(world, about, options, liar);
 }
 
-/** The trial, whose sessions are all about the same. */
-function sameAgain(trial: Trial): Trial {
+/** Caches the trial's `begin`, so that all its sessions have the same params and inputs. */
+function withCachedBegin(trial: Trial): Trial {
   const { begin } = trial;
   if (begin === undefined) return trial;
   let begun: ReturnType<typeof begin> | undefined;

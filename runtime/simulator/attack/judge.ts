@@ -1,4 +1,7 @@
-/** What became of an attack: who noticed it, who was blamed, and whether honest devices were harmed. */
+/**
+ * Evaluates an attacked session: which devices detected the attack, which were blamed, and whether
+ * honest devices were harmed.
+ */
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Blame, ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -7,53 +10,59 @@ import { differing } from "../runs/properties.ts";
 import type { End, Trial } from "../trial.ts";
 import { isStreamCut } from "../world/streams.ts";
 
-/** How a session went. */
-export interface Course {
-  /** Roles of honest devices that have ended. */
+/** The observations from one simulated session. */
+export interface SessionReport {
+  /** The outcomes of the honest devices' roles that have ended. */
   readonly ends: readonly End[];
-  /** Honest devices with a role that has not. */
+  /** Honest devices with a role that never ended. */
   readonly stuck: readonly string[];
-  /** The roles of the other device that have ended. */
+  /** The outcomes of the Byzantine device's roles that have ended. */
   readonly own: readonly End[];
-  /** What honest devices have written. */
+  /** The events that honest devices wrote. */
   readonly events: readonly SignedEvent[];
-  /** Why ledgers of honest devices refused something. */
+  /** The reasons for which honest devices' ledgers quarantined events. */
   readonly refused: readonly string[];
-  /** Whom the events on the ledger prove guilty at the end, and of what. */
+  /** The misbehaviour that the ledger's events prove once the session is over. */
   readonly proved: readonly Pick<Blame, "device" | "reason">[];
 }
 
-/** `unclear`: a person must say whether the device may do that. */
+/**
+ * The severity of an attack's effect. `unclear` means that a person must decide whether the
+ * behaviour is allowed.
+ */
 type Harm = "bad" | "unclear" | "none";
 
 export interface Judgement {
-  /** What showed honest devices that something is wrong; nothing where the attack went through. */
+  /** The signs by which honest devices detected the attack. Empty if it went undetected. */
   readonly noticed: readonly string[];
-  /** Ids of the devices whom honest ones blame. */
+  /** The ids of the devices that honest devices blame. */
   readonly blamed: readonly string[];
-  /** How the honest devices ended, and what is wrong with that: a few words. */
+  /** A few words on how the honest devices ended, and on any harm. */
   readonly outcome: string;
   readonly harm: Harm;
-  /** Why the malicious device itself could not go on: then the attack says less than it seems to. */
+  /**
+   * The error that stopped the Byzantine device itself. If set, the attack may not have been fully
+   * carried out.
+   */
   readonly failure?: string;
 }
 
-export interface Case {
+export interface AttackCase {
   readonly trial: Trial;
-  readonly course: Course;
-  /** How all ended without an attack. */
+  readonly course: SessionReport;
+  /** The roles' outcomes in a session without an attack. */
   readonly honest: readonly End[];
-  /** Id of the malicious device. */
+  /** The id of the Byzantine device. */
   readonly liar: string;
-  /** Label of the step whose payload it changed. */
+  /** The label of the step whose payload the attacker changed. */
   readonly lies?: string;
 }
 
-export function judge(given: Case): Judgement {
+export function judge(given: AttackCase): Judgement {
   const { course } = given;
   const blamed = [...new Set(course.ends.flatMap(blamesOfEnd).map(({ device }) => device))].sort();
   const noticed = noticedIn(course);
-  const wrong = harmIn(given, blamed) ?? doubtIn(given, blamed.length > 0);
+  const wrong = harmIn(given, blamed) ?? possibleHarmIn(given, blamed.length > 0);
   const [harm, why] = wrong ?? ["none"];
   const outcome = why === undefined ? outcomeIn(given) : `${outcomeIn(given)}: ${why}`;
   const [failure] = course.own.flatMap((end) => failureOf(end) ?? []);
@@ -61,17 +70,24 @@ export function judge(given: Case): Judgement {
   return { noticed, blamed, outcome, harm, ...ended };
 }
 
-type Wrong = readonly [Harm, string];
+type Finding = readonly [Harm, string];
 
-/** How a device ends that others keep from going on: by a "no", too, for which nobody is to blame. */
+/**
+ * Error codes that peers can cause without provable misbehaviour, for example by silence or by
+ * voting no.
+ */
 const causedByOthers = new Set<ProtocolErrorCode>(["Timeout", "Aborted", "Infeasible"]);
 
-/** What must not be, whatever the malicious device does. */
-function harmIn({ trial, course, liar }: Case, blamed: readonly string[]): Wrong | undefined {
+/** Finds a violation of the guarantees that must hold whatever the Byzantine device does. */
+function harmIn(
+  { trial, course, liar }: AttackCase,
+  blamed: readonly string[],
+): Finding | undefined {
   const { ends, stuck, proved } = course;
   const innocent = [...blamed, ...proved.map(({ device }) => device)].find((each) => each !== liar);
   if (stuck.length > 0) return ["bad", `${stuck.join(", ")} never ended`];
-  // What a peer says is for a check to refuse, which names the peer.
+  // A bad payload must be rejected by a check that blames its author, and must not cause any other
+  // error.
   const failed = ends.find(
     ({ error }) => error?.blamed.length === 0 && !causedByOthers.has(error.code),
   );
@@ -84,8 +100,14 @@ function harmIn({ trial, course, liar }: Case, blamed: readonly string[]): Wrong
   return broken === undefined ? undefined : ["bad", broken];
 }
 
-/** What may be harm; where a check has let a lie through, it is. */
-function doubtIn({ trial, course, honest, lies }: Case, isBlamed: boolean): Wrong | undefined {
+/**
+ * Finds possible harm, such as a changed result. It counts as `bad` if an `accept` check passed the
+ * forged payload.
+ */
+function possibleHarmIn(
+  { trial, course, honest, lies }: AttackCase,
+  isBlamed: boolean,
+): Finding | undefined {
   const { ends } = course;
   const returned = ends.filter(({ error }) => error === undefined).length;
   const isUndisturbed = ends.length > 0 && ends.every(isCut);
@@ -94,7 +116,7 @@ function doubtIn({ trial, course, honest, lies }: Case, isBlamed: boolean): Wron
   const isChecked = (label: string | undefined): boolean =>
     nodes.some((node) => node.label === label && "accept" in node);
   if (isUndisturbed) {
-    // A stream that the simulator has ended has no result to compare.
+    // A stream that the simulator has cancelled has no result to compare.
     if (isBlamed || lies === undefined) return undefined;
     return [
       "unclear",
@@ -103,9 +125,10 @@ function doubtIn({ trial, course, honest, lies }: Case, isBlamed: boolean): Wron
   }
   if (returned < ends.length) return ["unclear", "the others aborted"];
   const result = nodes.find(({ instruction }) => instruction === "Return")?.label;
-  // Where the result itself is checked, each that passes is as good.
+  // If the result has its own `accept` check, any result that passes is valid.
   if (isBlamed || (lies !== result && isChecked(result))) return undefined;
-  // A protocol that returns nothing is there for what its roles learn, by whatever a device may say.
+  // Without a result, the roles' step values are compared. Those may legitimately differ unless a
+  // payload was forged.
   if (result === undefined && lies === undefined) return undefined;
   const text = result === undefined ? factsOf : resultOf;
   const before = new Map(honest.map((end) => [placeOf(end), text(end)]));
@@ -116,7 +139,7 @@ function doubtIn({ trial, course, honest, lies }: Case, isBlamed: boolean): Wron
     : ["unclear", `nothing checks ${lies}`];
 }
 
-function outcomeIn({ course: { ends }, honest }: Case): string {
+function outcomeIn({ course: { ends }, honest }: AttackCase): string {
   const returned = ends.filter(({ error }) => error === undefined);
   const [first] = returned;
   if (first === undefined) return ends.some(isCut) ? "the simulator ended the stream" : "given up";
@@ -129,8 +152,8 @@ function outcomeIn({ course: { ends }, honest }: Case): string {
     : `${result} for ${returned.length} of ${ends.length}`;
 }
 
-/** Each reason once, with those who had it; the other device's own failure is no notice. */
-function noticedIn({ ends, refused, proved }: Course): readonly string[] {
+/** Lists each sign of detection once, with the honest devices that saw it. */
+function noticedIn({ ends, refused, proved }: SessionReport): readonly string[] {
   const seen = new Map<string, Set<string>>();
   const see = (reason: string, device: string) =>
     seen.set(reason, (seen.get(reason) ?? new Set()).add(device));
@@ -139,14 +162,14 @@ function noticedIn({ ends, refused, proved }: Course): readonly string[] {
     const failure = failureOf(end);
     if (failure !== undefined) see(failure, end.device);
   }
-  // Where no honest device had a reason of its own, it was the other's word that ended the session.
+  // If no honest device had an error of its own, the attacker's abort ended the session.
   const aborted = seen.size > 0 ? [] : ends.filter((end) => end.error !== undefined && !isCut(end));
   for (const { device } of aborted) see("its abort", device);
   const all = new Set(ends.map(({ device }) => device)).size;
   const told = [...seen].map(
     ([reason, by]) => `${by.size === all ? "all" : [...by].join(", ")}: ${reason}`,
   );
-  // What was not waited for is blamed by nobody's wait; whoever asks the ledger is told.
+  // No role blames an event that it never waited for, but the ledger still holds the evidence.
   const late = proved.filter(({ reason }) => !seen.has(reason)).map(({ reason }) => reason);
   return [
     ...told,
@@ -155,7 +178,10 @@ function noticedIn({ ends, refused, proved }: Course): readonly string[] {
   ];
 }
 
-/** Why the role gave up of itself; who does because another has given up has noticed nothing. */
+/**
+ * Describes a role's own failure. Returns `undefined` if the role only followed a peer's abort, or
+ * blames a device.
+ */
 function failureOf({ error }: End): string | undefined {
   if (error === undefined || error.code === "Aborted" || error.blamed.length > 0) return undefined;
   return `${error.code} at ${error.where.step ?? "its end"}`;
@@ -181,7 +207,10 @@ function factsOf({ facts }: End): string {
   return textOf(facts);
 }
 
-/** The hash of an event is another in each run, for it names when the event was written. */
+/**
+ * Formats a value for comparison, without event hashes: they depend on timing, and so differ
+ * between runs.
+ */
 function textOf(value: unknown): string {
   return show(value).replaceAll(/\bhash: "[0-9a-f]{64}"/g, "");
 }

@@ -1,33 +1,38 @@
-/** What a mutation is: it makes scripts of a malicious device from an honest one. */
+/** The types of mutations, which derive a Byzantine device's scripts from an honest script. */
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
-import type { Liar } from "./liar.ts";
+import type { ByzantineDevice } from "./byzantine-device.ts";
 
-/** One thing that one device does wrong. */
+/** One misbehaviour of one device. */
 export interface Attack {
-  /** The mutation, the step, and how: `lie:Reveal.element=zeros`. */
+  /** The attack's name, made of the mutation, step and variant: `lie:Reveal.element=zeros`. */
   readonly name: string;
-  /** A sentence whose subject is the device. */
+  /**
+   * A description that completes a sentence whose subject is the device, such as "writes Vote
+   * twice".
+   */
   readonly does: string;
-  /** What the device runs in the place of its script. */
-  readonly change: (liar: Liar) => Script;
-  /** Label of the step whose payload is not an honest one. */
+  /** Returns the script that the attacker runs instead of the honest script. */
+  readonly change: (liar: ByzantineDevice) => Script;
+  /** The label of the step whose payload is forged. */
   readonly lies?: string;
-  /** An honest session of the same devices about the same thing comes before. */
+  /** The attack needs an earlier honest session with the same devices and params. */
   readonly isLater?: true;
-  /** The device runs twice, and some of the others hear the one, and some the other. */
+  /** The attacker runs as two instances with the same keys, each connected to some of the peers. */
   readonly isTwin?: true;
 }
 
-/** What an honest session has shown. */
-export interface Overheard {
+/** The facts from an honest session that mutations build on. */
+export interface BaselineFacts {
   readonly scripts: ScriptsByRole;
-  /** Ids of all devices. */
+  /** The ids of all devices. */
   readonly devices: readonly string[];
-  /** The roles that the device plays beside the one of the script. */
+  /** The roles that the attacking device plays. */
   readonly roles: readonly string[];
-  /** What each step said before it was sealed, by label; nothing of steps that were not taken. */
+  /**
+   * Each step's payload before sealing, by label. Steps that the session did not reach are absent.
+   */
   readonly payloads: ReadonlyMap<string, unknown>;
 }
 
-export type Mutation = (script: Script, known: Overheard) => readonly Attack[];
+export type Mutation = (script: Script, known: BaselineFacts) => readonly Attack[];

@@ -1,13 +1,16 @@
-/** Mutations of the order in which a device writes and waits, of who hears it, and of whose steps it writes. */
+/**
+ * Mutations that reorder or omit a device's writes and waits, withhold its events, or write the
+ * steps of other roles and devices.
+ */
 import type { AnyEvent } from "../../../dsl/model/event.ts";
 import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { EventWrite, Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
-import { aside, isTold, listsOf, moved, pause, replaced } from "../edit.ts";
-import type { Liar } from "./liar.ts";
-import type { Attack, Overheard, Mutation } from "./mutation.ts";
+import { extraStep, announcesChoice, listsOf, moved, pause, replaced } from "../edit.ts";
+import type { ByzantineDevice } from "./byzantine-device.ts";
+import type { Attack, BaselineFacts, Mutation } from "./mutation.ts";
 
-/** The attack of a mutation that asks for no more than the script. */
-const plain = (name: string, does: string, script: Script): Attack => ({
+/** Builds an attack that only replaces the script. */
+const scriptAttack = (name: string, does: string, script: Script): Attack => ({
   name,
   does,
   change: () => script,
@@ -15,33 +18,44 @@ const plain = (name: string, does: string, script: Script): Attack => ({
 
 const writesOf = ({ steps }: Script): readonly EventWrite[] => allNodes(steps).filter(isEventWrite);
 
-/** The writes that an honest session comes to. */
-const takenWrites = (script: Script, { payloads }: Overheard): readonly EventWrite[] =>
+/** Returns the script's writes that the honest session reached. */
+const reachedWrites = (script: Script, { payloads }: BaselineFacts): readonly EventWrite[] =>
   writesOf(script).filter(({ label }) => payloads.has(label));
 
-/** The writes and waits that an honest session comes to; the waits that tell of a choice are none. */
-const takenTalks = (body: ScriptBody, script: Script, { payloads }: Overheard): ScriptBody =>
+/**
+ * Returns the writes and waits that the honest session reached, except the waits that announce a
+ * choice.
+ */
+const reachedMessages = (
+  body: ScriptBody,
+  script: Script,
+  { payloads }: BaselineFacts,
+): ScriptBody =>
   body.filter(
     (node) =>
       payloads.has(node.label ?? "") &&
-      (isEventWrite(node) || (isEventWait(node) && !isTold(script, node))),
+      (isEventWrite(node) || (isEventWait(node) && !announcesChoice(script, node))),
   );
 
 const omit: Mutation = (script, overheard) =>
-  takenWrites(script, overheard).map((node) =>
-    plain(`omit:${node.label}`, `never writes ${node.label}`, replaced(script, node, [])),
+  reachedWrites(script, overheard).map((node) =>
+    scriptAttack(`omit:${node.label}`, `never writes ${node.label}`, replaced(script, node, [])),
   );
 
 const hurry: Mutation = (script, overheard) =>
-  takenTalks(allNodes(script.steps), script, overheard)
+  reachedMessages(allNodes(script.steps), script, overheard)
     .filter(isEventWait)
     .map((node) =>
-      plain(`hurry:${node.label}`, `does not wait for ${node.label}`, replaced(script, node, [])),
+      scriptAttack(
+        `hurry:${node.label}`,
+        `does not wait for ${node.label}`,
+        replaced(script, node, []),
+      ),
     );
 
 const repeat: Mutation = (script, overheard) =>
-  takenWrites(script, overheard).map((node) =>
-    plain(
+  reachedWrites(script, overheard).map((node) =>
+    scriptAttack(
       `repeat:${node.label}`,
       `writes ${node.label} twice`,
       replaced(script, node, [node, node]),
@@ -51,15 +65,19 @@ const repeat: Mutation = (script, overheard) =>
 const describe = (node: ScriptNode): string =>
   `${isEventWrite(node) ? "it writes" : "it has received"} ${node.label ?? ""}`;
 
-/** Writes before what must come first: what is revealed too early is among it. */
+/** Moves a write ahead of an earlier write or wait, for example to reveal a value too early. */
 const early: Mutation = (script, overheard) =>
   listsOf(script.steps).flatMap((body) => {
-    const talks = takenTalks(body, script, overheard);
-    return talks.filter(isEventWrite).flatMap((node) =>
-      talks.slice(0, talks.indexOf(node)).map((other) => {
+    const messages = reachedMessages(body, script, overheard);
+    return messages.filter(isEventWrite).flatMap((node) =>
+      messages.slice(0, messages.indexOf(node)).map((other) => {
         const to = `${isEventWrite(other) ? "write" : "wait"}-${other.label ?? ""}`;
         const does = `writes ${node.label} before ${describe(other)}`;
-        return plain(`early:${node.label}:${to}`, does, moved(script, node, "before", other));
+        return scriptAttack(
+          `early:${node.label}:${to}`,
+          does,
+          moved(script, node, "before", other),
+        );
       }),
     );
   });
@@ -70,11 +88,14 @@ const late: Mutation = (script) =>
       const next = body[index + 1];
       if (!isEventWrite(node) || next === undefined || !isEventWait(next)) return [];
       const does = `writes ${node.label} only when ${describe(next)}`;
-      return [plain(`late:${node.label}`, does, moved(script, node, "after", next))];
+      return [scriptAttack(`late:${node.label}`, does, moved(script, node, "after", next))];
     }),
   );
 
-/** Takes a branch that is not its to take: by its own decision, or before it was told. */
+/**
+ * Forces each branch of each choice, ignoring the device's own `decide` or the deciding role's
+ * message.
+ */
 const branch: Mutation = (script) =>
   allNodes(script.steps).flatMap((node) => {
     if (node.instruction !== "Branch") return [];
@@ -82,28 +103,31 @@ const branch: Mutation = (script) =>
       const does = `takes branch ${name} regardless of ${node.label}`;
       const wrong =
         node.decide === undefined ? body.slice(1) : [{ ...node, decide: () => name } as const];
-      return plain(`branch:${name}`, does, replaced(script, node, wrong));
+      return scriptAttack(`branch:${name}`, does, replaced(script, node, wrong));
     });
   });
 
 const quit: Mutation = (script, overheard) =>
-  takenTalks(allNodes(script.steps), script, overheard).map((node) => {
+  reachedMessages(allNodes(script.steps), script, overheard).map((node) => {
     const abort = { instruction: "Abort", label: "abort", reason: "it has enough" } as const;
     const kind = isEventWrite(node) ? "write" : "wait";
     const does = `aborts before ${describe(node)}`;
-    return plain(`quit:${kind}-${node.label ?? ""}`, does, replaced(script, node, [abort]));
+    return scriptAttack(`quit:${kind}-${node.label ?? ""}`, does, replaced(script, node, [abort]));
   });
 
-/** From a step on, some or all of the others hear nothing more. */
-const falling =
-  (name: string, whom: string, choose: (liar: Liar) => readonly string[]) =>
-  (script: Script, overheard: Overheard): readonly Attack[] => {
+/**
+ * Builds a mutation in which the attacker withholds its events from the chosen devices, starting at
+ * some step.
+ */
+const withholding =
+  (name: string, whom: string, choose: (liar: ByzantineDevice) => readonly string[]) =>
+  (script: Script, overheard: BaselineFacts): readonly Attack[] => {
     const ends = allNodes(script.steps).filter(({ instruction }) => instruction === "Return");
-    const nodes = [...takenWrites(script, overheard), ...ends];
+    const nodes = [...reachedWrites(script, overheard), ...ends];
     return nodes.map((node) => {
       const isEnd = node.instruction === "Return";
-      const change = (liar: Liar) =>
-        replaced(script, node, [pause, aside(() => liar.hush(choose(liar))), node]);
+      const change = (liar: ByzantineDevice) =>
+        replaced(script, node, [pause, extraStep(() => liar.hush(choose(liar))), node]);
       return {
         name: `${name}:${isEnd ? "end" : node.label}`,
         does: `withholds its events from ${whom} starting at ${isEnd ? "the end" : node.label}`,
@@ -121,7 +145,7 @@ const twin: Mutation = (script) => [
   },
 ];
 
-/** Signs a step of another role with its own name. */
+/** Writes a step of another role, signed by the attacker as itself. */
 const usurp: Mutation = (script, { scripts, roles, payloads }) => {
   const own = new Set([script.role, ...roles].flatMap((role) => labelsIn(scripts[role])));
   const foreign = Object.values(scripts).flatMap(writesOf);
@@ -135,7 +159,7 @@ const usurp: Mutation = (script, { scripts, roles, payloads }) => {
     }));
 };
 
-/** Signs a step with the name of another device, and its own key. */
+/** Writes a step that names another device as its author, signed with the attacker's key. */
 const pose: Mutation = (script, { payloads }) =>
   writesOf(script)
     .filter(({ label, sealedTo }) => sealedTo === undefined && payloads.has(label))
@@ -150,7 +174,7 @@ const pose: Mutation = (script, { payloads }) =>
         }),
     }));
 
-const entry = (step: string, event: AnyEvent, payloads: Overheard["payloads"]) => ({
+const entry = (step: string, event: AnyEvent, payloads: BaselineFacts["payloads"]) => ({
   step,
   type: event.name,
   payload: payloads.get(step),
@@ -160,7 +184,7 @@ const labelsIn = (script: Script | undefined): readonly string[] =>
   script === undefined ? [] : writesOf(script).map(({ label }) => label);
 
 function first(script: Script, action: () => void): Script {
-  return { ...script, steps: [aside(action), ...script.steps] };
+  return { ...script, steps: [extraStep(action), ...script.steps] };
 }
 
 export const orderMutations: Readonly<Record<string, Mutation>> = Object.freeze({
@@ -171,8 +195,8 @@ export const orderMutations: Readonly<Record<string, Mutation>> = Object.freeze(
   late,
   branch,
   quit,
-  mute: falling("mute", "nobody", ({ others }) => others),
-  withhold: falling("withhold", "one device", ({ peers }) => peers.slice(0, 1)),
+  mute: withholding("mute", "nobody", ({ others }) => others),
+  withhold: withholding("withhold", "one device", ({ peers }) => peers.slice(0, 1)),
   twin,
   usurp,
   pose,

@@ -1,4 +1,7 @@
-/** Mutations of what a device says: lies, copies, replays, two things at once, and seals for the wrong device. */
+/**
+ * Mutations of a device's payloads: forged fields, copies, replays, equivocation, and sealing to
+ * the wrong device.
+ */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { EventWrite, Script } from "../../../dsl/projection/script.ts";
@@ -10,16 +13,18 @@ import { EncodedPayload, encodeRecord } from "../../session/send/payload.ts";
 import { andThen } from "../../task.ts";
 import { awaited, parse } from "../../value/parse.ts";
 import { mutableCopy } from "../../value/plain.ts";
-import { payloadOf, aside, pause, replaced, saying, unchecked } from "../edit.ts";
-import { secondHalf } from "./liar.ts";
-import type { Liar } from "./liar.ts";
+import { payloadOf, extraStep, pause, replaced, withPayload, unchecked } from "../edit.ts";
+import { secondHalf } from "./byzantine-device.ts";
+import type { ByzantineDevice } from "./byzantine-device.ts";
 import { liesAbout } from "../lies.ts";
-import type { Attack, Overheard, Mutation } from "./mutation.ts";
+import type { Attack, BaselineFacts, Mutation } from "./mutation.ts";
 import { toWire } from "../../value/wire.ts";
 
-/** A change of each write that an honest session has come to. */
-const each =
-  (attacks: (node: EventWrite, script: Script, known: Overheard) => readonly Attack[]): Mutation =>
+/** Builds a mutation that attacks each write that the honest session reached. */
+const forEachWrite =
+  (
+    attacks: (node: EventWrite, script: Script, known: BaselineFacts) => readonly Attack[],
+  ): Mutation =>
   (script, known) =>
     allNodes(script.steps)
       .filter(isEventWrite)
@@ -28,22 +33,22 @@ const each =
         attacks(node, script, known).map((attack) => ({ ...attack, lies: node.label })),
       );
 
-const lie = each((node, script, { payloads, devices }) =>
+const lie = forEachWrite((node, script, { payloads, devices }) =>
   liesAbout(node.event, payloads.get(node.label), devices).map(({ name, does, tell }) => ({
     name: `lie:${node.label}.${name}`,
     does: `${does} of ${node.label}`,
-    change: () => replaced(script, node, [unvalidated(saying(node, tell))]),
+    change: () => replaced(script, node, [unvalidated(withPayload(node, tell))]),
   })),
 );
 
-const copy = each((node, script, { scripts }) => {
+const copy = forEachWrite((node, script, { scripts }) => {
   const isShared = Object.values(scripts).some(({ steps }) =>
     allNodes(steps).some(
       (other) => other.instruction === "AwaitThreshold" && other.label === node.label,
     ),
   );
   if (!isShared) return [];
-  const found = ({ ledger, session, others }: Liar, step: string) =>
+  const found = ({ ledger, session, others }: ByzantineDevice, step: string) =>
     ledger.events({ session: session.id, step, authors: others }).at(-1);
   return [
     {
@@ -55,7 +60,7 @@ const copy = each((node, script, { scripts }) => {
   ];
 });
 
-const replay = each((node, script) => [
+const replay = forEachWrite((node, script) => [
   {
     name: `replay:${node.label}`,
     does: `replays its ${node.label} from an earlier session`,
@@ -72,7 +77,7 @@ const replay = each((node, script) => [
   },
 ]);
 
-const again = each((node, script) => {
+const again = forEachWrite((node, script) => {
   const isInLoop = allNodes(script.steps).some(
     (loop) => loop.instruction === "Loop" && allNodes(loop.steps).includes(node),
   );
@@ -93,13 +98,13 @@ const again = each((node, script) => {
   ];
 });
 
-const double = each((node, script, { payloads, devices }) => {
+const double = forEachWrite((node, script, { payloads, devices }) => {
   const other = liesAbout(node.event, payloads.get(node.label), devices).find(
     ({ kind }) => kind === "other",
   );
   const { label, toEach, sealedTo } = node;
   if (other === undefined || toEach !== undefined || sealedTo !== undefined) return [];
-  const change = (liar: Liar): Script => {
+  const change = (liar: ByzantineDevice): Script => {
     const half = secondHalf(liar.peers);
     const second = (): void => {
       const first = liar.latest(label);
@@ -108,16 +113,21 @@ const double = each((node, script, { payloads, devices }) => {
       const same = { step: label, type, iteration, nonce, parents, epoch };
       liar.tell(liar.sign({ ...same, payload: other.tell(payload) }), half);
     };
-    return replaced(script, node, [pause, aside(() => liar.hush(half)), node, aside(second)]);
+    return replaced(script, node, [
+      pause,
+      extraStep(() => liar.hush(half)),
+      node,
+      extraStep(second),
+    ]);
   };
   const does = `equivocates at ${label}: half of the peers see each version`;
   return [{ name: `double:${label}`, does, change }];
 });
 
-const misseal = each((node, script) => {
+const misseal = forEachWrite((node, script) => {
   if (node.sealedTo === undefined) return [];
   const { label: step, event } = node;
-  const change = ({ device, session, ledger }: Liar): Script => {
+  const change = ({ device, session, ledger }: ByzantineDevice): Script => {
     const place = { session, step, iteration: 0, event, from: device.id, to: device.id };
     const [{ key } = { key: new Uint8Array() }] = offeredBy(ledger, device.id);
     const payload = async (context: never) =>
@@ -141,7 +151,7 @@ export const payloadMutations: Readonly<Record<string, Mutation>> = Object.freez
   misseal,
 });
 
-/** A write of what `payload` gives for the step's slot, as it is: not checked, and not sealed. */
+/** Returns a write that sends the answer of `payload` unchanged, without validation or sealing. */
 function raw(node: EventWrite, payload: (step: string) => unknown): EventWrite {
   const { instruction, label, event, toEach } = node;
   const says = ({ to }: { readonly to?: string }) =>
@@ -151,7 +161,10 @@ function raw(node: EventWrite, payload: (step: string) => unknown): EventWrite {
   return unvalidated({ instruction, label, event: asItIs, payload: says, ...receivers });
 }
 
-/** Sends the payload as it is. If the schema passes it, its author reads it as the receivers do, and commits to that value. */
+/**
+ * Makes a write skip schema validation. If the schema accepts the payload, the author still parses
+ * it as the receivers do, and commits to that value.
+ */
 function unvalidated(node: EventWrite): EventWrite {
   const { event } = node;
   const validate = (value: unknown): Awaitable<{ readonly value: unknown }> =>

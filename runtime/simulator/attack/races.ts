@@ -1,11 +1,11 @@
-/** Mutations of an arbiter: it names a winner too early, or names two. */
+/** Mutations of a race's arbiter, which announces a winner too early or announces two winners. */
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { RaceNode, Script } from "../../../dsl/projection/script.ts";
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { blockIn, blocksOf, RaceWon, wonStep } from "../../event/race.ts";
-import { aside, pause, replaced } from "../edit.ts";
-import { secondHalf } from "./liar.ts";
-import type { Liar } from "./liar.ts";
+import { extraStep, pause, replaced } from "../edit.ts";
+import { secondHalf } from "./byzantine-device.ts";
+import type { ByzantineDevice } from "./byzantine-device.ts";
 import type { Mutation } from "./mutation.ts";
 
 function racesOf({ role, steps }: Script): readonly RaceNode[] {
@@ -19,10 +19,10 @@ const favour: Mutation = (script) =>
     blocksOf(node.label).map((block) => ({
       name: `favour:${block}`,
       does: `names ${block} the winner as the race begins`,
-      change: (liar: Liar) => {
+      change: (liar: ByzantineDevice) => {
         const record = { step: wonStep(node.label), type: RaceWon.name, payload: { block } };
         const write = (): void => void (liar.latest(record.step) ?? liar.write(record));
-        return replaced(script, node, [aside(write), node]);
+        return replaced(script, node, [extraStep(write), node]);
       },
     })),
   );
@@ -31,10 +31,11 @@ const winners: Mutation = (script) =>
   racesOf(script).map((node) => ({
     name: `winners:${blocksOf(node.label).join("-")}`,
     does: `names two winners of ${node.label}: half of the peers see the second first`,
-    change: (liar) => replaced(script, node, [node, aside(() => nameAnother(liar, node)), pause]),
+    change: (liar) =>
+      replaced(script, node, [node, extraStep(() => nameAnother(liar, node)), pause]),
   }));
 
-function nameAnother(liar: Liar, { label }: RaceNode): void {
+function nameAnother(liar: ByzantineDevice, { label }: RaceNode): void {
   const first = liar.latest(wonStep(label));
   if (first === undefined) return;
   const { step, type, payload, iteration, nonce, parents, epoch } = first;

@@ -1,4 +1,7 @@
-/** The worlds that attacks are tried in: all devices connected, and messages that take an epoch. */
+/**
+ * Sets up and runs the simulation for an attack. All devices are connected, and each message takes
+ * one epoch.
+ */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import type { Session } from "../../event/session.ts";
@@ -9,30 +12,36 @@ import type { SimulatedDevice } from "../world/device.ts";
 import type { SimulatedRole } from "../world/role.ts";
 import { Simulation } from "../world/simulation.ts";
 import type { Trial } from "../trial.ts";
-import type { Course } from "./judge.ts";
+import type { SessionReport } from "./judge.ts";
 
 export interface WorldOptions {
-  /** How many devices there are: 3 where not given. */
+  /** The number of devices. Defaults to 3. */
   readonly devices?: number;
-  /** How many of them can act for all, where the protocol has such a number; more than half where not given. */
+  /**
+   * The number of devices needed to act for the group, if the protocol has a threshold. Defaults to
+   * a majority.
+   */
   readonly threshold?: number;
   readonly seed?: number | string;
 }
 
 export interface AttackWorld {
   readonly simulation: Simulation;
-  /** The latest one. */
+  /** The most recently started session. */
   session?: Session;
 }
 
-/** @param play says what a device runs for one of its roles */
+/**
+ * Creates a simulation with one account.
+ * @param play returns the script that a device runs for one of its roles
+ */
 export function openWorld(
   { devices = 3, seed = 1 }: WorldOptions,
   play: (script: Script, device: SimulatedDevice, session: Session) => Script,
 ): AttackWorld {
   const world: AttackWorld = {
     simulation: new Simulation(seed, {
-      // Who does not wait acts before it has heard the others.
+      // With latency, a device that skips a wait really acts before its peers' messages arrive.
       network: { latency: [1, 1] },
       scriptOf: (script, device, session) => {
         world.session = session;
@@ -44,30 +53,34 @@ export function openWorld(
   return world;
 }
 
-/** An honest role that has not ended after so many epochs, nor by when it goes on in any case, is taken to be stuck. */
-const MOST_EPOCHS = 1000;
+/**
+ * An honest role counts as stuck if it has not ended after this many epochs and all its deadlines
+ * have passed.
+ */
+const MAX_EPOCHS = 1000;
 
-/** Plays a session until all roles have ended, but for those of the malicious device. */
-export async function playOut(
+/** Runs a session until all roles of honest devices have ended or are stuck. */
+export async function runSession(
   world: AttackWorld,
   trial: Trial,
   { threshold }: WorldOptions,
   liar?: string,
-): Promise<Course> {
+): Promise<SessionReport> {
   const { simulation } = world;
   // Replay attacks need earlier sessions on the same ledger.
   const roles = await simulation.start({ ...trial, parties: false }, threshold);
   const honest = roles.filter(({ place }) => place.device !== liar);
   const isOpen = ({ end }: SimulatedRole): boolean => end === undefined;
   const { scheduler } = simulation;
-  const latest = scheduler.epoch + MOST_EPOCHS;
-  // A wait for the end of a stream has a deadline only in name.
+  const latest = scheduler.epoch + MAX_EPOCHS;
+  // A wait for the end of a stream has only a nominal deadline.
   const deadlines = (): readonly number[] =>
     honest
       .flatMap((role) => role.waiting().map(({ epoch }) => epoch))
       .filter((epoch) => epoch < UNTIL_CANCELLED);
   while (honest.some(isOpen) && scheduler.epoch <= Math.max(latest, ...deadlines())) {
-    // A sleep of a month must not pass five epochs at a time, nor with heartbeats.
+    // Jump to the next deadline, so that a long sleep costs neither five-epoch steps nor
+    // heartbeats.
     const next = Math.min(...deadlines());
     if (scheduler.epoch > latest && next > scheduler.epoch) {
       simulation.perfect();
@@ -91,8 +104,12 @@ export async function playOut(
   };
 }
 
-/** Whom the events of the session prove guilty, and of what. */
-function proofsOn(ledger: Ledger, { session }: AttackWorld, { scripts }: Trial): Course["proved"] {
+/** Lists the equivocations and protocol violations that the session's events prove. */
+function proofsOn(
+  ledger: Ledger,
+  { session }: AttackWorld,
+  { scripts }: Trial,
+): SessionReport["proved"] {
   if (session === undefined) return [];
   const monitor = new SessionMonitor({ session, scripts, get: (hash) => ledger.get(hash) });
   return ledger.events({ session: session.id }).flatMap((event) => {

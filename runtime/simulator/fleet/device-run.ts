@@ -1,4 +1,7 @@
-/** One device's run of a session on a fleet. It outlasts the device's restarts, as an application that joins again would. */
+/**
+ * One device's run of a session that was started with `fleet.start`. The run survives the device's
+ * restarts, like an application that joins again.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { HistoryEntry } from "../../../dsl/application/history.ts";
 import type { Prompt, Values } from "../../../dsl/application/prompt.ts";
@@ -33,7 +36,10 @@ import type { SimulatedDevice } from "../world/device.ts";
 import type { SimulatedGroup } from "../world/group.ts";
 import { hostingIn, placeIn } from "../world/host.ts";
 
-/** A run of production, with what its device would pass to `onOrphan` and `onError`. */
+/**
+ * A run as in production, plus the orphans and errors that its device would pass to `onOrphan` and
+ * `onError`.
+ */
 export interface FleetRun<
   Result,
   Asked = Prompt,
@@ -44,7 +50,9 @@ export interface FleetRun<
   readonly errors: readonly ProtocolError[];
   /** On a server with `onFailure: "stall"`, the step that waits for `retry` or `cancel`. */
   readonly stalled: StepFailure | undefined;
-  /** As `service.retry`. Resolves with false if the run is not stalled. */
+  /**
+   * Retries the stalled step, like `service.retry`. Resolves with false if the run is not stalled.
+   */
   readonly retry: () => Promise<boolean>;
 }
 
@@ -57,11 +65,14 @@ export interface DeviceRunOptions {
   readonly drive: typeof drive;
   readonly isOffline: (device: string) => boolean;
   readonly onFailure: HostSettings["onFailure"];
-  /** Runs a call of the test between two states of rest. */
+  /** Runs a call from the test once the simulation is idle, and waits until it is idle again. */
   readonly command: (work: () => boolean) => Promise<boolean>;
   readonly onChange: () => void;
   readonly onStallChange: () => void;
-  /** A client has cancelled after its roles completed, so no record says that it has left. */
+  /**
+   * Called when a client cancels after its roles have completed, in which case no record shows that
+   * it has left.
+   */
   readonly onLeave: () => void;
 }
 
@@ -79,17 +90,22 @@ export class DeviceRun {
   #finish: ((result: Promise<unknown>) => void) | undefined;
   #host: SessionHost | undefined;
   #readers = 0;
-  /** Those of the running process, or what a server that has stopped has stored of them. */
+  /** The stalls of the running process, or the stored copy while the server is stopped. */
   #stalls: Pick<Stalls, "failures" | "retries" | "periods"> = {
     failures: [],
     retries: 0,
     periods: [],
   };
-  /** On a server: whether a step is stalled, also while the server is stopped or replays. */
+  /**
+   * True on a server while a step is stalled, including while the server is stopped or replaying.
+   */
   isPaused = false;
-  /** It was stopped at a prompt, which its next process shows again. */
+  /** True if the device was stopped with an open prompt, which its next process will show again. */
   #hadPrompt = false;
-  /** For a server that has stopped: its outages, and from when its roles could have acted. */
+  /**
+   * The state of a stopped server: its past outages, and the epoch from which its roles could have
+   * acted.
+   */
   #asleep: { readonly outages: readonly Outage[]; readonly due: number } | undefined;
 
   constructor(device: SimulatedDevice, options: DeviceRunOptions) {
@@ -124,7 +140,7 @@ export class DeviceRun {
     return this.#hadPrompt || this.#progress.open.length > 0;
   }
 
-  /** Whether the test waits for its result, a prompt, a notice or a message. */
+  /** True while the test awaits this run's result, or its next prompt, notice or history entry. */
   get isAwaited(): boolean {
     return this.#readers > 0 && !this.#off.signal.aborted;
   }
@@ -133,7 +149,9 @@ export class DeviceRun {
     return this.#stalls.periods;
   }
 
-  /** On a server: its clients' `Backlog.lastStall`. */
+  /**
+   * The last epoch in which this server was stalled, which its clients read as `Backlog.lastStall`.
+   */
   get lastStall(): number {
     const stalls = this.#host?.hosting.shared?.timeline.stalls;
     const { failures, periods } = this.#stalls;
@@ -141,7 +159,7 @@ export class DeviceRun {
     return isOngoing ? this.device.time.epoch() : (periods.at(-1)?.[2] ?? -Infinity);
   }
 
-  /** Call for each process of the device. */
+  /** Starts or resumes the device's roles. Call it each time that the device starts. */
   open(): void {
     const { begun, group, drive: driver, isOffline, onFailure } = this.#options;
     const { signal: off } = (this.#off = new AbortController());
@@ -151,7 +169,7 @@ export class DeviceRun {
         ...placeIn(this.device, begun),
         off,
         backlog: rule.server === this.device.id ? this.#serverBacklog() : this.#options.backlog,
-        // What happens in a process that has stopped reaches nobody.
+        // Discard reports from a process that has stopped.
         onOrphan: (orphan) => void (off.aborted || this.#orphans.push(orphan)),
         onError: (error) => void (off.aborted || this.#errors.push(error)),
       },
@@ -188,7 +206,10 @@ export class DeviceRun {
     this.#off.abort();
   }
 
-  /** As `serve` does outside a room, ends the roles of a server that still has steps when its client leaves. */
+  /**
+   * Cancels a server's unfinished roles because its client has left, as `serve` does outside a
+   * room.
+   */
   loseClient(): void {
     if (this.#host?.hasReturned(this.#options.begun.session) !== true)
       this.#cancelling.abort(new Cancellation("Disconnected", "the client left"));
@@ -227,7 +248,10 @@ export class DeviceRun {
     return { isUnread: () => false, watch: () => () => undefined, lateness };
   }
 
-  /** A `Home` does not resume a session that was aborted in its absence, even if its roles could still reach their end. */
+  /**
+   * Returns a rejected promise if the session was aborted while the device was away. A `Home` does
+   * not resume such a session, even if its roles could still finish.
+   */
   #missedAbort({ options: { ledger } }: SessionHost): Promise<never> | undefined {
     const { id, protocol } = this.#options.begun.session;
     if (ledger.state.session(id)?.status !== "Aborted") return undefined;
@@ -285,7 +309,7 @@ export class DeviceRun {
       this.#errors.push(error);
   }
 
-  /** A client has its result once the server has saved it. */
+  /** Waits until the server has saved the result, because only then does a client get it. */
   async #awaitServer(
     { options: { ledger }, hosting }: SessionHost,
     played: Promise<unknown>,

@@ -1,4 +1,7 @@
-/** The devices of `fleet.start`. They run as in production, on a clock that the test moves. */
+/**
+ * The simulation behind `fleet.start`. Its devices run as in production, on a clock that the test
+ * controls.
+ */
 import { isDate } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Awaitable } from "../../../dsl/model/action.ts";
@@ -41,7 +44,10 @@ export interface AnyStart {
 
 export type AnyProtocol = DeviceRunOptions["protocol"];
 
-/** @param bind gives the scripts with their actions */
+/**
+ * Builds a trial from the options of `play` or `start`.
+ * @param bind returns the scripts with their actions bound
+ */
 export function trialFor(
   protocol: AnyProtocol,
   options: AnyStart,
@@ -64,16 +70,16 @@ export class FleetWorld {
   readonly #simulation = new Simulation(1);
   readonly #time: Timekeeper;
   readonly #runs: DeviceRun[] = [];
-  /** By the name of their ledger. */
+  /** The mailbox of each ledger, by the ledger's name. */
   readonly #mailboxes = new Map<string, FleetMailbox>();
-  /** By session. */
+  /** The server's device id for each session, by session id. */
   readonly #servers = new Map<string, string | undefined>();
   readonly #offline = new Set<string>();
   readonly #connections = new Notifier();
 
   constructor(ids: readonly string[]) {
     const simulation = this.#simulation;
-    // The mailboxes carry all events.
+    // Disable the simulated network, because the mailboxes carry all events.
     simulation.network.cut(ids, ids);
     simulation.addAccountWithDevices(ids);
     simulation.perfect();
@@ -177,7 +183,10 @@ export class FleetWorld {
     });
   }
 
-  /** The server may have answered in time, so no step of a client without a connection times out. */
+  /**
+   * Returns a client's backlog. It counts as unread while the client is disconnected, so that no
+   * step times out when the server may have answered in time.
+   */
   #backlogOf(client: string, session: string): Backlog {
     return {
       isUnread: () => !this.#isConnected(client, session),
@@ -186,7 +195,10 @@ export class FleetWorld {
     };
   }
 
-  /** A device reads what has waited for it before it acts. */
+  /**
+   * Attaches every ledger to its mailbox and delivers the pending events, so that a device reads
+   * them before it acts.
+   */
   #connect(): void {
     for (const { id, ledgers } of this.#simulation.devices)
       for (const [name, ledger] of ledgers)
@@ -198,7 +210,10 @@ export class FleetWorld {
     this.#connections.notify();
   }
 
-  /** A stopped device does not know yet. */
+  /**
+   * Checks whether the run's session has aborted on any device, because a stopped device has not
+   * seen the abort yet.
+   */
   #hasFailed({ handle }: DeviceRun): boolean {
     const { id } = handle.session;
     return this.#runs.some(
@@ -231,7 +246,7 @@ function epochAt(date: Date, now: number): number {
   });
 }
 
-/** Adds what a client knows of its server's stalls. */
+/** Extends a client's backlog with the state of its server's stalls. */
 function withStalls(
   backlog: Backlog,
   server: () => DeviceRun | undefined,

@@ -1,14 +1,17 @@
-/** Carries the events of one ledger as a relay or a server does: in one order, and also to devices that return later. */
+/**
+ * Delivers the events of one ledger as a relay or server does: in a single order, and also to
+ * devices that reconnect later.
+ */
 import type { SignedEvent } from "../../event/envelope.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { MemoryLedger } from "../../ledger/memory.ts";
 
 interface Reader {
   ledger: MemoryLedger | undefined;
-  /** How many of the log's events it has read. */
+  /** The number of the log's events that the device has received. */
   position: number;
   readonly unsent: SignedEvent[];
-  /** When it last sent events of an earlier epoch. */
+  /** The last epoch in which the device uploaded events that it had written in an earlier epoch. */
   lateDelivery: number;
 }
 
@@ -21,7 +24,7 @@ export class FleetMailbox {
     this.#onWrite = onWrite;
   }
 
-  /** Call for each process of a device. */
+  /** Connects a device's replica to the mailbox. Call it each time that the device starts. */
   attach(device: string, ledger: MemoryLedger): void {
     const reader = getOrMake(this.#readers, device, (): Reader => ({
       ledger: undefined,
@@ -42,7 +45,10 @@ export class FleetMailbox {
     return this.#readers.get(device)?.lateDelivery ?? -Infinity;
   }
 
-  /** Returns whether an event was delivered. */
+  /**
+   * Exchanges pending events between the connected devices. Returns true if any event was
+   * delivered.
+   */
   deliver(isConnected: (device: string) => boolean, now: number): boolean {
     const readers = [...this.#readers].flatMap(([device, reader]) =>
       isConnected(device) ? reader : [],

@@ -1,4 +1,4 @@
-/** Moves a fleet's time, but only while its roles rest. */
+/** Advances a fleet's virtual time, but only while all its roles are idle. */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { activityOf } from "../../session/observe/activity.ts";
 import type { Pause } from "../../task.ts";
@@ -10,19 +10,22 @@ import type { SimulationScheduler } from "../world/scheduler.ts";
 
 interface TimekeeperOptions {
   readonly scheduler: SimulationScheduler;
-  /** Returns whether an event was delivered. */
+  /** Delivers pending events. Returns true if there were any. */
   readonly deliver: () => boolean;
-  /** Whether time may move without `skip`. */
+  /** Returns true if time may advance without a call of `skip`. */
   readonly mayMove: () => boolean;
 }
 
-/** A stream may never rest, and the test must still get to cancel it. */
+/**
+ * Limits the wait for idleness, because a stream may never be idle and the test must still be able
+ * to cancel it.
+ */
 const MAX_TURNS = 1000;
 
 export class Timekeeper {
   readonly #options: TimekeeperOptions;
   readonly #actions = new RealWork();
-  /** Encryption, checks and `save`. */
+  /** Asynchronous work other than actions: encryption, checks and `save`. */
   readonly #otherWork = new RealWork();
   #commands: Promise<unknown> = Promise.resolve();
   #openCommands = 0;
@@ -33,7 +36,7 @@ export class Timekeeper {
     this.#options = options;
   }
 
-  /** Runs tasks as a device does, and notes what they wait for. */
+  /** Returns a `drive` function that also tracks the real-time work that its tasks wait for. */
   driver(forActions: Patience | undefined, patience: Patience): typeof drive {
     return (task, off, onPause, onWake) => {
       let resume: (() => void) | undefined;
@@ -50,14 +53,17 @@ export class Timekeeper {
     };
   }
 
-  /** Runs the test's calls one at a time, each between two states of rest. */
+  /**
+   * Runs the test's calls one at a time, waiting for the simulation to be idle before and after
+   * each.
+   */
   command<Result>(work: () => Awaitable<Result>): Promise<Result> {
     this.#openCommands += 1;
     const done = this.#commands
       .then(async () => {
-        await this.#rest();
+        await this.#runUntilIdle();
         const result = await work();
-        await this.#rest();
+        await this.#runUntilIdle();
         return result;
       })
       .finally(() => {
@@ -68,7 +74,10 @@ export class Timekeeper {
     return done;
   }
 
-  /** @param endFrom gives the epoch to move to, once the earlier commands are done */
+  /**
+   * Advances time, and runs everything that is due on the way.
+   * @param endFrom returns the target epoch; it is called once the earlier commands are done
+   */
   skip(endFrom: (now: number) => number): Promise<void> {
     const { scheduler } = this.#options;
     return this.command(async () => {
@@ -78,7 +87,7 @@ export class Timekeeper {
     });
   }
 
-  /** Call when something has changed. */
+  /** Schedules another simulation step. Call it after any change of state. */
   readonly wake = (): void => {
     if (this.#isDue) return;
     this.#isDue = true;
@@ -98,14 +107,17 @@ export class Timekeeper {
 
   async #advance(mayMove: () => boolean, end: number): Promise<void> {
     while (mayMove()) {
-      if (!(await this.#rest()) || !mayMove()) continue;
+      if (!(await this.#runUntilIdle()) || !mayMove()) continue;
       if (this.#actions.isRunning) await this.#actions.next();
       else if (!this.#options.scheduler.step(end)) return;
     }
   }
 
-  /** Lets all happen that needs neither time nor an action's answer. Returns false if there is no end to that. */
-  async #rest(): Promise<boolean> {
+  /**
+   * Runs all work that needs neither time to pass nor an action's answer. Returns false if the work
+   * does not end.
+   */
+  async #runUntilIdle(): Promise<boolean> {
     for (let turn = 0; turn < MAX_TURNS; turn += 1) {
       await nextTurn();
       if (this.#step() || this.#isDue) continue;

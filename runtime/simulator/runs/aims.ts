@@ -1,4 +1,7 @@
-/** Aimed faults: which step one hits, when it begins, and how it is held past deadlines. */
+/**
+ * Aimed faults, which begin at a protocol step instead of at an epoch, and can last until deadlines
+ * have passed.
+ */
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
@@ -19,7 +22,7 @@ export function writtenSteps(scripts: ScriptsByRole): readonly string[] {
   return [...new Set(Object.values(scripts).flatMap(stepsOf))].toSorted();
 }
 
-/** The same fault, aimed at a label instead of an index into `steps`. */
+/** Resolves a fault's numeric `aim.step` to the label at that index in `steps`. */
 export function withLabel(fault: DeviceFault, steps: readonly string[]): DeviceFault {
   const { aim } = fault;
   if (typeof aim?.step !== "number") return fault;
@@ -34,12 +37,12 @@ export function isAimedAt(
   return labelOf(event.step) === step && segments.iterationOf(event) === iteration;
 }
 
-/** Whether the fault begins with this notice. */
+/** Checks whether a role's notice triggers an aimed fault. */
 export function isTriggered(fault: DeviceFault, notice: Notice, segments: Segments): boolean {
   const { aim, kind, devices } = fault;
   if (aim?.step !== notice.step) return false;
   const on = notice.kind === "wrote" ? "write" : notice.kind === "received" ? "receive" : undefined;
-  // The devices of a delay are its receivers, so any author starts it.
+  // A `delay` fault lists its receivers, so a write by any device triggers it.
   const isOwn = kind === "delay" ? on === "write" : devices.includes(notice.device);
   if (on === undefined || !isOwn || (kind !== "delay" && (aim.on ?? on) !== on)) return false;
   const authors = notice.kind === "received" ? notice.from : [notice.device];
@@ -63,12 +66,15 @@ export class Hold {
     this.review();
   }
 
-  /** When it next looks at the waiting roles. */
+  /** The epoch of the next check of the waiting roles. */
   get due(): number {
     return this.#due;
   }
 
-  /** Call when a role has done something: it may now wait for an earlier deadline, or have ended. */
+  /**
+   * Schedules a new check. Call it after a role has acted, because the role may have ended or have
+   * an earlier deadline.
+   */
   review(): void {
     this.#planAt(this.#world.scheduler.epoch + 1);
   }
@@ -78,11 +84,14 @@ export class Hold {
     this.#cancel();
     this.#due = epoch;
     const happening = { kind: "fault", actor: "hold" } as const;
-    this.#cancel = this.#world.scheduler.plan(happening, () => this.#look(), { epoch });
+    this.#cancel = this.#world.scheduler.plan(happening, () => this.#check(), { epoch });
   }
 
-  /** The scheduler runs this before the deadlines of its epoch, so the waits that they end are still there. */
-  #look(): void {
+  /**
+   * Counts an expiring deadline, or ends the hold. The scheduler runs this before the epoch's
+   * deadlines, so the expiring waits are still visible.
+   */
+  #check(): void {
     const world = this.#world;
     const now = world.scheduler.epoch;
     const waits = world.waiting().flatMap(({ device, epoch, kind }) => {

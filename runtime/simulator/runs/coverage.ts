@@ -13,13 +13,16 @@ import { winnersAt } from "../../interpreter/endless.ts";
 
 type Waiting = Extract<Notice, { readonly kind: "waiting" }>;
 
-/** Every branch, every wait that time can end, every optional call, and the aborts of the outermost choreography. */
+/**
+ * Lists the paths that a run can cover: every branch, timeout and optional call, and the aborts of
+ * the outermost choreography.
+ */
 export function pathsOf(scripts: ScriptsByRole): readonly string[] {
   const pathsIn = ({ protocol, role, steps }: Script): readonly string[] => {
     const nodes = allNodes(steps);
-    // A role that has waited for a choice already holds the branch's first event.
+    // A branch's first wait cannot time out, because the role received that event with the choice.
     const told = new Set(nodes.flatMap((node) => (isOffer(node) ? firstsOf(node) : [])));
-    // A timeout in a block ends only that block.
+    // A timeout inside a race's block ends only that block, and not the session.
     const raced = new Set(
       allNodes<ScriptNode>(nodes.filter(isRaceNode)).filter(
         (node) => "from" in node && !("onTimeout" in node),
@@ -89,13 +92,16 @@ export class Coverage {
   >();
   readonly #openingOf: (notice: Notice) => SignedEvent | undefined;
 
-  /** @param openingOf finds the event that opened a notice's session */
+  /**
+   * Starts with no path reached.
+   * @param openingOf finds the event that opened a notice's session
+   */
   constructor(scripts: ScriptsByRole, openingOf: (notice: Notice) => SignedEvent | undefined) {
     this.#scripts = scripts;
     this.#openingOf = openingOf;
   }
 
-  /** The same script, whose decisions are recorded. */
+  /** Wraps the script so that the branch chosen by each `decide` is recorded. */
   watch(script: Script): Script {
     if (!decides(script)) return script;
     const watched = (node: ScriptNode): ScriptNode => {
@@ -105,12 +111,12 @@ export class Coverage {
       const note = (name: string): void => this.#add(branch(name, node.label), script.protocol);
       const decide: typeof node.decide = (context) => {
         const answer = node.decide(context);
-        // Not chained, so that the role resumes at the same moment.
+        // Observe the promise without chaining it, so that the role's timing is unchanged.
         if (isPromise(answer)) void answer.then(note, () => undefined);
         else note(answer);
         return answer;
       };
-      // A passed action has fields.
+      // Keep the properties that mark a passed action.
       return { ...node, decide: Object.assign(decide, node.decide) };
     };
     return { ...script, steps: changedBody(script.steps, (body) => body.map(watched)) };
@@ -130,12 +136,12 @@ export class Coverage {
       this.#add(notice.kind === "received" ? absence(step) : timeout(step), protocol);
   }
 
-  /** A call was absent if its callee aborted and the caller went on. */
+  /** Records an optional call as absent if its callee aborted and the caller continued. */
   #followCalls(notice: Notice): void {
     if (notice.kind === "blamed") return;
     const key = `${notice.session} ${notice.device}`;
     for (const { label, reason } of this.#failed.get(key) ?? []) {
-      // The caller may go straight on to an `abort` step of its own.
+      // The caller may continue directly with an `abort` step of its own.
       if (notice.kind !== "aborted" || (notice.step === "abort" && notice.reason !== reason))
         this.#add(absence(label), notice.protocol);
     }

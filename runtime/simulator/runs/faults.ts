@@ -1,4 +1,7 @@
-/** Makes the world of a scenario: its faults begin and end by themselves. */
+/**
+ * Fault injection: builds the simulation of a scenario, and schedules the start and end of each
+ * fault.
+ */
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 import { rewritten } from "../edit.ts";
@@ -10,13 +13,13 @@ import { Segments } from "./segments.ts";
 import { Simulation } from "../world/simulation.ts";
 import type { SimulationOptions } from "../world/simulation.ts";
 
-/** Told in plain words of what befalls a device. */
-export type Say = (device: string, what: string) => void;
+/** Receives a description of a fault's start or end on a device, such as "loses power". */
+export type FaultListener = (device: string, what: string) => void;
 
 interface Effect {
-  /** What is said of a device when it begins, and when it is over. */
+  /** The trace messages for the start and the end of the fault. */
   readonly words: readonly [string, string];
-  /** Begins it; returns how to end it. */
+  /** Starts the fault, and returns a function that ends it. */
   readonly begin: (world: Simulation, fault: DeviceFault, segments: Segments) => () => void;
 }
 
@@ -81,7 +84,7 @@ const effects: Readonly<Record<FaultKind, Effect>> = {
       };
     },
   },
-  // What it writes is changed as long as the fault goes on.
+  // This fault needs no setup: `scriptOf` changes the device's payloads while it is active.
   corrupt: {
     words: ["starts corrupting payloads", "stops corrupting payloads"],
     begin: () => () => undefined,
@@ -102,22 +105,22 @@ function cut(
   return side === "from" ? network.cut(fault.devices, others) : network.cut(others, fault.devices);
 }
 
-/** The faults of one world, those that go on and those that are to come. */
+/** Manages the active and pending faults of one simulation. */
 export class Faults {
   readonly segments: Segments;
   readonly #world: Simulation;
   readonly #scenario: Scenario;
-  readonly #say: Say;
-  /** Those that go on, and how to end them. */
-  readonly #going = new Map<DeviceFault, () => void>();
+  readonly #say: FaultListener;
+  /** The active faults, each with the function that ends it. */
+  readonly #active = new Map<DeviceFault, () => void>();
   /** Aimed faults that have not begun. */
   readonly #armed = new Set<DeviceFault>();
   readonly #holds = new Set<Hold>();
   #isOver = false;
-  /** Whether a fault has been held past deadlines, so that waits may be long for a good reason. */
+  /** True once a fault has been held past a deadline, after which long waits are expected. */
   hasHeld = false;
 
-  constructor(world: Simulation, scenario: Scenario, say: Say) {
+  constructor(world: Simulation, scenario: Scenario, say: FaultListener) {
     this.#world = world;
     this.#scenario = scenario;
     this.#say = say;
@@ -128,13 +131,13 @@ export class Faults {
     for (const fault of this.#scenario.faults) {
       const { kind, at, step, aim } = fault;
       if (aim !== undefined) this.#armed.add(fault);
-      // A liar lies from the start, whoever goes on first.
+      // Start at once, so that the device is Byzantine from its first step under any schedule.
       else if (kind === "corrupt" && at === 0 && step === undefined) this.#begin(fault);
       else if (step === undefined) this.#planAt(at, fault, () => this.#begin(fault));
     }
   }
 
-  /** Begins the faults that are aimed at what a role has just done. */
+  /** Starts the aimed faults that a role's notice triggers. */
   take(notice: Notice): void {
     for (const hold of this.#holds) hold.review();
     for (const fault of this.#armed) {
@@ -145,12 +148,15 @@ export class Faults {
     }
   }
 
-  /** The epoch to run to before a held fault can end; `undefined` if none is held. */
+  /** The next epoch in which a held fault can end, or `undefined` if none is held. */
   get due(): number | undefined {
     return this.#holds.size === 0 ? undefined : Math.min(...[...this.#holds].map(({ due }) => due));
   }
 
-  /** A role cannot be stopped within its turn. Until the crash, its device sends nothing and takes no other turn. */
+  /**
+   * Schedules a crash, because a role cannot be stopped in the middle of a step. Until then, the
+   * device is paused and sends nothing.
+   */
   #crashSoon(fault: DeviceFault): void {
     if (!this.#canBegin(fault)) return;
     const world = this.#world;
@@ -167,7 +173,10 @@ export class Faults {
     return !this.#isOver || aim?.deadlines !== undefined;
   }
 
-  /** What an erring device runs in the place of `script`; the script itself, where it does not err. */
+  /**
+   * Wraps a device's script to corrupt payloads and to start the faults tied to its steps. Other
+   * devices' scripts are returned unchanged.
+   */
   scriptOf(device: string, script: Script): Script {
     const own = this.#scenario.faults.filter(
       ({ kind, step, devices }) =>
@@ -177,11 +186,11 @@ export class Faults {
     const chance = new Chance(this.#scenario.seed, "corrupt", device);
     return rewritten(script, ({ label: step, event }, honest) => {
       for (const fault of own) {
-        if (fault.step === step && !this.#going.has(fault)) this.#begin(fault);
+        if (fault.step === step && !this.#active.has(fault)) this.#begin(fault);
       }
-      const errs = own.some((fault) => this.#errs(fault, step, chance));
+      const errs = own.some((fault) => this.#shouldCorrupt(fault, step, chance));
       if (!errs) return honest;
-      // A payload that its schema refuses would stop the device itself.
+      // Use only forgeries that fit the schema, or the sender's own validation would fail.
       const lies = liesAbout(event, honest, this.#scenario.devices).filter(
         ({ kind }) => kind === "other",
       );
@@ -192,30 +201,35 @@ export class Faults {
     });
   }
 
-  /** Whoever always errs is found out at once: some of what it writes is right. */
-  #errs(fault: DeviceFault, step: string, chance: Chance): boolean {
-    if (fault.kind !== "corrupt" || !this.#going.has(fault)) return false;
+  /**
+   * Decides whether to corrupt this write. Unless the fault names a step, half stay honest, so that
+   * the device is not always caught at its first message.
+   */
+  #shouldCorrupt(fault: DeviceFault, step: string, chance: Chance): boolean {
+    if (fault.kind !== "corrupt" || !this.#active.has(fault)) return false;
     return fault.step === undefined ? chance.happens(0.5) : fault.step === step;
   }
 
-  /** Ends all that is to end, and lets only held faults begin. */
+  /**
+   * Ends all faults that have an `until`. Afterwards, only faults with `aim.deadlines` can start.
+   */
   heal(): void {
     this.#isOver = true;
-    for (const fault of this.#going.keys()) if (fault.until !== undefined) this.#end(fault);
+    for (const fault of this.#active.keys()) if (fault.until !== undefined) this.#end(fault);
   }
 
   #begin(fault: DeviceFault): void {
     if (!this.#canBegin(fault)) return;
     const { words, begin } = effects[fault.kind];
-    this.#tell(fault, words[0]);
-    this.#going.set(fault, begin(this.#world, fault, this.segments));
+    this.#report(fault, words[0]);
+    this.#active.set(fault, begin(this.#world, fault, this.segments));
     if (fault.until !== undefined) this.#planAt(fault.until, fault, () => this.#end(fault));
     const deadlines = fault.aim?.deadlines;
     if (deadlines === undefined) return;
     const hold: Hold = new Hold(this.#world, deadlines, () => {
       this.#holds.delete(hold);
       this.#end(fault);
-      // Replicas no longer compare by themselves.
+      // Periodic sync is off after healing, so reconnect to make the replicas sync.
       if (this.#isOver) this.#world.perfect();
     });
     this.#holds.add(hold);
@@ -223,19 +237,19 @@ export class Faults {
   }
 
   #end(fault: DeviceFault): void {
-    const end = this.#going.get(fault);
+    const end = this.#active.get(fault);
     if (end === undefined) return;
-    this.#going.delete(fault);
-    this.#tell(fault, effects[fault.kind].words[1]);
+    this.#active.delete(fault);
+    this.#report(fault, effects[fault.kind].words[1]);
     end();
   }
 
-  /** Before or after what else happens in that epoch, as the strategy has it. */
+  /** Schedules the start or end of a fault. The strategy orders it among the epoch's other work. */
   #planAt(epoch: number, { devices: [actor = ""] }: DeviceFault, run: () => void): void {
     this.#world.scheduler.plan({ kind: "fault", actor }, run, { epoch, isIdle: true });
   }
 
-  #tell({ kind, devices, aim }: DeviceFault, what: string): void {
+  #report({ kind, devices, aim }: DeviceFault, what: string): void {
     const words = kind === "delay" ? `${what} of ${aim?.step}` : what;
     for (const device of devices) this.#say(device, words);
   }
@@ -243,10 +257,13 @@ export class Faults {
 
 type Watching = Omit<SimulationOptions, "network" | "disks" | "scriptOf">;
 
-/** The world of a scenario, and how to end its faults, but for those that are for good. */
+/**
+ * Creates the simulation of a scenario. The returned `heal` repairs the network and ends all
+ * temporary faults.
+ */
 export function faultyWorld(
   scenario: Scenario,
-  say: Say,
+  say: FaultListener,
   options: Watching,
 ): { readonly world: Simulation; readonly faults: Faults; readonly heal: () => void } {
   const { seed, devices, network, faults } = scenario;

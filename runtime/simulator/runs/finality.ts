@@ -1,4 +1,7 @@
-/** Finds steps that were undone although a commit point follows them. It reads the scripts, and not the runtime's clocks. */
+/**
+ * Finds steps that were undone although a later commit point had made them final. It derives the
+ * order from the scripts, independently of the runtime's commit clocks.
+ */
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { ScriptBody } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
@@ -10,7 +13,10 @@ import type { Trial } from "../trial.ts";
 
 export class FinalityWitness {
   readonly #trial: Trial;
-  /** By role and step: the most undos on one device. A restart may repeat one, so each fault starts the count again. */
+  /**
+   * The highest number of undos on one device, by role and step. A restart may repeat an undo, so
+   * each fault resets the device's count.
+   */
   readonly #most = new Map<string, number>();
   #recent: Notice[] = [];
 
@@ -49,7 +55,10 @@ export class FinalityWitness {
     );
   }
 
-  /** In a loop, the sender may undo its last iteration. Other roles, and a client, may be any number ahead. */
+  /**
+   * Lists the undone steps that causally precede `label`. In a loop, the sender may undo its last
+   * iteration. Other roles, and a client, may be any number of iterations ahead.
+   */
   #undoneBefore(role: string, label: string, seen: Set<string>): readonly string[] {
     const { scripts, server } = this.#trial;
     if (seen.has(label) || !this.#isUnique(role, label)) return [];
@@ -66,14 +75,20 @@ export class FinalityWitness {
     });
   }
 
-  /** Notices do not tell apart the branches and calls that share a label. */
+  /**
+   * Checks that only one of the role's steps has this label, because notices cannot distinguish
+   * steps that share one.
+   */
   #isUnique(role: string, label: string): boolean {
     const nodes = nodesWithin([this.#trial.scripts[role] ?? []].flat());
     return nodes.filter((node) => node.label === label).length === 1;
   }
 }
 
-/** The nodes up to the labelled one, each with how often it may be undone. */
+/**
+ * Returns the nodes that lead to the step `label`, each with the number of times that it may be
+ * undone.
+ */
 function pathTo(
   body: ScriptBody,
   label: string,

@@ -1,4 +1,6 @@
-/** What must hold of every run, whatever befell its devices. */
+/**
+ * The safety and liveness properties that every simulated run must satisfy, whatever its faults.
+ */
 import { isError } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Blame } from "../../../dsl/errors/errors.ts";
@@ -14,40 +16,47 @@ import type { SimulatedDevice } from "../world/device.ts";
 import type { Waiter } from "../world/role.ts";
 import type { End, Trial } from "../trial.ts";
 
-/** A run that is over, as its judges see it. */
+/** The observations of a finished run, on which the properties are checked. */
 export interface Run {
   readonly trial: Trial;
   readonly ends: readonly End[];
-  /** Devices that were honest, and those of them that were well in the end. */
+  /**
+   * The ids of the devices that were not Byzantine. `healthy` has those that also had no permanent
+   * fault.
+   */
   readonly honest: ReadonlySet<string>;
   readonly healthy: readonly SimulatedDevice[];
   /** Roles of healthy devices that would never have ended. */
   readonly stuck: readonly Waiter[];
-  /** Whom honest devices blamed. */
+  /** The accusations that honest devices made. */
   readonly blames: readonly (Blame & { readonly by: string })[];
   /** All events of all sessions. */
   readonly events: readonly SignedEvent[];
-  /** What two quorums of one collect do not give alike. */
+  /** Messages about values that differ depending on which quorum of a `collect` is combined. */
   readonly quorums: readonly string[];
   /** Actions that answered differently after a restart, and could not be journalled. */
   readonly replays?: readonly string[];
   /** Steps that were undone after a commit point. */
   readonly revoked?: readonly string[];
-  /** What nobody but the device may see. */
+  /** Each device's secrets, which must not appear in events or errors. */
   readonly secrets: readonly { readonly device: string; readonly bytes: Uint8Array }[];
 }
 
-/** Sentences that say what is wrong; none where the property holds. */
+/** Returns one message for each violation, or none if the property holds. */
 type Property = (run: Run) => readonly string[];
 
-/** Errors of the protocol's own code, and of what the trial gives it. */
+/**
+ * Error codes that indicate a bug in the protocol's own code, or in the trial's params and inputs.
+ */
 const ownFailures: ReadonlySet<string> = new Set(["ActionFailed", "InvalidInput", "InvalidState"]);
 
 export const properties = Object.freeze({
-  /** All honest devices that return, return the same, and so with all values that they agree on. */
+  /**
+   * All honest devices that return have the same result, and the same value for each agreed step.
+   */
   agreement: ({ ends, honest, trial }) => {
     const own = ends.filter(({ device, error }) => honest.has(device) && error === undefined);
-    // To return nothing where others return something is another result, too.
+    // A missing result counts as different from a present one.
     const results = own
       .filter(({ role }) => namesResult(trial, role))
       .map(({ device, result }) => ({ device, value: result ?? null }));
@@ -58,7 +67,8 @@ export const properties = Object.freeze({
     const found = [{ what: "result", all: results }, ...values].flatMap(({ what, all }) =>
       differing(what, all),
     );
-    // A Byzantine device can cause this error, as it can abort.
+    // `Disagreement` is a violation only if all devices are honest, because a Byzantine device can
+    // provoke it.
     const caught = ends.every(({ device }) => honest.has(device))
       ? ends.find(({ error }) => error?.code === "Disagreement")?.error
       : undefined;
@@ -71,10 +81,10 @@ export const properties = Object.freeze({
   /** No step before a commit point is undone. */
   finality: ({ revoked = [] }) => revoked,
 
-  /** Every quorum gives the same, on one device too. */
+  /** Combining any quorum of a `collect` gives the same value. */
   quorums: ({ quorums }) => quorums,
 
-  /** Replicas that hear each other hold the same. */
+  /** The replicas of connected, healthy devices hold the same events. */
   convergence: ({ healthy }) => {
     const replicas = healthy.flatMap(({ id, ledgers }) =>
       [...ledgers].map(([name, ledger]) => ({ id, name, digest: toHex(ledger.shared().digest()) })),
@@ -87,13 +97,13 @@ export const properties = Object.freeze({
     });
   },
 
-  /** To be slow, silent or without power is no fault. */
+  /** No honest device is blamed, even if it was slow, silent or crashed. */
   blame: ({ blames, honest }) =>
     blames
       .filter(({ device }) => honest.has(device))
       .map(({ by, device, reason }) => `${by} blames ${device}, which was honest, for ${reason}`),
 
-  /** What is secret stands in no event, and in no error. */
+  /** No secret appears in an event or an error message. */
   secrecy: ({ secrets, events, ends }) => {
     const texts = [
       ...events.map(({ author, step, bytes }) => ({
@@ -112,7 +122,7 @@ export const properties = Object.freeze({
     });
   },
 
-  /** Each role of a healthy device ends. */
+  /** Every role of a healthy device ends. */
   progress: ({ stuck }) =>
     stuck.map(
       ({ device, role, step, from, have, need, since }) =>
@@ -120,7 +130,7 @@ export const properties = Object.freeze({
         `missing: ${from.join(", ")}`,
     ),
 
-  /** A role gives up for a reason of the protocol, and not since its code failed, or lacks what it needs. */
+  /** An honest role never aborts because its own code failed or its inputs were invalid. */
   reasons: ({ ends, honest }) =>
     ends.flatMap(({ device, error }) =>
       honest.has(device) && error !== undefined && ownFailures.has(error.code)
@@ -128,7 +138,7 @@ export const properties = Object.freeze({
         : [],
     ),
 
-  /** The property of the trial's own author. */
+  /** The trial's own `holds` check passes. */
   holds: ({ trial, ends, honest, events }) => {
     const wrong = trial.holds?.(
       ends.filter(({ device }) => honest.has(device)),
@@ -138,7 +148,7 @@ export const properties = Object.freeze({
   },
 } satisfies Readonly<Record<string, Property>>);
 
-/** The error's message and what the user's code threw, on one line that is safe for a terminal. */
+/** Formats the error's message and its root cause on one line that is safe for a terminal. */
 function withCause(error: ProtocolError): string {
   let { cause } = error;
   while (cause instanceof ProtocolError) ({ cause } = cause);
@@ -160,13 +170,16 @@ export function namesResult({ scripts }: Trial, role: string): boolean {
   );
 }
 
-interface Held {
+interface DeviceValue {
   readonly device: string;
   readonly value: unknown;
 }
 
-/** Says which two devices have another value; nothing where all that have one have the same. */
-export function differing(what: string, all: readonly Held[]): readonly string[] {
+/**
+ * Returns a message that names two devices with different values, or none if all defined values are
+ * equal.
+ */
+export function differing(what: string, all: readonly DeviceValue[]): readonly string[] {
   const [first, ...others] = all.filter(({ value }) => value !== undefined);
   if (first === undefined) return [];
   const text = canonicalText(first.value);
@@ -177,29 +190,32 @@ export function differing(what: string, all: readonly Held[]): readonly string[]
   ];
 }
 
-const MOST_SHOWN = 80;
+const MAX_SHOWN = 80;
 
 function brief(value: unknown): string {
   if (secretsIn(value).size > 0) return "a value with a secret";
   const text = canonicalText(value);
-  return text.length > MOST_SHOWN ? `${text.slice(0, MOST_SHOWN)}…` : text;
+  return text.length > MAX_SHOWN ? `${text.slice(0, MAX_SHOWN)}…` : text;
 }
 
 function valueIn(facts: End["facts"], label: string): unknown {
   return facts === undefined ? undefined : facts[label];
 }
 
-/** Labels of the values that all devices take to be the same: of one author, of all, or of everyone. */
+/**
+ * Returns the labels of the values that must be equal on all devices: broadcasts, complete
+ * collects, and values that every role computes.
+ */
 function agreedIn({ scripts }: Trial): ReadonlySet<string> {
   const nodes = Object.values(scripts).flatMap(({ steps }) => allNodes(steps));
   const waits = nodes.filter(isEventWait);
-  const views = new Set(waits.filter(isView).map(({ label }) => label));
+  const views = new Set(waits.filter(mayDiffer).map(({ label }) => label));
   const common = nodes.filter((node) => node.instruction === "Compute" && node.given !== undefined);
   const labels = [...waits, ...common].flatMap(({ label }) => label ?? []);
   return new Set(labels.filter((label) => !views.has(label)));
 }
 
-/** Whether devices may go on from different values of it. */
-function isView(wait: EventWait): boolean {
+/** Checks whether devices may legitimately get different values from this wait. */
+function mayDiffer(wait: EventWait): boolean {
   return isPartial(wait) || wait.sealed === true || wait.addressed === true;
 }

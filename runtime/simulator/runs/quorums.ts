@@ -1,6 +1,6 @@
 /**
- * Whether every quorum gives the same: what everyone combines in a run is combined again afterwards,
- * from other contributions of the same step.
+ * Checks that a combined value does not depend on the quorum. After a run, each combining action is
+ * called again with other contributions to the same `collect`.
  */
 import { accepted } from "../../../dsl/model/action.ts";
 import type { AnyAccept, Awaitable, Contribution, Verdict } from "../../../dsl/model/action.ts";
@@ -17,43 +17,48 @@ import type { ScriptsByRole } from "../../monitor/local-types.ts";
 
 interface Combination {
   readonly label: string;
-  /** The collect. */
+  /** The label of the `collect` whose contributions are combined. */
   readonly of: string;
   readonly action: Action;
   readonly context: Readonly<Record<string, unknown>>;
   readonly value: unknown;
-  /** Absent if all contributions count. */
+  /** The `accept` check of the `collect`. Absent if all contributions count. */
   readonly judge: Judge | undefined;
 }
 
-/** Whether a device counts what another one has contributed. */
+/** Runs a device's `accept` check on another device's contribution. */
 type Judge = (event: SignedEvent) => Awaitable<Verdict>;
 
 export class QuorumWitness {
   readonly #combinations: Combination[] = [];
-  /** By session and collect: in each iteration, and the latest. */
+  /**
+   * The `accept` checks by session, collect and iteration. The key without an iteration has the
+   * latest check.
+   */
   readonly #judges = new Map<string, Judge>();
   /** The event types of collects, by label and name. */
   readonly #types = new Map<string, AnyEvent>();
 
-  /** The same scripts; what their actions combine is kept in mind. */
+  /** Wraps the scripts so that each call of a combining action is recorded. */
   watch(scripts: ScriptsByRole): ScriptsByRole {
     return Object.fromEntries(
       Object.entries(scripts).map(([role, script]) => [role, this.#watched(script)]),
     );
   }
 
-  /** Says of which steps two quorums among the honest `events` give different values. */
+  /**
+   * Returns a message for each step whose value differs between two quorums of the honest `events`.
+   */
   async differing(events: readonly SignedEvent[]): Promise<readonly string[]> {
     const parsed = events.map((event) => this.#parsed(event));
     const wrong = new Map<string, string>();
     const tried = new Set<string>();
     for (const combination of this.#combinations) {
       const { label, of, context, value } = combination;
-      // An action that failed in the run is reported as that.
+      // Skip an action that already failed in the run, because that failure is reported separately.
       if ((await Promise.allSettled([value]))[0].status === "rejected") continue;
       for (const quorum of await otherQuorums(combination, parsed)) {
-        // Devices that combine the same quorum compute the same, and `agreement` compares their values.
+        // Try each quorum once. Devices compute the same value from it, which `agreement` checks.
         const key = [label, of, context["turn"], ...quorum.map(({ hash }) => hash)].join();
         if (wrong.has(label) || tried.has(key)) continue;
         tried.add(key);
@@ -64,7 +69,7 @@ export class QuorumWitness {
     return [...wrong.values()];
   }
 
-  /** The event with its payload as actions see it. */
+  /** Returns the event with its payload parsed, as actions see it. */
   #parsed(event: SignedEvent): SignedEvent {
     const type = this.#types.get(`${event.step} ${event.type}`);
     const reading = type && readPayload(type, event.payload);
@@ -74,7 +79,7 @@ export class QuorumWitness {
   }
 
   #watched(script: Script): Script {
-    // One that combines nothing stays itself: what was found out about it still holds.
+    // Keep the identity of a script that combines nothing, so that its cached analyses stay valid.
     if (!combinesIn(script)) return script;
     const steps = changedBody(script.steps, (body) => body.map((node) => this.#node(node)));
     return { ...script, steps };
@@ -103,7 +108,7 @@ export class QuorumWitness {
   #judging(label: string, accept: AnyAccept) {
     return (payload: unknown, context: Combination["context"]): Awaitable<Verdict> => {
       const judge: Judge = (event) =>
-        callAuthor(accept, detached(event.payload), given(context, "author", event.author));
+        callAuthor(accept, detached(event.payload), withField(context, "author", event.author));
       for (const key of judgeKeys(label, context)) this.#judges.set(key, judge);
       return callAuthor(accept, payload, context);
     };
@@ -122,16 +127,19 @@ function combinesIn({ steps }: Script): boolean {
   );
 }
 
-/** The same context with another value under one label; what it makes when asked for, it still does. */
-function given(context: object, label: string, value: unknown): object {
+/** Copies a context with another value under `label`. Lazy getters stay lazy. */
+function withField(context: object, label: string, value: unknown): object {
   const fields = Object.getOwnPropertyDescriptors(context);
   return Object.defineProperties({}, { ...fields, [label]: { value, enumerable: true } });
 }
 
-/** Enough for every quorum among five devices. */
-const MOST_QUORUMS = 10;
+/** The number of alternative quorums to try, which covers every quorum of five devices. */
+const MAX_QUORUMS = 10;
 
-/** Other sets of as many contributions as were combined, beginning with the one that shares the fewest. */
+/**
+ * Returns other quorums of the size that the run combined, starting with the one that overlaps it
+ * least.
+ */
 async function otherQuorums(
   { context, of, judge = () => accepted }: Combination,
   events: readonly SignedEvent[],
@@ -150,7 +158,7 @@ async function otherQuorums(
   const quorums: (readonly SignedEvent[])[] = [];
   for (const quorum of subsets([...others, ...own], used.length)) {
     if (quorum.every(({ hash }) => hashes.has(hash))) continue;
-    if (quorums.push(quorum) === MOST_QUORUMS) break;
+    if (quorums.push(quorum) === MAX_QUORUMS) break;
   }
   return quorums.map((quorum) =>
     detached(
@@ -170,13 +178,15 @@ function* subsets<T>(items: readonly T[], size: number): Generator<readonly T[]>
     for (const rest of subsets(items.slice(index + 1), size - 1)) yield [first, ...rest];
 }
 
-/** How combining `quorum` differs from the run, if it does. */
+/**
+ * Combines `quorum`, and returns a message if that throws or gives another value than in the run.
+ */
 async function differenceOf(
   { label, of, action, context, value }: Combination,
   quorum: readonly Contribution<unknown>[],
 ): Promise<string | undefined> {
   try {
-    if (sameValue(await callAuthor(action, given(context, of, quorum)), await value))
+    if (sameValue(await callAuthor(action, withField(context, of, quorum)), await value))
       return undefined;
     return `two quorums of ${of} give different values of ${label}`;
   } catch {

@@ -1,4 +1,4 @@
-/** Runs a scenario to its end, and judges it. */
+/** Runs one scenario to its end, and checks the properties on the result. */
 import { isBytes } from "../../../dsl/support/built-ins.ts";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
@@ -15,7 +15,7 @@ import { properties } from "./properties.ts";
 import type { Run } from "./properties.ts";
 import { QuorumWitness } from "./quorums.ts";
 import type { SimulatedRole, Waiter } from "../world/role.ts";
-import { healthyIn, liarsIn } from "./scenario.ts";
+import { healthyIn, byzantineIn } from "./scenario.ts";
 import type { Scenario } from "./scenario.ts";
 import type { Segments } from "./segments.ts";
 import type { Simulation } from "../world/simulation.ts";
@@ -25,26 +25,29 @@ import type { TraceStep } from "./trace.ts";
 import type { End, Setting, Trial } from "../trial.ts";
 import type { Begun } from "../world/begin-trial.ts";
 
-/** A property that does not hold of a run, and why. */
+/** A property that a run violates, with a description of the violation. */
 export interface Broken {
   readonly property: string;
   readonly what: string;
 }
 
 export interface Report {
-  /** As it was given, but its aims name their steps by label. */
+  /** The scenario that was run, with each `aim.step` resolved to a label. */
   readonly scenario: Scenario;
   readonly ends: readonly End[];
-  /** Empty where all is well. */
+  /** The violated properties. Empty if the run passed. */
   readonly broken: readonly Broken[];
-  /** Devices that somebody honest blamed. */
+  /** The ids of the devices that an honest device blamed. */
   readonly blamed: readonly string[];
   readonly trace: readonly TraceStep[];
   /** The branches that were taken and the waits that timed out, named as in `Series.notReached`. */
   readonly reached: readonly string[];
-  /** The same for the same run. */
+  /** A hash of the trace. Identical runs have the same fingerprint. */
   readonly fingerprint: string;
-  /** What was decided at each choice of the schedule. */
+  /**
+   * The index that the scheduler picked at each choice. Pass it as `Scenario.schedule` to replay
+   * the run.
+   */
   readonly decisions: readonly number[];
   readonly counts: {
     readonly epochs: number;
@@ -56,19 +59,31 @@ export interface Report {
 
 export type RunScenario = (scenario: Scenario) => Promise<Report>;
 
-/** Is told of a run while it goes on. */
+/** Callbacks that observe a run while it is in progress. */
 export interface Onlooker {
-  /** What a role does; `written` is the event that it wrote, and `iteration` counts the step's events from 0, through a whole stream. */
+  /**
+   * Called for each thing that a role does. `written` is the event that it wrote, and `iteration`
+   * counts the step's events from 0, across a whole stream.
+   */
   notice(notice: Notice, written?: SignedEvent, iteration?: number): void;
-  /** @internal Precedes each notice from inside a call, with the calls' labels, such as `Stay.Appeal`. */
+  /**
+   * @internal Called before each notice from a nested call, with the calls' labels, such as
+   * `Stay.Appeal`.
+   */
   call?(session: string, path: string): void;
-  /** What a device would pass to `onError`: an `undo` that failed, or doubt. */
+  /**
+   * Called with each error that a device would pass to `onError`, such as a failed `undo` or an
+   * outcome in doubt.
+   */
   error?(epoch: number, device: string, error: ProtocolError): void;
-  /** What befalls a device, in the words of `DeviceFault`: "loses power". */
+  /** Called when a fault starts or ends on a device, with a description such as "loses power". */
   fault(epoch: number, device: string, what: string): void;
 }
 
-/** Runs each scenario twice: the same is to happen again, or it cannot be replayed. */
+/**
+ * Returns a runner that runs each scenario twice, and reports a violation of `determinism` if the
+ * traces differ.
+ */
 export function runTwice(trial: Trial): RunScenario {
   return async (scenario) => {
     const report = await runScenario(trial, scenario);
@@ -79,13 +94,20 @@ export function runTwice(trial: Trial): RunScenario {
   };
 }
 
-/** Whoever waits longer than so many epochs in a world without faults waits in vain, unless some deadline is ahead. */
-const PATIENCE = 1000;
+/**
+ * After the faults have healed, a role that has waited this many epochs counts as stuck, unless a
+ * deadline is still ahead.
+ */
+const STUCK_AFTER = 1000;
 
 /** A deadline further away than ten years counts as none. */
 const MAX_WAIT = 10 * 365 * 86_400;
 
-/** @throws ProtocolError `InvalidInput` and others of the trial itself: it cannot begin */
+/**
+ * Runs one session of a trial under a scenario's faults, and reports the outcomes and any violated
+ * properties.
+ * @throws ProtocolError `InvalidInput`, or the trial's own error, if the session cannot start
+ */
 export async function runScenario(
   trial: Trial,
   scenario: Scenario,
@@ -134,8 +156,9 @@ export async function runScenario(
     events,
     quorums,
     replays,
-    // A Byzantine device can leave others' steps out of the clocks that it passes on.
-    revoked: liarsIn(scenario).size === 0 ? witness.finality.violations(events) : [],
+    // Skip finality with a Byzantine device, which can omit other roles' steps from the commit
+    // clocks that it forwards.
+    revoked: byzantineIn(scenario).size === 0 ? witness.finality.violations(events) : [],
   };
   const { epoch: epochs, steps: happenings } = world.scheduler;
   return {
@@ -157,7 +180,7 @@ function judge(run: Run): readonly Broken[] {
   );
 }
 
-/** Runs until all of these roles have ended; those that wait in vain. */
+/** Runs until all the given roles have ended or are stuck. Returns the stuck waits. */
 async function finish(
   world: Simulation,
   roles: readonly SimulatedRole[],
@@ -165,35 +188,38 @@ async function finish(
 ): Promise<readonly Waiter[]> {
   const isOver = () => roles.every(({ end }) => end !== undefined);
   for (;;) {
-    // What is under way arrives, whoever has ended.
+    // Deliver the messages in flight, even if all roles have ended.
     await world.advanceTime(0);
     while (faults.due !== undefined) await world.advanceTime(faults.due - world.scheduler.epoch);
     if (isOver()) return [];
     const { epoch } = world.scheduler;
     const waiting = exceptListeners(roles.flatMap((role) => role.waiting()));
-    // After a fault has made one wait time out, others may have to.
+    // After a fault has made one wait time out, other waits may have to time out too.
     const isExpected = ({ kind, epoch: end }: Waiter): boolean =>
       kind === "EpochReached" ||
-      (faults.hasHeld && end >= epoch - PATIENCE && Number.isFinite(end));
-    const stuck = waiting.filter((each) => !isExpected(each) && each.since + PATIENCE <= epoch);
-    // A contract may give a person days. Such a deadline ends its own wait, and with it those of other roles.
+      (faults.hasHeld && end >= epoch - STUCK_AFTER && Number.isFinite(end));
+    const stuck = waiting.filter((each) => !isExpected(each) && each.since + STUCK_AFTER <= epoch);
+    // A contract may give a person days. Such a deadline will end its own wait, and so those of
+    // other roles.
     const timed = waiting.filter(
-      ({ since, epoch: end }) => end >= epoch - PATIENCE && end - since <= MAX_WAIT,
+      ({ since, epoch: end }) => end >= epoch - STUCK_AFTER && end - since <= MAX_WAIT,
     );
     if (stuck.length > 0 && timed.length === 0) return stuck;
     if (waiting.length === 0) throw new TypeError("a role neither waits nor ends");
-    // Whoever sleeps may sleep for long; by its own clock, which may be behind.
+    // Jump to the next deadline, but by at least one epoch, because a device's clock may be behind.
     const next = Math.max(
       epoch + 1,
       Math.min(...(stuck.length > 0 ? timed : waiting).map((each) => each.epoch)),
     );
-    const until = stuck.length > 0 || waiting.every(isExpected) ? next : epoch + PATIENCE;
+    const until = stuck.length > 0 || waiting.every(isExpected) ? next : epoch + STUCK_AFTER;
     await world.run(roles, until);
     if (!isOver()) world.scheduler.advanceTo(until);
   }
 }
 
-/** A wait for the end of a stream is no hang while another role can still bring that end. */
+/**
+ * Drops the waits for the end of a stream, which are not stuck while another role can still end it.
+ */
 function exceptListeners(waiting: readonly Waiter[]): readonly Waiter[] {
   const others = waiting.filter(({ epoch }) => epoch < UNTIL_CANCELLED || epoch === Infinity);
   return others.length > 0 ? others : waiting;
@@ -206,7 +232,7 @@ function eventsIn({ devices }: Simulation): readonly SignedEvent[] {
   return [...new Map(all.map((event) => [event.hash, event])).values()];
 }
 
-/** What is to be known of a run to judge it. */
+/** Collects the observations of a run that the properties need. */
 class Witness {
   readonly trace: TraceStep[] = [];
   readonly blames: Run["blames"][number][] = [];
@@ -226,7 +252,7 @@ class Witness {
       this.#openingOf(device, session),
     );
     this.#onlooker = onlooker;
-    const liars = liarsIn(scenario);
+    const liars = byzantineIn(scenario);
     this.honest = new Set(scenario.devices.filter((device) => !liars.has(device)));
   }
 
@@ -236,7 +262,10 @@ class Witness {
       .at(0);
   }
 
-  /** The labels of the calls that lead to a session. A stream's segment adds none. */
+  /**
+   * Returns the labels of the nested calls that lead to a session. A stream's segment adds no
+   * label.
+   */
   #pathOf(device: string, session: string): readonly string[] {
     const opening = this.#openingOf(device, session);
     const record = opening && readRecord(opening);
@@ -258,7 +287,7 @@ class Witness {
 
   take(notice: Notice): void {
     const { kind, device, step } = notice;
-    // Without power, it does nothing that anybody will know of.
+    // Ignore a device whose disk has lost power, because nothing that it does will persist.
     if (this.world?.device(device).disk?.hasPower === false) return;
     this.coverage.take(notice);
     this.finality.take(notice);
@@ -281,7 +310,10 @@ class Witness {
     if (words !== undefined) this.say(device, words, written?.hash);
   }
 
-  /** The same trial; what its devices bring is kept in mind as secret. */
+  /**
+   * Wraps the trial to record its devices' keys and inputs as secrets, and to track quorums and
+   * coverage.
+   */
   watch(trial: Trial): Trial {
     const begin = async (setting: Setting) => {
       for (const { id: device, signing } of setting.devices) {
@@ -302,10 +334,15 @@ class Witness {
   }
 }
 
-/** Shorter ones stand somewhere by chance. */
+/**
+ * The minimum length of a tracked secret. Shorter byte strings could appear in an event by chance.
+ */
 const SECRET_BYTES = 16;
 
-/** The bytes in what a device keeps to itself, but for what is called public. */
+/**
+ * Finds the byte strings in a device's private inputs, except under fields whose name starts with
+ * `public`.
+ */
 function secretsIn(value: unknown): readonly Uint8Array[] {
   const parts = new Set([value]);
   for (const part of parts) {

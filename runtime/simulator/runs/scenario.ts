@@ -1,28 +1,30 @@
-/** One run as plain data: the same data, the same run. */
+/** Scenarios: plain data that fully determines a simulated run. */
 import type { NetworkOptions } from "../world/network.ts";
 import type { StrategyName } from "../world/strategies.ts";
 
-/** What can befall a device. */
+/** The kinds of fault that the simulator can inject. */
 export const faultKinds = [
-  /** Its power goes: what its disk has not kept is lost. */
+  /** The device loses power, and with it all data that was not synced to disk. */
   "crash",
-  /** It does nothing, and knows nothing of it. */
+  /** The device is suspended, and later continues with its state intact. */
   "pause",
-  /** These devices and the others do not hear each other. */
+  /** All messages between the listed devices and the others are lost. */
   "partition",
-  /** The others do not hear these devices. */
+  /** Messages from the listed devices are lost. */
   "mute",
-  /** These devices do not hear the others. */
+  /** Messages to the listed devices are lost. */
   "deaf",
-  /** Their clocks go `by` epochs ahead, or behind. */
+  /** The devices' clocks are off by `by` epochs. */
   "clock",
-  /** Their power goes in the middle of the next write to the disk. */
+  /** The device loses power in the middle of its next disk write. */
   "disk",
-  /** Their disks are full: what is not stored does not count. */
+  /** The device's disk is full, so its writes fail. */
   "full",
-  /** They write something else than their scripts say, now and then. Only this is a device's own fault. */
+  /**
+   * The device is Byzantine, and sends forged payloads at random. No other fault justifies blame.
+   */
   "corrupt",
-  /** The events of the step in `aim` do not reach these devices. Other events do. */
+  /** The events of the step in `aim` are withheld from the listed devices. Other events arrive. */
   "delay",
 ] as const;
 
@@ -30,9 +32,12 @@ export type FaultKind = (typeof faultKinds)[number];
 
 /** Makes a fault begin at a step, instead of at an epoch. */
 export interface Aim {
-  /** The label of a step that sends an event; or its index among the sorted labels, which wraps around. */
+  /**
+   * The label of a step that sends an event, or an index into the sorted labels, modulo their
+   * number.
+   */
   readonly step: string | number;
-  /** Which of the step's events in a loop, from 0. Defaults to the first. */
+  /** The iteration of the step in a loop, from 0. Defaults to the first. */
   readonly iteration?: number;
   /** The fault begins when one of its devices writes the event, or has received it. Defaults to either. */
   readonly on?: "write" | "receive";
@@ -46,45 +51,53 @@ export interface Aim {
 export interface DeviceFault {
   readonly kind: FaultKind;
   readonly devices: readonly string[];
-  /** Epoch at which it begins. */
+  /** The epoch at which the fault begins. */
   readonly at: number;
-  /** Epoch at which it is over. Without one, the device stays as it is, and nobody expects it to end. */
+  /**
+   * The epoch at which the fault ends. If omitted, the fault is permanent, and the device's roles
+   * need not finish.
+   */
   readonly until?: number;
-  /** How far a clock is set ahead. */
+  /** For a `clock` fault, the offset in epochs. A negative offset sets the clock back. */
   readonly by?: number;
-  /** Of `mute` and `corrupt`: it begins with what the device writes in this step; `corrupt` ends there, too. */
+  /**
+   * For `mute` and `corrupt`, the step whose write starts the fault. `corrupt` then affects only
+   * that step.
+   */
   readonly step?: string;
-  /** Replaces `at`. */
+  /** Starts the fault at a protocol step, instead of at the epoch `at`. */
   readonly aim?: Aim;
 }
 
 export interface Scenario {
   readonly seed: number | string;
   readonly devices: readonly string[];
-  /** How many devices can act for all, where the protocol has such a number. */
+  /** The number of devices needed to act for the group, if the protocol has a threshold. */
   readonly threshold: number;
   readonly strategy: StrategyName;
   readonly network: NetworkOptions;
   readonly faults: readonly DeviceFault[];
-  /** From this epoch on the network is perfect, and each fault with `until` has ended. */
+  /** From this epoch on, the network has no faults, and every fault with `until` has ended. */
   readonly healed: number;
-  /** What was decided at each choice of the schedule; then the strategy is not asked. */
+  /**
+   * Recorded scheduling decisions to replay, as in `Report.decisions`. They override `strategy`.
+   */
   readonly schedule?: readonly number[];
   /** @internal The run lasts until its last fault has begun, even if the healthy devices end earlier. */
   readonly awaitsFaults?: boolean;
 }
 
-/** Devices that somebody may blame. */
-export function liarsIn({ faults }: Scenario): ReadonlySet<string> {
+/** Returns the scenario's Byzantine devices, which are the only ones that may be blamed. */
+export function byzantineIn({ faults }: Scenario): ReadonlySet<string> {
   return new Set(faults.flatMap(({ kind, devices }) => (kind === "corrupt" ? devices : [])));
 }
 
-/** Devices that are well in the end: each of their roles has to end, too. */
+/** Returns the devices that are honest and have no permanent fault. All their roles must end. */
 export function healthyIn(scenario: Scenario): readonly string[] {
   const lasting = scenario.faults.filter(
     ({ kind, until, aim }) =>
       kind === "corrupt" || ((until ?? aim?.deadlines) === undefined && kind !== "clock"),
   );
-  const ill = new Set(lasting.flatMap(({ devices }) => devices));
-  return scenario.devices.filter((device) => !ill.has(device));
+  const faulty = new Set(lasting.flatMap(({ devices }) => devices));
+  return scenario.devices.filter((device) => !faulty.has(device));
 }

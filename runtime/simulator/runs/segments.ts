@@ -1,4 +1,7 @@
-/** Reads a stream as its observers see it: one session, in which a step's iterations continue across segments. */
+/**
+ * Presents a stream's segments as observers see them: as one session, in which a step's iterations
+ * continue across segments.
+ */
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Session } from "../../event/session.ts";
@@ -12,16 +15,22 @@ type Place = Pick<Notice, "device" | "session">;
 
 export class Segments {
   readonly #world: Simulation;
-  /** By session id, for each session whose opening record has been read. */
+  /**
+   * Each session's place in its stream, by session id. Filled in once the session's opening record
+   * has been read.
+   */
   readonly #segments = new Map<string, Session["segment"]>();
-  /** By session and label: the step's number of iterations in each segment. It outlasts the segments' events. */
+  /**
+   * A step's number of iterations in each segment, by session and label. The counts outlive the
+   * segments' events.
+   */
   readonly #counts = new Map<string, number[]>();
 
   constructor(world: Simulation) {
     this.#world = world;
   }
 
-  /** Call with every notice, before anything else reads it. */
+  /** Updates the iteration counts. Call it with every notice, before any other observer. */
   take(notice: Notice): void {
     if (notice.kind !== "wrote") return;
     const { session, step } = notice;
@@ -39,7 +48,7 @@ export class Segments {
     }
   }
 
-  /** The events that a device has of a session and its segments, earlier segments first. */
+  /** Returns a device's events of a session and its segments, earlier segments first. */
   events(place: Place, predicate: Predicate = {}): readonly SignedEvent[] {
     return this.#ledgers(place).flatMap((ledger) =>
       [place.session, ...this.#segmentsOn(ledger, place.session)].flatMap((session) =>
@@ -48,7 +57,10 @@ export class Segments {
     );
   }
 
-  /** Counts from the start of the stream, whereas an event's own `iteration` counts from that of its segment. */
+  /**
+   * Returns an event's iteration counted from the start of the stream. The event's own `iteration`
+   * restarts in each segment.
+   */
   iterationOf({ session, step, iteration }: SignedEvent): number {
     const { of = session, index = 0 } = this.#segments.get(session) ?? {};
     const counts = this.#counts.get(`${of} ${labelOf(step)}`) ?? [];

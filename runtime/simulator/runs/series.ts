@@ -1,4 +1,4 @@
-/** Many runs of a protocol, and what they came to. */
+/** Runs many scenarios of a protocol, and aggregates their outcomes. */
 import { isCalled, pathsOf } from "./coverage.ts";
 import type { Broken, Report, RunScenario } from "./run-scenario.ts";
 import type { Scenario } from "./scenario.ts";
@@ -7,13 +7,16 @@ import type { End, Trial } from "../trial.ts";
 
 export interface Series {
   readonly runs: number;
-  /** How many roles ended so: with a result, or how they gave up. */
+  /** The number of roles with each outcome: a result, or a kind of abort. */
   readonly ends: ReadonlyMap<string, number>;
-  /** How many of them were timeouts though no device had a fault: the wait may be too short. */
+  /**
+   * The number of timeouts in runs without any device fault, by outcome. They suggest that a wait
+   * is too short.
+   */
   readonly hasty: ReadonlyMap<string, number>;
   /** The branches, timeouts and aborts that no run reached: `branch No of Yes | No`, `Timeout at Vote`, `absent at Bid`. */
   readonly notReached: readonly string[];
-  /** For each property that was broken, in how many runs, and the first of them. */
+  /** For each violated property, the number of violating runs and the report of the first. */
   readonly broken: readonly BrokenRuns[];
 }
 
@@ -22,7 +25,10 @@ export interface BrokenRuns extends Broken {
   readonly first: Report;
 }
 
-/** @param done told after each run how many there have been */
+/**
+ * Runs the scenarios in order, and aggregates their outcomes, coverage and violations.
+ * @param done called after each run, with the number of runs so far
+ */
 export async function runSeries(
   trial: Trial,
   scenarios: readonly Scenario[],
@@ -38,7 +44,7 @@ export async function runSeries(
   return tally.series();
 }
 
-/** What one run adds to a series, as plain data. */
+/** One run's contribution to a series, as plain data. */
 export interface RunSummary {
   readonly ends: readonly string[];
   readonly hasty: readonly string[];
@@ -48,19 +54,20 @@ export interface RunSummary {
 
 export function summaryOf({ scripts }: Trial, report: Report): RunSummary {
   const isOwn = ({ error }: End): boolean =>
-    // A callee can use the same labels and reasons as its caller.
+    // Count only the outermost choreography's errors, because a callee can use the same labels and
+    // reasons.
     error?.where.protocol === undefined || !isCalled(error.where.protocol, scripts);
   const isHasty = ({ error }: End): boolean =>
     error?.code === "Timeout" && report.scenario.faults.length === 0;
   return {
-    ends: report.ends.map(wayOf),
-    hasty: report.ends.filter(isHasty).map(wayOf),
-    reached: [...report.reached, ...report.ends.filter(isOwn).map(wayOf)],
+    ends: report.ends.map(outcomeOf),
+    hasty: report.ends.filter(isHasty).map(outcomeOf),
+    reached: [...report.reached, ...report.ends.filter(isOwn).map(outcomeOf)],
     broken: firstOfEach(report.broken),
   };
 }
 
-/** Adds up runs, in their order. */
+/** Aggregates run summaries into a `Series`. Add them in the order of their scenarios. */
 export class SeriesTally {
   readonly #trial: Trial;
   readonly #ends = new Map<string, number>();
@@ -73,7 +80,10 @@ export class SeriesTally {
     this.#trial = trial;
   }
 
-  /** Whether this run is the first to violate a property, so that `add` needs its report. */
+  /**
+   * Checks whether this run is the first to violate a property, in which case `add` needs its
+   * report.
+   */
   needsReport({ broken }: RunSummary): boolean {
     return broken.some(({ property }) => !this.#broken.has(property));
   }
@@ -104,10 +114,11 @@ function firstOfEach(broken: readonly Broken[]): readonly Broken[] {
   );
 }
 
-function wayOf({ error }: End): string {
+function outcomeOf({ error }: End): string {
   if (error === undefined) return "a result";
   const { code, what, where } = error;
-  // Only the reason of the script itself is short: what others gave up for is quoted.
+  // Show the reason only for the script's own `abort` step. Other aborts quote a peer's error,
+  // which is long.
   const isOwn = code === "Aborted" && where.step === "abort";
   return isOwn ? `aborted: ${what}` : `${code} at ${stepInWords(where.step ?? "the start")}`;
 }

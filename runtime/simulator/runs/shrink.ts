@@ -1,16 +1,19 @@
-/** Makes a failing scenario small: what is left of it is what it takes to fail. */
+/** Shrinks a failing scenario to a minimal one that violates the same property. */
 import type { NetworkOptions } from "../world/network.ts";
 import type { Report, RunScenario } from "./run-scenario.ts";
 import type { BrokenRuns } from "./series.ts";
 import type { DeviceFault, Scenario } from "./scenario.ts";
 
-/** Another seed may show in a smaller world what this one shows in a larger. */
+/**
+ * The number of seeds to try at each size, because a smaller scenario may need another seed to show
+ * the same failure.
+ */
 const SEEDS_TRIED = 4;
 
 /**
- * The report of the smallest scenario found that breaks the same property as the first one did.
- *
- * @param tries runs that it may take
+ * Searches for a smaller scenario that violates the same property as `first`, and returns the
+ * report of the smallest found.
+ * @param tries the maximum number of runs
  */
 export async function shrink(
   { property, first }: Pick<BrokenRuns, "property" | "first">,
@@ -27,7 +30,7 @@ export async function shrink(
     if (isSame) best = report;
     return isSame;
   };
-  for (const smaller of smallerWorlds(first.scenario)) if (await fails(smaller)) break;
+  for (const smaller of smallerScenarios(first.scenario)) if (await fails(smaller)) break;
   const fewerFaults = () =>
     minimal(best.scenario.faults, (faults) => fails({ ...best.scenario, faults }));
   await fewerFaults();
@@ -38,21 +41,21 @@ export async function shrink(
         if (await fails({ ...best.scenario, faults: faults.with(index, fault) })) break;
     }
   }
-  for (const network of calmer(best.scenario.network)) {
+  for (const network of simplerNetworks(best.scenario.network)) {
     if (await fails({ ...best.scenario, network })) break;
   }
   if (best.scenario.healed > 0) await fails({ ...best.scenario, healed: 0 });
   await fewerFaults();
   const { scenario, decisions } = best;
-  await minimal(turnsOf(decisions), (turns) => {
-    const schedule = decisions.slice(0, (turns.at(-1) ?? -1) + 1);
-    const kept = schedule.map((decision, index) => (turns.includes(index) ? decision : 0));
+  await minimal(deviationsOf(decisions), (deviations) => {
+    const schedule = decisions.slice(0, (deviations.at(-1) ?? -1) + 1);
+    const kept = schedule.map((decision, index) => (deviations.includes(index) ? decision : 0));
     return fails({ ...scenario, strategy: "in-order", schedule: kept });
   });
   return best;
 }
 
-/** Each gives simpler forms of a fault, the simplest first. */
+/** Functions that each return simpler variants of a fault, the simplest first. */
 const simplifications: readonly ((fault: DeviceFault) => readonly DeviceFault[])[] = [
   (fault) => (fault.at === 0 ? [] : [{ ...fault, at: 0 }]),
   (fault) => lowered(fault, "iteration"),
@@ -70,8 +73,11 @@ function lowered(fault: DeviceFault, field: "iteration" | "deadlines"): readonly
   return Array.from({ length }, (_, value) => ({ ...fault, aim: { ...aim, [field]: value } }));
 }
 
-/** From two devices on, each size without any fault first. */
-function* smallerWorlds(scenario: Scenario): Generator<Scenario> {
+/**
+ * Yields the scenario with two devices, then three, and so on. Each size is tried without faults
+ * first.
+ */
+function* smallerScenarios(scenario: Scenario): Generator<Scenario> {
   const { seed, threshold } = scenario;
   for (let size = 2; size <= scenario.devices.length; size += 1) {
     const devices = scenario.devices.slice(0, size);
@@ -92,18 +98,18 @@ function faultAmong(fault: DeviceFault, all: readonly string[]): readonly Device
   return devices.length === 0 ? [] : [{ ...fault, devices }];
 }
 
-function calmer({ latency }: NetworkOptions): readonly NetworkOptions[] {
+function simplerNetworks({ latency }: NetworkOptions): readonly NetworkOptions[] {
   return latency === undefined ? [{}] : [{}, { latency }];
 }
 
-/** Where something else was decided than what came up first. */
-function turnsOf(decisions: readonly number[]): readonly number[] {
+/** Returns the positions at which the schedule deviates from first-in, first-out order. */
+function deviationsOf(decisions: readonly number[]): readonly number[] {
   return decisions.flatMap((decision, index) => (decision === 0 ? [] : [index]));
 }
 
 /**
- * Leaves items out as long as the rest fails, halves first (Zeller and Hildebrandt, "Simplifying and
- * isolating failure-inducing input", 2002).
+ * Delta debugging: removes chunks of `items`, halving their size, as long as the rest still fails
+ * (Zeller and Hildebrandt, "Simplifying and isolating failure-inducing input", 2002).
  */
 async function minimal<T>(
   items: readonly T[],
@@ -118,7 +124,7 @@ async function minimal<T>(
       if (await fails(rest)) kept = rest;
       else at += size;
     }
-    // Without the one, another may be needed no more.
+    // Repeat the single-item pass after a removal, because other items may have become unnecessary.
     if (size > 1 || kept.length === before) size >>= 1;
   }
 }

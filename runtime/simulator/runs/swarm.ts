@@ -1,4 +1,7 @@
-/** Draws scenarios: each seed has a size of its own, and faults that others lack. */
+/**
+ * Generates random scenarios for swarm testing: each seed has its own number of devices, and
+ * enables only some kinds of fault.
+ */
 import { Chance } from "../world/chance.ts";
 import type { NetworkOptions } from "../world/network.ts";
 import { deviceNames } from "../world/device.ts";
@@ -9,22 +12,28 @@ import type { StrategyName } from "../world/strategies.ts";
 
 const SOON = 4;
 
-/** Divisible by 1 to 10, so that an index hits each step of a protocol about equally often. */
+/**
+ * The range of random step indices. It is divisible by 1 to 10, so that each step of a protocol is
+ * hit about equally often.
+ */
 const STEP_INDICES = 2520;
 
-/** What is not left to chance. */
+/** Fixes parts of a generated scenario. Omitted fields are chosen at random. */
 export interface SwarmLimits {
   readonly devices?: number;
   readonly threshold?: number;
   readonly faults?: readonly FaultKind[];
   readonly strategy?: StrategyName;
-  /** Whether faults are aimed at steps, or begin at random epochs. By default the even seeds aim. */
+  /**
+   * If true, faults begin at protocol steps; if false, at random epochs. By default, it is true for
+   * even seeds.
+   */
   readonly aim?: boolean;
 }
 
 /**
- * The scenario of a seed. No more devices are ill for good than a quorum can do without, and fewer of them
- * lie than make one.
+ * Generates a random scenario from a seed. At most `devices - threshold` devices fail permanently,
+ * so a quorum always remains, and fewer than `threshold` are Byzantine.
  */
 export function swarm(seed: number, limits: SwarmLimits = {}): Scenario {
   const chance = new Chance(seed, "swarm");
@@ -34,11 +43,12 @@ export function swarm(seed: number, limits: SwarmLimits = {}): Scenario {
   const healed = [8, 20, 60][chance.below(3)] ?? 0;
   const devices = deviceNames(size);
   const spare = size - threshold;
-  const ill = drawn(devices, Math.min(spare, chance.between(chance.below(2), spare)), chance);
+  const faulty = sample(devices, Math.min(spare, chance.between(chance.below(2), spare)), chance);
   const kinds = limits.faults ?? faultKinds;
-  // Where everything happens at once, one fault hides another. Who names some wants to see them.
+  // Enable few kinds at once, because one fault can mask another. Kinds that the caller asked for
+  // are enabled more often.
   const share = limits.faults === undefined ? 0.3 : 0.7;
-  const ground = { share, devices, healed, ill, liars: ill.slice(0, threshold - 1) };
+  const settings = { share, devices, healed, ill: faulty, liars: faulty.slice(0, threshold - 1) };
   const aims = limits.aim ?? seed % 2 === 0;
   return {
     seed,
@@ -48,7 +58,9 @@ export function swarm(seed: number, limits: SwarmLimits = {}): Scenario {
     strategy: limits.strategy ?? strategy,
     network: kinds.length === 0 ? {} : networkOf(new Chance(seed, "swarm", "network")),
     faults: kinds.flatMap((kind) =>
-      aims && kind !== "corrupt" ? aimedFaults(kind, ground, seed) : faultsOf(kind, ground, seed),
+      aims && kind !== "corrupt"
+        ? aimedFaults(kind, settings, seed)
+        : faultsOf(kind, settings, seed),
     ),
   };
 }
@@ -60,30 +72,31 @@ function networkOf(chance: Chance): NetworkOptions {
   return { latency: [0, latency], loss, duplicates };
 }
 
-interface Ground {
-  /** How many seeds have a kind of fault, from 0 to 1. */
+interface FaultSettings {
+  /** The probability that a seed enables a given kind of fault. */
   readonly share: number;
   readonly devices: readonly string[];
   readonly healed: number;
-  /** They may stay as they are. */
+  /** The devices whose faults may be permanent. */
   readonly ill: readonly string[];
   readonly liars: readonly string[];
 }
 
-function faultsOf(kind: FaultKind, ground: Ground, seed: number): readonly DeviceFault[] {
-  const { share, devices, healed, ill, liars } = ground;
+function faultsOf(kind: FaultKind, settings: FaultSettings, seed: number): readonly DeviceFault[] {
+  const { share, devices, healed, ill: faulty, liars: byzantine } = settings;
   const chance = new Chance(seed, "swarm", kind);
   if (kind === "delay" || !chance.happens(share)) return [];
-  if (kind === "corrupt") return liars.length === 0 ? [] : [{ kind, devices: liars, at: 0 }];
+  if (kind === "corrupt")
+    return byzantine.length === 0 ? [] : [{ kind, devices: byzantine, at: 0 }];
   return Array.from({ length: chance.between(1, 2) }, () => {
     const most = kind === "partition" ? devices.length - 1 : 1;
-    const among = ill.length > 0 && chance.happens(0.5) ? ill : devices;
-    const hit = drawn(among, chance.between(1, Math.min(most, among.length)), chance);
-    // Most sessions are over soon: what comes late, or lasts long, is often all the same to them.
+    const among = faulty.length > 0 && chance.happens(0.5) ? faulty : devices;
+    const hit = sample(among, chance.between(1, Math.min(most, among.length)), chance);
+    // Most sessions end within a few epochs, so favour faults that start early and are short.
     const at = chance.below(chance.happens(0.7) ? SOON : healed);
     const until = at + chance.below(chance.happens(0.7) ? SOON : healed);
     const by = kind === "clock" ? { by: chance.between(-5, 5) } : {};
-    const lasts = hit.every((device) => ill.includes(device));
+    const lasts = hit.every((device) => faulty.includes(device));
     return {
       kind,
       devices: hit,
@@ -94,22 +107,26 @@ function faultsOf(kind: FaultKind, ground: Ground, seed: number): readonly Devic
   });
 }
 
-/** These would mostly end the session before the step is reached. */
+/**
+ * Kinds of fault that are never aimed, because they would usually end the session before the step
+ * is reached.
+ */
 const notAimed: ReadonlySet<FaultKind> = new Set(["clock", "full"]);
 
 function aimedFaults(
   kind: FaultKind,
-  { share, devices, ill }: Ground,
+  { share, devices, ill: faulty }: FaultSettings,
   seed: number,
 ): readonly DeviceFault[] {
   if (notAimed.has(kind)) return [];
   const chance = new Chance(seed, "swarm", "aimed", kind);
-  // A held fault nearly always changes the run, so fewer are drawn. Late messages are the mildest.
+  // A fault held past a deadline nearly always changes the run, so draw fewer. Delays are the
+  // mildest kind.
   if (!chance.happens(kind === "delay" ? 0.85 : share * share)) return [];
   return Array.from({ length: chance.between(1, kind === "delay" ? 3 : 2) }, () => {
     const most = kind === "delay" ? devices.length : kind === "partition" ? devices.length - 1 : 1;
-    const hit = drawn(devices, chance.happens(0.5) ? most : chance.between(1, most), chance);
-    const lasts = hit.every((device) => ill.includes(device)) && chance.happens(0.5);
+    const hit = sample(devices, chance.happens(0.5) ? most : chance.between(1, most), chance);
+    const lasts = hit.every((device) => faulty.includes(device)) && chance.happens(0.5);
     const aim = {
       step: chance.below(STEP_INDICES),
       iteration: oneOf([0, 0, 0, 0, 0, 0, 1, 1, 2, 3], chance),
@@ -125,8 +142,8 @@ function oneOf(values: readonly number[], chance: Chance): number {
   return values[chance.below(values.length)] ?? 0;
 }
 
-/** So many of a list, in no order. */
-function drawn(list: readonly string[], count: number, chance: Chance): readonly string[] {
+/** Picks `count` distinct items of the list at random. */
+function sample(list: readonly string[], count: number, chance: Chance): readonly string[] {
   const left = [...list];
   return Array.from({ length: count }, () => left.splice(chance.below(left.length), 1)).flat();
 }

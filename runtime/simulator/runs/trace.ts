@@ -1,4 +1,6 @@
-/** What the devices of a run did, step by step: to compare two runs, and to show one. */
+/**
+ * The trace of a simulated run: each device's actions in order, used to compare and display runs.
+ */
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { completedStep } from "../../event/record.ts";
 import type { Notice } from "../../session/observe/notices.ts";
@@ -7,24 +9,30 @@ export interface TraceStep {
   readonly epoch: number;
   readonly device: string;
   readonly text: string;
-  /** Hash of the event that the device wrote in this step. */
+  /** The hash of the event that the device wrote in this step. */
   readonly event?: string;
 }
 
-/** A step's label, or words for the record that ends a role without a result. */
+/**
+ * Returns a step's label for display. The step of a role's completion record becomes "the end of
+ * role …".
+ */
 export function stepInWords(step: string): string {
   const prefix = completedStep("");
   return step.startsWith(prefix) ? `the end of role ${step.slice(prefix.length)}` : step;
 }
 
-/** A step of a trace for a reader, without the name of the record that ends a role. */
+/** Formats a trace step for display, hiding the internal name of a role's completion record. */
 export function displayed({ text }: TraceStep): string {
   const end = completedStep("");
   if (text.startsWith(`returns ${end}`)) return "returns";
   return text.startsWith(`aborts at ${end}`) ? "aborts at its end" : text;
 }
 
-/** What a device does, in a few words; nothing for what nobody else could see. */
+/**
+ * Describes a notice in a few words. Returns `undefined` for local computations and waits, which
+ * the trace omits.
+ */
 export function wordsOf(notice: Notice): string | undefined {
   const { step } = notice;
   switch (notice.kind) {
@@ -53,13 +61,15 @@ function lineOf({ epoch, device, text, event = "" }: TraceStep): string {
   return `${epoch} ${device} ${text} ${event}`;
 }
 
-/** One short text for equal traces, and another for others. */
+/** Returns a short hash of a trace. */
 export function fingerprintOf(trace: readonly TraceStep[]): string {
   const bytes = new TextEncoder().encode(trace.map(lineOf).join("\n"));
   return toHex(labelled("aura/simulator/trace/v1", bytes)).slice(0, 16);
 }
 
-/** The first step in which two runs of one scenario differ; nothing where they are the same. */
+/**
+ * Describes the first step in which two traces differ, or returns `undefined` if they are equal.
+ */
 export function firstDifference(
   one: readonly TraceStep[],
   other: readonly TraceStep[],

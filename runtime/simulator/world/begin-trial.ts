@@ -1,4 +1,4 @@
-/** Opens the session of a trial in a simulated world. */
+/** Opens the session of a trial in a simulation. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Device } from "../../event/device.ts";
 import { openSession } from "../../origin/new-session.ts";
@@ -20,9 +20,9 @@ import type { PrivateRoster } from "./parties.ts";
 
 export interface Begun {
   readonly session: Session;
-  /** With the actions of all roles. */
+  /** The scripts of all roles, with their actions bound. */
   readonly scripts: Trial["scripts"];
-  /** Present between parties. */
+  /** The private roster, present only if the participants share no account. */
   readonly between?: PrivateRoster;
   readonly server?: string | undefined;
   readonly inputs: (device: Device, time: TimeSource, keeper: AccountKeeper) => unknown;
@@ -30,11 +30,10 @@ export interface Begun {
 }
 
 /**
- * Begins a session of a trial. Each call begins another, for the randomness has gone on.
- *
- * @param ledger has the sealing keys that the devices offer, for scripts with sealed steps
- * @throws ProtocolError `InvalidInput` for a threshold that the devices do not reach, as `openSession`, and what
- *   the trial itself throws
+ * Opens a session of a trial. Each call opens a different session, because it draws a fresh nonce.
+ * @param ledger holds the devices' offered sealing keys, for scripts with sealed steps
+ * @throws ProtocolError `InvalidInput` if the threshold is out of range; also the errors of
+ * `openSession` and of the trial's `begin`
  */
 export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger): Promise<Begun> {
   const { scripts, begin } = trial;

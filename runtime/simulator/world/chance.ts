@@ -1,6 +1,6 @@
 /**
- * Chance that a seed and a name decide. Each part of a world draws from a stream of its own, so that
- * taking one fault away moves no other.
+ * Seeded random numbers. Each part of a simulation draws from its own named stream, so that
+ * removing one fault does not change the others.
  */
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { seededEntropy } from "../../crypto/entropy.ts";
@@ -18,10 +18,10 @@ export class Chance {
     this.#name = [seed, "chance", ...path];
   }
 
-  /** A number from 0 to 1, below 1. */
+  /** Returns a uniform random number in [0, 1). */
   draw(): number {
     if (this.#at >= this.#block.byteLength) {
-      // Most streams of a world are never drawn from.
+      // Create the generator lazily, because most streams are never used.
       this.#random ??= seededEntropy(...this.#name);
       const { buffer, byteOffset, byteLength } = this.#random(BLOCK_BYTES);
       this.#block = new DataView(buffer, byteOffset, byteLength);
@@ -32,17 +32,19 @@ export class Chance {
     return word / 2 ** 32;
   }
 
-  /** Whether something of this probability happens. Nothing is drawn where there is no doubt. */
+  /**
+   * Returns true with the given probability. Draws no random number if the probability is 0 or 1.
+   */
   happens(probability: number): boolean {
     return probability > 0 && (probability >= 1 || this.draw() < probability);
   }
 
-  /** A whole number from 0 to one below the limit. */
+  /** Returns a random integer in [0, limit). */
   below(limit: number): number {
     return limit <= 1 ? 0 : Math.floor(this.draw() * limit);
   }
 
-  /** A whole number from the first to the last. */
+  /** Returns a random integer from `first` to `last`, inclusive. */
   between(first: number, last: number): number {
     return first + this.below(last - first + 1);
   }

@@ -18,7 +18,7 @@ export interface DeviceOptions {
   readonly keys: Device;
   readonly roster: AccountRoster;
   readonly time: SimulatedTimeSource;
-  /** Without one, the device keeps all that its ledger had. */
+  /** The device's disk. Without one, a crash loses none of the ledger's events. */
   readonly disk?: SimulatedDisk;
 }
 
@@ -28,9 +28,9 @@ export class SimulatedDevice {
   readonly disk: SimulatedDisk | undefined;
   readonly roles: SimulatedRole[] = [];
   readonly #roster: AccountRoster;
-  /** What was to happen to it while it paused. */
+  /** The work that was due while the device was paused. */
   readonly #delayed: (() => void)[] = [];
-  /** By session id. */
+  /** The private ledgers of sessions between parties, by session id. */
   readonly #private = new Map<string, PrivateRoster & { readonly ledger: MemoryLedger }>();
   #ledger: MemoryLedger;
   #keeper: AccountKeeper | undefined;
@@ -52,19 +52,27 @@ export class SimulatedDevice {
     return this.#state;
   }
 
-  /** Its replica; what it was when the device went off, until it is on again. */
+  /**
+   * The device's replica of the account's ledger. While the device is off, it is the replica from
+   * before the crash.
+   */
   get ledger(): MemoryLedger {
     return this.#ledger;
   }
 
-  /** All its replicas: the account's, then each private ledger under its session's id. */
+  /**
+   * All of the device's replicas: the account's, then each private ledger under its session's id.
+   */
   get ledgers(): ReadonlyMap<string, MemoryLedger> {
     const all = new Map([[ACCOUNT_LEDGER, this.#ledger]]);
     for (const [session, { ledger }] of this.#private) all.set(session, ledger);
     return all;
   }
 
-  /** Called by `Simulation.start`. A device that is off touches its disk only when it restarts. */
+  /**
+   * Opens the replica for a session between parties. A device that is off uses an empty one until
+   * it restarts.
+   */
   openPrivateLedger(session: string, { roster, parties }: PrivateRoster): void {
     const ledger = assumeCurrentFormat(
       this.#state === "off"
@@ -75,20 +83,24 @@ export class SimulatedDevice {
     this.#private.set(session, { roster, parties, ledger });
   }
 
-  /** Its part in the account, while it is on. */
+  /** The `AccountKeeper` of the device's current process. */
   get keeper(): AccountKeeper {
     this.#keeper ??= new AccountKeeper({
       device: this.keys,
       ledger: this.#ledger,
       time: this.time,
       approve: () => false,
-      // The power can go at any moment: whoever waits for the device's word hears of that.
+      // Ignore errors, because the disk can lose power at any moment. Peers notice that the device
+      // is silent.
       onError: () => undefined,
     });
     return this.#keeper;
   }
 
-  /** Lets something happen to the device; later where it pauses, and never where it is off. */
+  /**
+   * Runs `work` on the device. It is deferred if the device is paused, and dropped if the device is
+   * off.
+   */
   act(work: () => void): void {
     if (this.#state === "paused") this.#delayed.push(work);
     else if (this.#state === "on") work();
@@ -104,7 +116,7 @@ export class SimulatedDevice {
     for (const work of this.#delayed.splice(0)) work();
   }
 
-  /** The power goes: whatever is not on the disk is gone. */
+  /** Simulates a power loss, which discards all state that is not on the disk. */
   crash(): void {
     if (this.#state === "off") return;
     this.#state = "off";
@@ -114,7 +126,7 @@ export class SimulatedDevice {
     for (const role of this.roles) role.stop();
   }
 
-  /** The device comes back with what its disk kept, and its roles begin again. */
+  /** Restarts the device from the contents of its disk, and resumes its roles. */
   restart(): void {
     if (this.#state !== "off") return;
     this.disk?.reboot();
@@ -136,7 +148,7 @@ export class SimulatedDevice {
   }
 }
 
-/** Says that a name is none of the world's devices. */
+/** Builds the error for a device id that is not in the simulation. */
 export function unknownDevice(id: string, known: readonly string[]): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
@@ -148,7 +160,7 @@ export function unknownDevice(id: string, known: readonly string[]): ProtocolErr
 
 const names = ["alice", "bob", "carol", "dave", "erin", "frank", "grace", "heidi", "ivan", "judy"];
 
-/** So many devices, in the order of the alphabet. */
+/** Returns `count` device names: alice, bob, carol and so on. */
 export function deviceNames(count: number): readonly string[] {
   return Array.from({ length: count }, (_, index) => names[index] ?? `device-${index + 1}`);
 }

@@ -1,6 +1,6 @@
 /**
- * A disk in memory that loses power, fails and fills up. What is not synchronised may be lost, in part or
- * whole, and a write may be torn; numbers that the caller draws decide.
+ * An in-memory disk that can lose power, fail and fill up. Unsynced data may be lost in part or
+ * whole, and a write may be torn. The caller supplies the randomness.
  */
 
 import { concatBytes } from "../../crypto/hash.ts";
@@ -8,31 +8,34 @@ import type { Files } from "../../platform/files.ts";
 
 interface Node {
   bytes: Uint8Array;
-  /** What a loss of power leaves for certain. */
+  /** The contents that are guaranteed to survive a power loss. */
   synced: Uint8Array;
-  /** After a failed `sync`, the system may forget what it did not write, and report no error again. */
+  /**
+   * Set after a failed `sync`. The operating system may then drop the unwritten data, and let later
+   * syncs succeed.
+   */
   forgetful?: boolean;
 }
 
-/** The power went: nothing works any more. */
+/** Thrown by every disk operation after the disk has lost power. */
 export class PowerLoss extends Error {}
 
 export interface Plan {
-  /** The call, counted from 0, that does not do its work. */
+  /** The index of the disk operation that fails, counted from 0. */
   readonly at: number;
-  /** `power`: nothing works from then on. `error`: the call throws, and later ones work. */
+  /** With `power`, this and all later operations fail. With `error`, only this operation throws. */
   readonly kind: "power" | "error";
 }
 
 export class SimulatedDisk implements Files {
-  /** Calls so far. */
+  /** The number of modifying operations so far. */
   calls = 0;
   plan: Plan | undefined;
-  /** Takes no more bytes. */
+  /** While true, writes fail with ENOSPC. */
   isFull = false;
-  /** Writes that failed for lack of space. */
+  /** The number of writes that failed for lack of space. */
   refusals = 0;
-  /** Told when the power goes. */
+  /** Called when the disk loses power. */
   onLoss: () => void = () => undefined;
   #names = new Map<string, Node>();
   #syncedNames = new Map<string, Node>();
@@ -40,7 +43,10 @@ export class SimulatedDisk implements Files {
   readonly #locked = new Set<string>();
   readonly #draw: () => number;
 
-  /** @param draw a number from 0 to 1, below 1 */
+  /**
+   * Creates an empty disk.
+   * @param draw returns a random number in [0, 1)
+   */
   constructor(draw: () => number = () => 0) {
     this.#draw = draw;
   }
@@ -49,12 +55,12 @@ export class SimulatedDisk implements Files {
     return !this.#dead;
   }
 
-  /** The power goes in the middle of the next call. */
+  /** Makes the disk lose power in the middle of its next operation. */
   loseSoon(): void {
     this.plan = { at: this.calls, kind: "power" };
   }
 
-  /** Comes back after the power went, or pulls the plug. Whoever turns it on again has made space. */
+  /** Power-cycles the disk, which randomly drops unsynced changes. It also clears `isFull`. */
   reboot(): void {
     const pending = [...new Set([...this.#names.keys(), ...this.#syncedNames.keys()])];
     const names = new Map<string, Node>();
@@ -77,7 +83,7 @@ export class SimulatedDisk implements Files {
     this.plan = undefined;
   }
 
-  /** Copies of all files, for tests that corrupt them. */
+  /** Returns copies of all files, for tests that corrupt them. */
   snapshot(): Map<string, Uint8Array> {
     return new Map([...this.#names].map(([name, { bytes }]) => [name, bytes.slice()]));
   }
@@ -94,14 +100,14 @@ export class SimulatedDisk implements Files {
   }
 
   list(folder: string): readonly string[] {
-    this.#alive();
+    this.#requirePower();
     return [...this.#names.keys()]
       .filter((path) => path.startsWith(`${folder}/`))
       .map((path) => path.slice(folder.length + 1));
   }
 
   read(path: string): Uint8Array {
-    this.#alive();
+    this.#requirePower();
     return this.#node(path).bytes.slice();
   }
 
@@ -166,14 +172,14 @@ export class SimulatedDisk implements Files {
   }
 
   lock(folder: string = ""): () => void {
-    this.#alive();
+    this.#requirePower();
     if (this.#locked.has(folder)) throw new Error("locked");
     this.#locked.add(folder);
     return () => void this.#locked.delete(folder);
   }
 
   #step(work: () => unknown, half: () => unknown = () => undefined): void {
-    this.#alive();
+    this.#requirePower();
     const call = this.calls;
     this.calls += 1;
     if (this.plan === undefined || call !== this.plan.at) {
@@ -188,7 +194,7 @@ export class SimulatedDisk implements Files {
     if (how < 0.5) half();
     else if (this.plan.kind === "power" && how < 0.75) work();
     const { kind } = this.plan;
-    // Troubles come together: where a call failed, the power may go soon after.
+    // Failures are correlated: a power loss may follow soon after an error.
     const soon = call + 1 + Math.floor(this.#draw() * 8);
     if (kind === "error") this.plan = how < 0.5 ? { at: soon, kind: "power" } : undefined;
     throw kind === "power" ? new PowerLoss("no power") : new Error("ENOSPC: no space");
@@ -200,7 +206,7 @@ export class SimulatedDisk implements Files {
     throw new Error("ENOSPC: no space");
   }
 
-  #alive(): void {
+  #requirePower(): void {
     if (this.#dead) throw new PowerLoss("no power");
   }
 
@@ -214,7 +220,10 @@ export class SimulatedDisk implements Files {
     return bytes.slice(0, Math.floor(this.#draw() * (bytes.length + 1)));
   }
 
-  /** A prefix of what was not synchronised, then perhaps zeros that were never written. */
+  /**
+   * Returns a file's contents after a power loss: the synced bytes, a prefix of the unsynced bytes,
+   * and perhaps zeros.
+   */
   #afterLoss({ bytes, synced }: Node): Uint8Array {
     if (bytes.length <= synced.length) return this.#draw() < 0.5 ? bytes : synced;
     const tail = bytes.slice(synced.length);

@@ -9,12 +9,15 @@ export class ProtocolExecutor {
     this.simulation = simulation;
   }
 
-  /** Runs one session of a protocol; how each of its roles ended. */
+  /** Runs one session of a trial, and returns the outcome of each role. */
   async run(trial: Trial, threshold?: number): Promise<readonly End[]> {
     return this.simulation.run(await this.simulation.start(trial, threshold));
   }
 
-  /** Runs sessions side by side, in one account; the endings of each. */
+  /**
+   * Runs one session of each trial concurrently in the same account, and returns the roles'
+   * outcomes for each session.
+   */
   async runMany(
     trials: readonly Trial[],
     threshold?: number,

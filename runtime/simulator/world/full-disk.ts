@@ -1,4 +1,4 @@
-/** Lets a role of a session with `undo` outlast a full disk, as it does on a `Home`. */
+/** Lets a simulated role of a session with `undo` survive a full disk, as it does on a `Home`. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import { writeLateAbort } from "../../session/finish/late-abort.ts";
@@ -10,9 +10,10 @@ import type { SimulatedDisk } from "./disk.ts";
 type Options = RoleOptions & { readonly maxDoubt: number };
 
 /**
- * Nothing is undone before the roles' ends are stored. So a role that has aborted on a full disk records that once there
- * is space, undoes its steps and ends with its first error. A role that was only finishing resumes. Either ends with its
- * error at once if there is no space within `maxDoubt` epochs.
+ * Runs a role, and retries it once a full disk has space again, because nothing is undone before
+ * the roles' ends are stored. A role that had aborted records that, undoes its steps and ends with
+ * its first error. A role that was only finishing resumes. If there is no space within `maxDoubt`
+ * epochs, the role ends with its error.
  */
 export function* outlastingFullDisk<Result>(
   disk: SimulatedDisk,
@@ -42,12 +43,15 @@ export function* outlastingFullDisk<Result>(
   }
 }
 
-/** Whether the error says that steps were not undone. A simulated role reports that in place of its own failure. */
+/**
+ * Checks whether the error reports steps that were not undone. A simulated role throws that instead
+ * of its original failure.
+ */
 function isAboutUndo({ reason }: ProtocolError): boolean {
   return reason === "InDoubt" || reason === "CompletedElsewhere";
 }
 
-/** Returns false if the disk is still full after `maxDoubt` epochs. */
+/** Waits until the disk has space. Returns false if it is still full after `maxDoubt` epochs. */
 function* awaitSpace(
   disk: SimulatedDisk,
   { time, maxDoubt }: Options,

@@ -1,6 +1,7 @@
 /**
- * The group of a simulated account. One key stands in for FROST, but the conditions are those of real
- * devices: a threshold of participants accepts the event, its judge among them, and one payload per slot.
+ * Simulates an account's group signatures. One key stands in for FROST, under the conditions of
+ * real devices: a threshold of participants, including the step's judge, must accept the event, and
+ * each slot gets only one payload.
  */
 import { accepted, rejected } from "../../../dsl/model/action.ts";
 import type { Verdict } from "../../../dsl/model/action.ts";

@@ -1,4 +1,7 @@
-/** A simulated device's part in one session. Each process of the device runs it on a `SessionHost` of its own. */
+/**
+ * Hosts a simulated device's roles in one session. Each restart of the device gets a new
+ * `SessionHost`.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -28,22 +31,28 @@ import type { SimulationScheduler } from "./scheduler.ts";
 import { withStreamsCut } from "./streams.ts";
 
 export interface HostHooks {
-  /** Told of all that the roles do. */
+  /** Receives every notice of every role. */
   readonly notice?: Observer;
-  /** Receives each action whose answer is in no result. By default they are ignored. */
+  /**
+   * Receives each orphan: a side effect that no session's result accounts for. By default orphans
+   * are ignored.
+   */
   readonly onOrphan?: (orphan: Orphan, device: string) => void;
-  /** @internal Receives what a device reports outside the result of a role. */
+  /** @internal Receives the errors that a device reports outside a role's result. */
   readonly onError?: (error: ProtocolError, device: string) => void;
-  /** @internal Replaces options of a role, each time that it starts. */
+  /** @internal Overrides options of a role, each time that it starts. */
   readonly roleOptions?: (options: RoleOptions) => Partial<RoleOptions>;
-  /** @internal Told of each process's host. */
+  /** @internal Called with each new `SessionHost`. */
   readonly onHost?: (host: SessionHost) => void;
 }
 
 export type Part = Begun &
   Pick<Trial, "scripts" | "streamIterations"> & { readonly group: SimulatedGroup };
 
-/** Epochs. A simulation must end, and idle epochs cost heartbeats. */
+/**
+ * The longest wait, in epochs, for an outcome in doubt. It is short because a simulation must end,
+ * and idle epochs cost heartbeats.
+ */
 const MAX_DOUBT = 300;
 const MAX_VETO_STAY = 600;
 
@@ -52,7 +61,7 @@ export class SimulatedHost {
   readonly #device: SimulatedDevice;
   readonly #scheduler: SimulationScheduler;
   readonly #hooks: HostHooks;
-  /** By the account's ledger, which a restart replaces. */
+  /** The host of each process, keyed by the account's ledger object, which a restart replaces. */
   readonly #hosts = new WeakMap<Ledger, SessionHost>();
 
   constructor(
@@ -77,7 +86,7 @@ export class SimulatedHost {
     );
   }
 
-  /** Does what a device does at its start for a role that ended earlier. */
+  /** Runs a device's startup clean-up for a role that ended before the restart. */
   settle(script: Script): void {
     const host = this.#hostFor(this.#optionsOf(script, undefined));
     // If erasing fails, the next start tries again.
@@ -128,12 +137,12 @@ export class SimulatedHost {
     const device = this.#device;
     const { id, ledger } = device;
     const { onOrphan, onError, onHost } = this.#hooks;
-    // What happens in a process that has crashed reaches nobody.
+    // Reports from a process that has crashed are discarded.
     const isAlive = (): boolean =>
       device.state !== "off" && device.disk?.hasPower !== false && device.ledger === ledger;
     const handlers: OrphanHandlers = {
       onOrphan: (orphan) => {
-        // The journal then keeps the orphan for the next start.
+        // Throwing makes the journal keep the orphan for the next start.
         if (!isAlive()) throw new Error("the device has crashed");
         onOrphan?.(orphan, id);
       },
@@ -152,7 +161,10 @@ export class SimulatedHost {
     });
   }
 
-  /** Once its roles have ended, the device records their abort in the calls that they never entered. */
+  /**
+   * Once the device's roles have ended, records their abort in the nested calls that they never
+   * entered.
+   */
   #followCalls(host: SessionHost): void {
     if (!this.#hasUndo) return;
     const device = this.#device;
@@ -165,7 +177,7 @@ export class SimulatedHost {
   }
 }
 
-/** The keys, ledger and clock that the device's present process has for the session. */
+/** Returns the keys, ledger and clock that the device's current process uses for the session. */
 export function placeIn(
   { keys, time, ledgers, ledger }: SimulatedDevice,
   { session, between }: Begun,
@@ -174,7 +186,10 @@ export function placeIn(
   return { device, ledger: ledgers.get(session.id) ?? ledger, time };
 }
 
-/** A simulated server has a store, and its clients have folders. */
+/**
+ * Returns a device's outcome rule and host settings. A simulated server has a store, and its
+ * clients have folders.
+ */
 export function hostingIn({ id }: SimulatedDevice, { server, scripts, session }: Begun): Hosting {
   if (server === undefined) return { rule: PEERS, settings: PRESETS.agent };
   const rule = { decider: "server", server } as const;

@@ -9,7 +9,10 @@ import type { VotingSecret } from "../../crypto/voting-key.ts";
 import { deviceOf, drawDeviceSecrets, publicSide } from "../../event/device.ts";
 import type { Device } from "../../event/device.ts";
 
-/** Keys are slow to make, and the same in every world; what they draw is not. */
+/**
+ * Keys are cached, because they are slow to derive and depend only on the device's name. Each
+ * simulation replaces the device's `random`.
+ */
 const keysByName = boundedCache<Device>(256);
 const votes = boundedCache<VotingSecret>(256);
 const rosters = boundedCache<AccountRoster>(64);
@@ -26,7 +29,7 @@ export function keysOf(name: string, isTagged: boolean): Device {
   return { ...keys, signing: { tag, ...keys.signing } };
 }
 
-/** Lasts for few changes of the account. */
+/** Returns a device's voting secret, which covers only a few membership changes. */
 export function votesOf(name: string): VotingSecret {
   return votes.getOrMake(name, () =>
     makeVotingSecret(seededEntropy("simulated vote", name)(32), 0, 4),

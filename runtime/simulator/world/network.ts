@@ -8,32 +8,35 @@ import { Chance } from "./chance.ts";
 import type { Happening, SimulationScheduler } from "./scheduler.ts";
 
 export interface NetworkOptions {
-  /** Epochs that a message takes: the least and the most. None where not given. */
+  /** The minimum and maximum delay of a message, in epochs. Defaults to no delay. */
   readonly latency?: readonly [number, number];
-  /** Which part of the messages is lost, from 0 to 1. */
+  /** The probability that a message is lost, from 0 to 1. */
   readonly loss?: number;
-  /** Which part arrives twice. */
+  /** The probability that a message arrives twice, from 0 to 1. */
   readonly duplicates?: number;
-  /** Messages under way on a link in one direction; more are dropped. */
+  /**
+   * The maximum number of messages in flight on a link in one direction. Further messages are
+   * dropped.
+   */
   readonly capacity?: number;
 }
 
 export interface NetworkStats {
   readonly sent: number;
   readonly delivered: number;
-  /** Lost by chance, for lack of space, or to a partition. */
+  /** The number of messages lost at random, to a full link, or to a partition. */
   readonly lost: number;
   readonly duplicated: number;
   readonly bytes: number;
 }
 
-/** Nothing arrives from the ones at the others. */
+/** A one-way partition, which drops all messages from the devices in `from` to those in `to`. */
 interface Cut {
   readonly from: readonly string[];
   readonly to: readonly string[];
 }
 
-/** Some events do not arrive at these devices. */
+/** Withholds the events that match `isHeld` from the devices in `to`. */
 interface Filter {
   readonly to: readonly string[];
   readonly isHeld: (event: SignedEvent) => boolean;
@@ -59,7 +62,11 @@ export class SimulatedNetwork {
   readonly #copies: boolean;
   #options: NetworkOptions;
 
-  /** @param copies whether what arrives is a copy, which has to be read as on a real device */
+  /**
+   * Creates a network without any links.
+   * @param copies if true, delivers copies of the bytes, so that receivers must decode them as real
+   * devices do
+   */
   constructor(
     seed: number | string,
     scheduler: SimulationScheduler,
@@ -76,32 +83,38 @@ export class SimulatedNetwork {
     return { ...this.#stats };
   }
 
-  /** From now on, the network behaves like this. */
+  /** Replaces the network's latency, loss and other options for all later messages. */
   set(options: NetworkOptions): void {
     this.#options = options;
   }
 
-  /** Lets nothing through from the ones to the others. Returns how to end that. */
+  /**
+   * Drops all messages from the devices in `from` to those in `to`. Returns a function that
+   * restores the links.
+   */
   cut(from: readonly string[], to: readonly string[]): () => void {
     const cut = { from, to };
     this.#cuts.add(cut);
     return () => void this.#cuts.delete(cut);
   }
 
-  /** Keeps some events from these devices, until they next compare replicas after its end. Returns how to end that. */
+  /**
+   * Withholds matching events from the devices in `to`. Returns a function that ends this, after
+   * which the next sync delivers them.
+   */
   withhold(to: readonly string[], isHeld: (event: SignedEvent) => boolean): () => void {
     const filter = { to, isHeld };
     this.#filters.add(filter);
     return () => void this.#filters.delete(filter);
   }
 
-  /** Lets everything through again, between all. */
+  /** Removes all partitions and filters. */
   heal(): void {
     this.#cuts.clear();
     this.#filters.clear();
   }
 
-  /** The two ends of a new connection. */
+  /** Opens a connection between two devices, and returns its two ends. */
   connect(left: string, right: string): readonly [Channel, Channel] {
     const inboxes = [new Inbox(), new Inbox()] as const;
     const close = (): void => {
@@ -116,7 +129,10 @@ export class SimulatedNetwork {
     return [end(left, right, ...inboxes), end(right, left, inboxes[1], inboxes[0])];
   }
 
-  /** A link that is made again goes on with its stream: else, what was lost first would be lost each time. */
+  /**
+   * Returns a link's random stream. It survives reconnection, or else the same first messages would
+   * be lost every time.
+   */
   #chanceOf(from: string, to: string): Chance {
     const name = nameOf(from, to);
     const chance = this.#chances.get(name) ?? new Chance(this.#seed, "network", name);

@@ -3,10 +3,13 @@ import type { Duration } from "../../../dsl/model/duration.ts";
 import { epochsOf } from "../../time/durations.ts";
 import { soon, wallClock } from "../../time/wall-clock.ts";
 
-/** Calls back when work has taken too long. Returns how to cancel. */
+/**
+ * Starts a timer that calls `isOver` when work has taken too long. Returns a function that cancels
+ * it.
+ */
 export type Patience = (isOver: () => void) => () => void;
 
-/** Promises that only simulated time settles. */
+/** Promises that only simulated time can settle, so simulated time must not wait for them. */
 export const simulatedWork: WeakSet<Promise<unknown>> = new WeakSet();
 
 export class RealWork {
@@ -29,7 +32,10 @@ export class RealWork {
     }
   }
 
-  /** Waits until one piece of work has ended. One that outlasts its patience is taken to wait for input, and holds up nothing more. */
+  /**
+   * Waits until one piece of work has ended or timed out. Work that times out is assumed to wait
+   * for input, and no longer holds up time.
+   */
   async next(): Promise<void> {
     const cancels: (() => void)[] = [];
     const ends = [...this.#running].map(
@@ -40,18 +46,21 @@ export class RealWork {
         }),
     );
     await Promise.race(ends);
-    // Work whose patience ends in the same turn is given up together.
+    // Let other timeouts of the same event-loop iteration fire before they are cancelled.
     await nextTurn();
     for (const cancel of cancels) cancel();
   }
 }
 
-/** Lets all promises that are ready run. */
+/** Yields to the event loop, so that all ready promise callbacks run. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => soon(resolve));
 }
 
-/** Counts in short turns of the event loop: what was at work could have answered, even if the process was blocked. */
+/**
+ * Returns a timeout that counts 50 ms ticks instead of elapsed time, so that it does not expire
+ * merely because the process was blocked.
+ */
 export function patienceOf(timeout: number | Duration): Patience {
   const seconds = epochsOf("actionTimeout", timeout, wallClock({ epochMs: 1000 }));
   return (isOver) => {

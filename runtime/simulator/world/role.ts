@@ -10,49 +10,51 @@ export interface RolePlace {
   readonly role: string;
 }
 
-/** A role that waits, and for what. */
+/** A waiting role, with the condition that it waits for. */
 export type Waiter = RolePlace & WakeCondition;
 
-/** What a role asks of the world around it. */
-interface Surroundings {
-  /** Whether time passes while a user's function keeps the role busy. */
+/** The services that a simulated role needs from its simulation. */
+interface RoleServices {
+  /** If true, simulated time passes while the role waits for a user's function. */
   readonly isSlow: boolean;
-  /** Does what a device does at its start for a role that ended earlier. */
+  /** Runs the device's startup clean-up for a role that ended before the restart. */
   readonly cleanUp: () => void;
   readonly hasPower: () => boolean;
-  /** Plans the next turn of a role that can go on. */
+  /** Schedules the next step of a role that can continue. */
   readonly resume: (run: () => void) => void;
-  /** Whether an action of the role's is open, and may answer to what happens in the world. */
+  /**
+   * Reports whether the role has a pending action that may answer in response to simulated events.
+   */
   readonly asks: (role: SimulatedRole, isAsking: boolean) => void;
-  /** The role waits for these promises of the user. */
+  /** Reports the promises of user functions that the role waits for. */
   readonly calls: (promises: readonly Promise<unknown>[]) => void;
-  /** The device itself is busy, and nothing else happens until it calls back. */
+  /** Blocks the whole simulation until `until` calls back, and then calls `run`. */
   readonly busy: (until: (resume: () => void) => void, run: () => void) => void;
 }
 
 export class SimulatedRole {
   readonly place: RolePlace;
   readonly #start: (signal: AbortSignal) => Task<Outcome>;
-  readonly #world: Surroundings;
+  readonly #world: RoleServices;
   #task: Task<void> | undefined;
   #wake: (() => readonly WakeCondition[]) | undefined;
   #acting: ErrorPlace | undefined;
   #end: End | undefined;
-  /** It is in the middle of a turn, and cannot be let go before that ends. */
+  /** True while the role's generator is executing, during which it cannot be closed. */
   #isActing = false;
   readonly #canceller = new AbortController();
 
   constructor(
     place: RolePlace,
     start: (signal: AbortSignal) => Task<Outcome>,
-    world: Surroundings,
+    world: RoleServices,
   ) {
     this.place = place;
     this.#start = start;
     this.#world = world;
   }
 
-  /** Whoever runs the role gives it up, with the next thing that happens to the device. */
+  /** Schedules the cancellation of the role, as an application's `cancel` would cause it. */
   cancel(reason?: string): void {
     this.#world.resume(() => this.#canceller.abort(reason));
   }
@@ -66,7 +68,7 @@ export class SimulatedRole {
     return this.#acting;
   }
 
-  /** Begins, or begins again after the device was off. */
+  /** Starts the role, or restarts it after a crash. */
   begin(): void {
     if (this.#end !== undefined) return this.#world.cleanUp();
     if (this.#task !== undefined) return;
@@ -75,7 +77,7 @@ export class SimulatedRole {
     this.#world.resume(() => this.#step(task));
   }
 
-  /** The device is off: whatever the role knew is gone. */
+  /** Stops the role because its device has crashed, and discards its in-memory state. */
   stop(): void {
     const task = this.#task;
     this.#task = undefined;
@@ -96,7 +98,7 @@ export class SimulatedRole {
       const outcome = yield* this.#start(this.#canceller.signal);
       this.#end = { device, role, ...outcome };
     } catch (error) {
-      // It begins again with the device.
+      // After a power loss, the role has not ended: it restarts with its device.
       if (!this.#world.hasPower()) return;
       if (!(error instanceof ProtocolError)) throw error;
       this.#end = { device, role, error };
@@ -120,14 +122,15 @@ export class SimulatedRole {
       return;
     }
     const { value } = next;
-    const goOn = (): void => this.#step(task);
+    const proceed = (): void => this.#step(task);
     this.#wake = value.wake;
     if (value.calls !== undefined) this.#world.calls(value.calls);
     const isPassing = this.#world.isSlow && value.acting !== undefined;
-    // As on a device, a cancellation has written its record before the role continues.
+    // Resume one microtask later, so that a cancellation writes its record first, as on a real
+    // device.
     const until: Pause["until"] = (resume) =>
       value.until(() => void Promise.resolve().then(resume));
-    if (value.wake === undefined && !isPassing) this.#world.busy(until, goOn);
-    else value.until(() => this.#world.resume(goOn));
+    if (value.wake === undefined && !isPassing) this.#world.busy(until, proceed);
+    else value.until(() => this.#world.resume(proceed));
   }
 }

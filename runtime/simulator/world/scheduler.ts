@@ -1,63 +1,70 @@
 /**
- * What is to happen in a simulated world, and when. Time decides first: nothing happens before what is due
- * earlier. Among all that can happen at the same time, a strategy decides.
+ * The simulator's discrete-event scheduler. Work runs in the order of its epochs, and a strategy
+ * orders the work within an epoch.
  */
 import type { DueOrder, TimeSource } from "../../time/time-source.ts";
 
-/** Something that can happen now. */
+/** A piece of work that the scheduler can run next. */
 export interface Happening {
   readonly kind: "resume" | "deliver" | "timer" | "fault";
-  /** Who it happens to: a device, or a link between two. */
+  /** The device, or the link between two devices, that the work belongs to. */
   readonly actor: string;
 }
 
-/** Decides what happens next; gets at least two, in the order in which they came up. */
+/**
+ * A scheduling strategy. `pick` gets at least two choices, oldest first, and returns the index of
+ * the one to run.
+ */
 export interface Strategy {
   pick(choices: readonly Happening[]): number;
 }
 
 interface Planned extends Happening {
   readonly run: () => void;
-  /** Nobody waits for it: where only such things are left, the world is idle. */
+  /**
+   * Marks background work, such as a heartbeat. The simulation is idle when only such work is left.
+   */
   readonly isIdle: boolean;
 }
 
 interface Moment {
   readonly epoch: number;
-  /** Deadlines come after all other work. */
+  /** The epoch's ordinary work, which all runs before its `deadlines`. */
   readonly work: Planned[];
   readonly deadlines: Planned[];
 }
 
 export class SimulationScheduler {
   readonly #strategy: Strategy;
-  /** Sorted by epoch; the first is the present where something is left to do in it. */
+  /** The pending work, grouped and sorted by epoch. */
   readonly #moments: Moment[] = [];
   #epoch = 0;
   #steps = 0;
-  /** How many things are planned that somebody waits for. */
+  /** The number of pending items that are not background work. */
   #open = 0;
 
   constructor(strategy: Strategy) {
     this.#strategy = strategy;
   }
 
-  /** The world's own time, which no device need have. */
+  /** The simulation's true time. A device's clock may differ from it. */
   get epoch(): number {
     return this.#epoch;
   }
 
-  /** How many things have happened. */
+  /** The number of pieces of work that have run. */
   get steps(): number {
     return this.#steps;
   }
 
-  /** Whether nothing is left that anybody waits for. */
+  /** True if only background work, such as heartbeats, is pending. */
   get isIdle(): boolean {
     return this.#open === 0;
   }
 
-  /** Plans what is to happen at an epoch, or now. Returns how to cancel. */
+  /**
+   * Schedules work for an epoch, by default the current one. Returns a function that cancels it.
+   */
   plan(
     happening: Happening,
     run: () => void,
@@ -77,7 +84,7 @@ export class SimulationScheduler {
     };
   }
 
-  /** Lets the next thing happen. False where nothing is planned up to the given epoch. */
+  /** Runs the next piece of work. Returns false if none is due by the epoch `until`. */
   step(until = Number.POSITIVE_INFINITY): boolean {
     for (let [moment] = this.#moments; moment !== undefined; [moment] = this.#moments) {
       if (moment.epoch > until) break;
@@ -98,7 +105,7 @@ export class SimulationScheduler {
     return false;
   }
 
-  /** Lets time pass to the given epoch, where nothing is left to happen before. */
+  /** Moves time forward to `epoch` without running anything. No work may be due before it. */
   advanceTo(epoch: number): void {
     this.#epoch = Math.max(this.#epoch, epoch);
   }
@@ -119,7 +126,7 @@ interface Planning {
   readonly isIdle?: boolean;
 }
 
-/** The time of one device: that of the world, and as much ahead or behind as its clock is set. */
+/** One device's clock: the simulation's time plus an adjustable offset. */
 export class SimulatedTimeSource implements TimeSource {
   readonly #scheduler: SimulationScheduler;
   readonly #device: string;
@@ -132,13 +139,18 @@ export class SimulatedTimeSource implements TimeSource {
     this.#device = device;
   }
 
-  /** Never goes back: a clock that is set back stands still until it has caught up. */
+  /**
+   * Returns the device's time, which is monotonic: a clock that is set back stands still until it
+   * has caught up.
+   */
   epoch(): number {
     this.#latest = Math.max(this.#latest, this.#scheduler.epoch + this.#ahead);
     return this.#latest;
   }
 
-  /** Sets the clock so far ahead of the world's time, or behind. */
+  /**
+   * Sets the clock's offset from the simulation's time, in epochs. A negative offset sets it back.
+   */
   set(ahead: number): void {
     this.epoch();
     this.#ahead = ahead;
@@ -149,7 +161,9 @@ export class SimulatedTimeSource implements TimeSource {
     return this.#plan(epoch, callback, { order, isIdle: false });
   }
 
-  /** The same time for work that nobody waits for. */
+  /**
+   * Returns a view of this clock for background timers, which do not keep the simulation running.
+   */
   idle(): TimeSource {
     return {
       epoch: () => this.epoch(),

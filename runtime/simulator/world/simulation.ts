@@ -1,6 +1,7 @@
 /**
- * A simulated world, decided by one seed: an account of devices, each with its own clock, disk and replica
- * of the ledger, on a network that has its faults. What runs on them is what runs on real devices.
+ * A deterministic simulation of an account's devices, each with its own clock, disk and ledger
+ * replica, on an unreliable network. The devices run the production runtime, and one seed
+ * determines the run.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -42,31 +43,39 @@ import type { Strategy } from "./scheduler.ts";
 import { strategies } from "./strategies.ts";
 
 export interface SimulationOptions extends HostHooks {
-  /** Decides what happens first: `in-order` where not given. */
+  /** Orders the work that is due in the same epoch. Defaults to `in-order`. */
   readonly strategy?: Strategy;
   readonly network?: NetworkOptions;
-  /** Ledgers are kept on disks that lose what was not synchronised. Without them, nothing is lost. */
+  /**
+   * Stores the ledgers on simulated disks, which lose unsynced data in a crash. Without them, a
+   * crash loses no events.
+   */
   readonly disks?: boolean;
   /**
-   * Keyed tags stand for signatures: nobody can check them who does not meet the very event, so they are for
-   * speed, without disks and without liars.
+   * Replaces signatures with keyed tags, for speed. A tag cannot be verified once its event is
+   * copied, so this excludes disks and Byzantine devices.
    */
   readonly tags?: boolean;
   /**
-   * Calls back when an action has kept its device busy for too long, which ends the run with an error; returns how to
-   * cancel. Without it, the world stands still until the action answers.
+   * Starts a real-time timeout for an action, and returns a function that cancels it. Calling
+   * `isOver` ends the run with an error. Without this option, the simulation waits until the action
+   * answers.
    */
   readonly patience?: (isOver: () => void) => () => void;
-  /** @internal Time also waits this long for an action that has read its signal. */
+  /**
+   * @internal The real time for which simulated time waits for an action that has read its signal.
+   */
   readonly signalPatience?: Patience;
-  /** Told of each secret that a device draws for a session. */
+  /** Called with all random bytes that a device draws, so that they can be tracked as secrets. */
   readonly drawn?: (device: string, secret: Uint8Array) => void;
   /**
-   * Time passes while any function of the user runs, not only one that has read its signal. The functions must then
-   * wait on their device's clock alone.
+   * Lets time pass while any user function runs, and not only one that has read its signal. The
+   * functions must then wait only on their device's clock.
    */
   readonly slowFunctions?: boolean;
-  /** The script that a device runs for one of its roles: another than the given one where it errs. */
+  /**
+   * Replaces the script that a device runs for a role, for example to make the device Byzantine.
+   */
   readonly scriptOf?: (script: Script, device: SimulatedDevice, session: Session) => Script;
 }
 
@@ -75,8 +84,8 @@ interface Link {
   replicators: readonly Replicator[];
 }
 
-/** Epochs between two comparisons of two replicas; they find what was lost on the way. */
-const COMPARE_EVERY = 3;
+/** The epochs between two anti-entropy syncs of a pair of replicas, which recover lost messages. */
+const SYNC_EVERY = 3;
 
 export class Simulation {
   readonly seed: number | string;
@@ -89,12 +98,15 @@ export class Simulation {
   readonly #calls = new RealWork();
   #roster: AccountRoster | undefined;
   #sessions = 0;
-  /** What goes on once the device that is busy calls back. */
+  /**
+   * The number of roles that are blocked on real asynchronous work. The simulation pauses until it
+   * is 0.
+   */
   #busy = 0;
-  /** Those who have asked their people something, who may answer to what happens. */
+  /** The roles with a pending action that may answer in response to simulated events. */
   readonly #asking = new Set<SimulatedRole>();
-  /** Replicas are compared again and again: without it, what the network lost is lost. */
-  #compares = true;
+  /** True while replicas sync periodically, which is how they recover lost messages. */
+  #syncsPeriodically = true;
   #wake = (): void => undefined;
 
   constructor(seed: number | string, options: SimulationOptions = {}) {
@@ -105,7 +117,7 @@ export class Simulation {
     this.network = new SimulatedNetwork(seed, this.scheduler, network, options.tags !== true);
   }
 
-  /** Makes the account of this world. Its devices are connected, each with each. */
+  /** Creates the simulation's only account, with fully connected devices of the given names. */
   addAccountWithDevices(names: readonly string[]): readonly SimulatedDevice[] {
     if (this.#roster !== undefined) {
       throw new ProtocolError({
@@ -160,13 +172,14 @@ export class Simulation {
   }
 
   /**
-   * Makes a second device with the keys of the first and other randomness. The given devices hear the twin
-   * from now on, and not the first (Bano and others, "Twins: BFT systems made robust", 2021).
+   * Adds a twin of a device, with the same keys but different randomness. The devices in `heardBy`
+   * are connected to the twin instead of the original (Bano and others, "Twins: BFT systems made
+   * robust", 2021).
    */
   addTwin(id: string, heardBy: readonly string[]): void {
     const first = this.device(id);
     const own = this.#memoryOf("twin", id);
-    // What is sealed to the one can be read by the other.
+    // Share the sealing keys, so that the twin can decrypt messages sealed to the original.
     const load: ErasableSecrets["load"] = (name) =>
       (name.startsWith("sealing-") ? first.keys : own).erasable.load(name);
     const keys = { ...first.keys, ...own, erasable: { ...own.erasable, load } };
@@ -182,10 +195,10 @@ export class Simulation {
   }
 
   /**
-   * Begins a session on all devices that play in it; then `run` lets it happen.
-   *
-   * @param threshold how many devices can act for all, where the protocol has such a number; more than half
-   *   where not given
+   * Starts a session on all participating devices, and returns their roles. Pass those to `run` to
+   * execute it.
+   * @param threshold the number of devices needed to act for the group, if the protocol has a
+   * threshold; defaults to a majority
    */
   async start(trial: Trial, threshold?: number): Promise<readonly SimulatedRole[]> {
     const begun = await this.open(trial, threshold);
@@ -196,7 +209,7 @@ export class Simulation {
     );
     const [first] = parts;
     if (first !== undefined) {
-      // One device says what the session is, and the others join.
+      // One device announces the session, and the others join it.
       const { keys, ledgers, time } = first.device;
       const ledger = ledgers.get(begun.session.id) ?? first.device.ledger;
       announce({ session: begun.session, device: keys, ledger, time });
@@ -213,7 +226,7 @@ export class Simulation {
     });
   }
 
-  /** @internal Makes the session and its ledgers, and runs no role. */
+  /** @internal Creates the session and its ledgers, without starting any role. */
   async open(trial: Trial, threshold?: number): Promise<Begun & { readonly threshold: number }> {
     this.#sessions += 1;
     const devices = this.devices.map(({ keys }) => keys);
@@ -235,7 +248,7 @@ export class Simulation {
     return { ...begun, threshold: setting.threshold };
   }
 
-  /** Each device offers a key that it can be sealed to, and all have heard of it. */
+  /** Makes each device publish a sealing key, and copies the offers to all replicas. */
   async #offerKeys(): Promise<void> {
     const { devices, roster } = this;
     for (const { keys: device, ledger, time } of devices)
@@ -248,35 +261,35 @@ export class Simulation {
   }
 
   /**
-   * Runs until all of these roles have ended, or nothing can happen any more.
-   *
-   * @param until an epoch after which they are not waited for
+   * Runs until all the given roles have ended, or nothing more can happen. Returns the outcomes of
+   * those that ended.
+   * @param until the last epoch to simulate
    */
   async run(roles: readonly SimulatedRole[], until?: number): Promise<readonly End[]> {
-    // Where nothing is left that anybody waits for, those that have not ended are off.
+    // If the scheduler is idle, any unfinished roles are on devices that are off.
     const isOpen = () => !this.scheduler.isIdle && roles.some(({ end }) => end === undefined);
     await this.#runWhile(isOpen, until);
     return roles.flatMap(({ end }) => end ?? []);
   }
 
-  /** Runs until nothing is left that anybody waits for. */
+  /** Runs until only background work, such as heartbeats, is pending. */
   async runUntilIdle(): Promise<void> {
     await this.#runWhile(() => !this.scheduler.isIdle);
   }
 
-  /** Lets so many epochs pass, with all that happens in them. */
+  /** Advances time by a number of epochs, and runs all work that is due in them. */
   async advanceTime(epochs: number): Promise<void> {
     const end = this.scheduler.epoch + epochs;
     await this.#runWhile(() => true, end);
     this.scheduler.advanceTo(end);
   }
 
-  /** One epoch. */
+  /** Advances time by one epoch. */
   async tick(): Promise<void> {
     await this.advanceTime(1);
   }
 
-  /** Whoever waits, for what, from whom, and since when. */
+  /** Lists the waiting roles, each with its step, the missing senders and the start of its wait. */
   waiting(): readonly Waiter[] {
     return this.devices.flatMap(({ roles }) => roles.flatMap((role) => role.waiting()));
   }
@@ -285,7 +298,7 @@ export class Simulation {
     return this.network.stats;
   }
 
-  /** The power of a device goes, and its connections with it. */
+  /** Crashes a device, and closes its connections. */
   crash(id: string): void {
     const device = this.device(id);
     device.crash();
@@ -298,14 +311,17 @@ export class Simulation {
     for (const link of this.#links) if (link.ends.includes(device)) this.#connect(link);
   }
 
-  /** From now on nothing is lost or late between those who hear each other: nor does time pass for it. */
+  /** Removes message loss and latency, and turns off the periodic sync. Partitions remain. */
   perfect(): void {
     this.network.set({});
-    this.#compares = false;
+    this.#syncsPeriodically = false;
     for (const link of this.#links) this.#connect(link);
   }
 
-  /** Heals the network, turns all devices on, and lets all replicas come together. */
+  /**
+   * Removes all network faults, restarts or resumes all devices, and runs until the replicas have
+   * converged.
+   */
   async heal(): Promise<void> {
     this.network.heal();
     for (const device of this.devices) {
@@ -316,7 +332,7 @@ export class Simulation {
     await this.runUntilIdle();
   }
 
-  async #runWhile(goOn: () => boolean, until?: number): Promise<void> {
+  async #runWhile(shouldContinue: () => boolean, until?: number): Promise<void> {
     for (;;) {
       if (this.#asking.size > 0) await aMoment();
       // An answer that is ready may still be passing through the runtime's own promises.
@@ -324,11 +340,14 @@ export class Simulation {
       if (this.#busy > 0) await this.#untilFree();
       else if (this.#calls.isRunning) {
         if (!this.scheduler.step(this.scheduler.epoch)) await this.#calls.next();
-      } else if (!goOn() || !this.scheduler.step(until)) return;
+      } else if (!shouldContinue() || !this.scheduler.step(until)) return;
     }
   }
 
-  /** @throws ProtocolError `ActionFailed` where an action does not answer */
+  /**
+   * Waits until no role is blocked on real asynchronous work.
+   * @throws ProtocolError `ActionFailed` if an action does not answer in time
+   */
   async #untilFree(): Promise<void> {
     let cancel: (() => void) | undefined;
     const isFree = await new Promise<boolean>((resolve) => {
@@ -346,7 +365,10 @@ export class Simulation {
     });
   }
 
-  /** What a device draws, and keeps for a while: not the same in every world. */
+  /**
+   * Creates a device's random source and erasable storage. Unlike its keys, these are specific to
+   * this simulation.
+   */
   #memoryOf(kind: string, id: string): Pick<Device, "erasable" | "random"> {
     const draw = seededEntropy(this.seed, kind, id);
     const { drawn } = this.#options;
@@ -364,7 +386,7 @@ export class Simulation {
     const chance = new Chance(this.seed, "disk", keys.id);
     const disk = new SimulatedDisk(() => chance.draw());
     const crash = (): void => {
-      // It may be on again.
+      // The device may have restarted since this was scheduled.
       if (!disk.hasPower) this.crash(keys.id);
     };
     disk.onLoss = () => void this.scheduler.plan({ kind: "fault", actor: keys.id }, crash);
@@ -400,7 +422,7 @@ export class Simulation {
       },
     });
     const cancelAt = part.cancels(keys);
-    // Nobody waits for it: a session that is over before is not cancelled.
+    // Use a background timer, so that a pending cancellation does not keep the simulation running.
     if (cancelAt !== undefined) time.idle().at(cancelAt, () => played.cancel());
     device.roles.push(played);
     played.begin();
@@ -412,7 +434,7 @@ export class Simulation {
     const [left, right] = link.ends;
     if (left.state === "off" || right.state === "off") return;
     const repeated = ({ time }: SimulatedDevice) =>
-      this.#compares ? { every: { time: time.idle(), epochs: COMPARE_EVERY } } : {};
+      this.#syncsPeriodically ? { every: { time: time.idle(), epochs: SYNC_EVERY } } : {};
     link.replicators = [...left.ledgers].flatMap(([name, ledger]) => {
       const other = right.ledgers.get(name);
       if (other === undefined) return [];

@@ -1,18 +1,20 @@
-/** Who decides what happens first, of all that can happen at the same time. */
+/** Scheduling strategies, which order the work that is due in the same epoch. */
 import { getOrMake } from "../../get-or-make.ts";
 import { Chance } from "./chance.ts";
 import type { Happening, Strategy } from "./scheduler.ts";
 
-/** In the order in which things came up. */
+/** Runs work first in, first out. */
 const inOrder: Strategy = Object.freeze({ pick: () => 0 });
 
-/** Any, with equal chance. */
+/** Picks uniformly at random. */
 function random(seed: number | string): Strategy {
   const chance = new Chance(seed, "schedule");
   return { pick: (choices) => chance.below(choices.length) };
 }
 
-/** Messages before devices: each acts on as much as it can have heard. */
+/**
+ * Delivers messages before other work, so that each device acts on as much information as possible.
+ */
 function messagesFirst(seed: number | string): Strategy {
   const chance = new Chance(seed, "schedule");
   return {
@@ -25,15 +27,17 @@ function messagesFirst(seed: number | string): Strategy {
   };
 }
 
-/** So many a run has, about. */
+/**
+ * The approximate number of scheduling choices in a run, over which the priority changes are
+ * spread.
+ */
 const CHOICES = 100;
 
 /**
- * Each actor has a priority, and the highest goes on, but for a few places where it falls behind all others:
- * finds a bug that takes `depth` orderings with a chance that can be told (Burckhardt and others, "A
- * randomized scheduler with probabilistic guarantees of finding bugs", 2010).
- *
- * @param depth how many orderings it takes, 1 or more
+ * Probabilistic concurrency testing (PCT). The actor with the highest random priority runs, and at
+ * `depth - 1` random points it drops below all others (Burckhardt and others, "A randomized
+ * scheduler with probabilistic guarantees of finding bugs", 2010).
+ * @param depth the number of ordering constraints that a bug needs, at least 1
  */
 function byPriority(seed: number | string, depth: number): Strategy {
   const chance = new Chance(seed, "schedule");
@@ -68,7 +72,7 @@ export const strategyNames = [
 
 export type StrategyName = (typeof strategyNames)[number];
 
-/** Each strategy for a seed. */
+/** The built-in scheduling strategies by name, each as a function of a seed. */
 export const strategies: Readonly<Record<StrategyName, (seed: number | string) => Strategy>> =
   Object.freeze({
     "in-order": () => inOrder,
@@ -78,7 +82,7 @@ export const strategies: Readonly<Record<StrategyName, (seed: number | string) =
     "priority-3": (seed) => byPriority(seed, 3),
   });
 
-/** Follows the strategy and writes down what it decides. */
+/** Wraps a strategy so that it appends each of its picks to `decisions`. */
 export function recorded(strategy: Strategy, decisions: number[]): Strategy {
   return {
     pick: (choices) => {
@@ -89,7 +93,10 @@ export function recorded(strategy: Strategy, decisions: number[]): Strategy {
   };
 }
 
-/** Decides as it was decided before; the first where nothing is written, or what was picked is not there. */
+/**
+ * Returns a strategy that replays recorded picks. It takes the first choice if a pick is missing or
+ * out of range.
+ */
 export function replayed(decisions: readonly number[]): Strategy {
   let step = 0;
   return {

@@ -1,4 +1,6 @@
-/** Ends a simulated stream, which nothing else might. */
+/**
+ * Cancels a simulated stream after a number of iterations, because it might otherwise run for ever.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -25,14 +27,17 @@ interface CutContext {
 
 const CUT = "the simulator ends a stream";
 
-/** Default iterations of a stream without an exit, and of one that has the chance to end by itself. */
+/**
+ * The default iteration limits: `ENDLESS` for a stream without an exit, and `WITH_EXIT` for one
+ * that can end by itself.
+ */
 const ENDLESS = 20;
 const WITH_EXIT = 1000;
 
 export function withStreamsCut(role: Role, iterations: number | undefined): Role {
   const end = new AbortController();
   const { time, ledger } = role;
-  // An epoch later, so that receivers can finish those iterations.
+  // Cancel one epoch later, so that receivers can finish the iterations already sent.
   const cancel = (reason: string): Promise<void> => {
     const cut = new Promise<void>(
       (resolve) => void time.at(time.epoch() + 1, () => resolve(end.abort(reason)), "work"),
@@ -44,19 +49,22 @@ export function withStreamsCut(role: Role, iterations: number | undefined): Role
   return { ...role, script, signal: anySignal([role.signal, end.signal]) };
 }
 
-/** Whether the role ended only because the simulator ended its stream. */
+/** Checks whether a role failed only because the simulator cancelled its stream. */
 export function isStreamCut({ reason, detail }: ProtocolError): boolean {
   return reason === "Cancelled" && detail?.startsWith(CUT) === true;
 }
 
-/** The script with a step that calls `cancel` once a stream has run `iterations` times in a row. */
+/**
+ * Adds a step to each stream that calls `cancel` once the stream has run `iterations` times in a
+ * row.
+ */
 function cutAfter(script: Script, options: CutOptions): Script {
   const { iterations, cancel, ledger } = options;
   const endless = endlessLoops(script);
   const loops = allNodes(script.steps).filter((node) => node.instruction === "Loop");
   const streams = streamsIn(script.steps);
   const counts = new Map<string, number>();
-  /** A stream inside this loop begins again. */
+  /** Returns a step that resets the iteration counts of the streams nested in a repeating loop. */
   const resetter = (label: string, inner: readonly string[]): ScriptNode => {
     const action = ({ session }: CutContext): void => {
       for (const stream of inner) counts.delete(keyOf(session, stream));
@@ -71,7 +79,8 @@ function cutAfter(script: Script, options: CutOptions): Script {
     const action = (context: CutContext): Promise<void> | undefined => {
       const { segment } = sessionOn(ledger, context.session) ?? {};
       const key = keyOf(context.session, label);
-      // After a restart, a role replays only its current segment.
+      // After a restart, a role replays only its current segment, so count from that segment's
+      // start.
       const count = (counts.get(key) ?? (segment?.index ?? 0) * length) + 1;
       counts.set(key, count);
       // Simulated time passes only for an action that has read its signal.

@@ -1,6 +1,6 @@
 /**
- * The device that cheats: it signs what it likes with its own keys, and chooses who hears it. It validates nothing.
- * If its own action fails for lack of input, it reuses an honest payload from another session.
+ * The powers of a Byzantine device in an attack: it signs arbitrary events with its own keys, and
+ * chooses which devices receive them.
  */
 import type { Device } from "../../event/device.ts";
 import { signEvent } from "../../event/envelope.ts";
@@ -10,12 +10,12 @@ import type { MemoryLedger } from "../../ledger/memory.ts";
 import type { SimulatedDevice } from "../world/device.ts";
 import type { Simulation } from "../world/simulation.ts";
 
-export class Liar {
+export class ByzantineDevice {
   readonly device: Device;
   readonly session: Session;
-  /** Ids of all other devices. */
+  /** The ids of all other devices. */
   readonly others: readonly string[];
-  /** Those of them that play in the session. */
+  /** The ids of the other devices that take part in the session. */
   readonly peers: readonly string[];
   readonly #world: Simulation;
 
@@ -32,12 +32,12 @@ export class Liar {
     return this.#world.device(this.device.id).ledger;
   }
 
-  /** The device's latest event of the step. */
+  /** Returns this device's latest event for the step. */
   latest(step: string): SignedEvent | undefined {
     return this.ledger.events({ session: this.session.id, step, authors: [this.device.id] }).at(-1);
   }
 
-  /** Signs an event on top of what the device has seen, past everything that keeps an honest one in order. */
+  /** Signs an event on top of the device's ledger heads, bypassing the runtime's checks. */
   sign(fields: Pick<EventBody, "step" | "type" | "payload"> & Partial<EventBody>): SignedEvent {
     const { device, session, ledger } = this;
     const author = fields.author ?? device.id;
@@ -56,23 +56,29 @@ export class Liar {
     return signEvent(body, device.signing.secretKey);
   }
 
-  /** Writes an event of the device's own; everybody will hear of it. */
-  write(fields: Parameters<Liar["sign"]>[0]): void {
+  /** Signs an event and appends it to the device's ledger, which replicates it to all peers. */
+  write(fields: Parameters<ByzantineDevice["sign"]>[0]): void {
     this.ledger.append(this.sign(fields).bytes);
   }
 
-  /** Brings the event to these devices, whatever the device's own ledger thinks of it. */
+  /**
+   * Appends the event directly to the given devices' ledgers, even if the sender's own ledger would
+   * reject it.
+   */
   tell({ bytes }: SignedEvent, devices: readonly string[]): void {
     for (const id of devices) this.#world.device(id).ledger.append(bytes);
   }
 
-  /** From now on, these devices hear nothing from this one. */
+  /** Drops all further messages from this device to the given devices. */
   hush(devices: readonly string[]): void {
     this.#world.network.cut([this.device.id], devices);
   }
 }
 
-/** Who hears the second of two stories: half of those who play, or the only one. */
+/**
+ * Returns the peers that receive the second version of an equivocation: half of them, or the only
+ * one.
+ */
 export function secondHalf(peers: readonly string[]): readonly string[] {
   return peers.slice(Math.floor(peers.length / 2));
 }
