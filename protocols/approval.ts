@@ -1,4 +1,7 @@
-/** How a device's policy is asked, and what becomes of the device where it says no. */
+/**
+ * Helpers for actions that ask a device's policy for approval, and that leave the session if it
+ * declines.
+ */
 import { ProtocolError } from "../dsl/index.ts";
 import type { Verdict } from "../dsl/index.ts";
 
@@ -8,7 +11,10 @@ export interface Asking {
   readonly signal: AbortSignal;
 }
 
-/** Reads the action's signal only if the policy does: an action that has read it counts as waiting for a person. */
+/**
+ * Wraps an action's context for a policy, so that `signal` is read only if the policy reads it. An
+ * action that has read its signal counts as waiting for a person.
+ */
 export function askingIn(context: Asking): Asking {
   return {
     get signal() {
@@ -18,10 +24,10 @@ export function askingIn(context: Asking): Asking {
 }
 
 /**
- * Goes on where the device's policy approves. Otherwise the device leaves the session, and the others go on.
- *
- * @param what it was asked about, in a few words
- * @throws ProtocolError `Rejected` where it does not approve
+ * Throws unless the policy's verdict is an approval. The error takes this device out of the
+ * session, and the other devices continue.
+ * @param what the subject of the approval, in a few words for the error message
+ * @throws ProtocolError `Rejected` if the policy declined
  */
 export function requireApproval(verdict: Verdict, device: string, what: string): void {
   if (verdict.accepted) return;

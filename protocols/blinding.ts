@@ -1,4 +1,7 @@
-/** Elements that a device blinds before the ledger shows them: so nobody reads there what shares of a key are used on. */
+/**
+ * Blinds a group element before it is published, so that ledger readers cannot tell which input the
+ * key shares are applied to.
+ */
 import type { ActionContext } from "../dsl/index.ts";
 import { proveFactor, provesFactor } from "../runtime/crypto/factor-proof.ts";
 import { labelled } from "../runtime/crypto/hash.ts";
@@ -6,21 +9,24 @@ import { scalarFrom, times } from "../runtime/crypto/ristretto.ts";
 
 export interface Blinded {
   readonly element: Uint8Array;
-  /** That it is a certain element, for those who know which, and the mask. */
+  /** Proof that `element` blinds a particular input. Verifying it takes that input and the mask. */
   readonly proof: Uint8Array;
 }
 
 type Context = ActionContext<unknown, unknown>;
 
-/** The scalar that this device blinds with. It never leaves, and each role has another. */
+/**
+ * Returns this role's secret blinding scalar. It never leaves the device, and differs between
+ * roles.
+ */
 export function ownBlind({ entropy }: Pick<Context, "entropy">): bigint {
   return scalarFrom(entropy("blind")(64));
 }
 
 /**
- * Blinds an element, and proves that it is that.
- *
- * @param mask random: without it nobody can check the proof, nor a guess by it
+ * Blinds an element, and proves that the result is a multiple of that element.
+ * @param mask a random secret needed to verify the proof, so that outsiders cannot use the proof to
+ * test guesses
  */
 export function blind(
   element: Uint8Array,
@@ -34,7 +40,7 @@ export function blind(
   return { element: product, proof: proveFactor(factor, statement, entropy("blind proof")) };
 }
 
-/** Whether it is this element that `author` has blinded in the session. */
+/** Verifies the proof that `author` blinded `element` in this session. */
 export function isBlinded(
   { element: product, proof }: Blinded,
   element: Uint8Array,

@@ -1,6 +1,6 @@
 /**
- * How often a device uses its share of a key for the same one: an application, another account. Whoever has got hold of
- * a device that may ask learns so much in that time, and no more.
+ * Limits how often a device uses its key share for one application or peer account. This bounds
+ * what an attacker can obtain through a stolen device that is allowed to make requests.
  */
 import { accepted, rejected } from "../dsl/index.ts";
 import type { Verdict } from "../dsl/index.ts";
@@ -12,15 +12,20 @@ import { oneByOne } from "../runtime/event/one-by-one.ts";
 import { integer, list, record, text } from "../runtime/schema.ts";
 
 export interface BudgetOptions {
-  /** So often ... */
+  /** The maximum number of sessions per window. */
   readonly times: number;
-  /** ... in so many epochs. */
+  /** The length of the sliding window, in epochs. */
   readonly epochs: number;
-  /** Keeps what was spent: `erasable` of a key store, so that a restart does not fill it up again. */
+  /**
+   * Persists the usage, so that a restart does not reset the budget. Pass a key store's `erasable`.
+   */
   readonly store: Pick<ErasableSecrets, "load" | "save">;
 }
 
-/** What a policy is shown of a session, and whom it is to pay for. */
+/**
+ * One use of a budget: the application or account to charge (`on`), the session, and the current
+ * epoch.
+ */
 export interface Spending {
   readonly on: string;
   readonly session: string;
@@ -40,16 +45,19 @@ const damaged = {
 
 export class Budget {
   readonly #options: BudgetOptions;
-  /** Two sessions at once do not both spend what is left. */
-  readonly #inTurn = oneByOne();
+  /** Serialises spending, so that two concurrent sessions cannot both take the last unit. */
+  readonly #serially = oneByOne();
 
   constructor(options: BudgetOptions) {
     this.#options = options;
   }
 
-  /** Spends one, if any is left, and keeps that before it answers. A session pays once, however often it asks. */
+  /**
+   * Spends one unit if any is left, and stores that before it resolves. Repeated calls for one
+   * session are charged once.
+   */
   spend(spending: Spending): Promise<Verdict> {
-    return this.#inTurn(() => this.#spend(spending));
+    return this.#serially(() => this.#spend(spending));
   }
 
   async #spend({ on, session, epoch }: Spending): Promise<Verdict> {

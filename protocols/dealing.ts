@@ -1,7 +1,9 @@
 /**
- * Dealing shares so that everybody can judge a complaint. Each member makes a key for each dealer, for one session. What
- * is dealt stands sealed on the ledger; a member whose share is none shows the key to it, by which all open that one
- * share and nothing else. So whoever lies is known, and no honest member gives anything away.
+ * Verifiable secret sharing with public complaints, used by key generation and resharing. Each
+ * member generates one encryption key per dealer and session, and the dealers publish encrypted
+ * shares on the ledger. A member with an invalid share reveals its decryption key for that dealer,
+ * which opens that one share and nothing else. Everyone can then tell whether the dealer or the
+ * member cheated, and no honest party loses a secret.
  */
 import { ProtocolError, accepted, rejected } from "../dsl/index.ts";
 import type { Awaitable } from "../dsl/model/action.ts";
@@ -20,38 +22,44 @@ import { bytes, deviceId, list, record } from "../runtime/schema.ts";
 import { memberNumber } from "./shared-key.ts";
 import type { KeyShare, PublicPackage } from "./shared-key.ts";
 
-const most = 64;
+const MAX_MEMBERS = 64;
 const info = "aura/dealing/v1";
 
-/** Keys for this session: one a dealer, in their order. */
-export const dealingKeys = list(bytes(SEALING_KEY_BYTES), { max: most });
+/** A member's public encryption keys for one session: one per dealer, in the dealers' order. */
+export const dealingKeys = list(bytes(SEALING_KEY_BYTES), { max: MAX_MEMBERS });
 
-/** What a dealer shows to everybody. */
+/** A dealer's published commitments and encrypted shares. */
 export interface Dealing {
-  /** The coefficients of its polynomial times the base element, the secret's first. */
+  /**
+   * Feldman commitments: each coefficient of the polynomial times the base element, starting with
+   * the secret.
+   */
   readonly coefficients: readonly Uint8Array[];
-  /** The members' shares in their order, each sealed to its member. */
+  /** One share per member, in the members' order, each encrypted to its member. */
   readonly shares: readonly Uint8Array[];
 }
 
-export const elements = list(bytes(32), { max: most });
+export const elements = list(bytes(32), { max: MAX_MEMBERS });
 
-export const sealedShares = list(bytes({ max: 1200 }), { max: most });
+export const sealedShares = list(bytes({ max: 1200 }), { max: MAX_MEMBERS });
 
-/** That a dealer dealt its author no share. */
+/** A member's accusation that a dealer sent it an invalid share. */
 export interface Complaint {
   readonly dealer: string;
-  /** Opens what was dealt. */
+  /** The member's secret key for this dealer, with which anyone can decrypt the disputed share. */
   readonly key: Uint8Array;
 }
 
-/** What a member made of all that it was dealt: its share; or no bytes of one, and why. */
+/**
+ * A member's new key share. If any dealer sent an invalid share, `secret` is empty and `complaints`
+ * names those dealers.
+ */
 export interface MadeShare extends KeyShare {
   readonly complaints: readonly Complaint[];
 }
 
 export const complaints = list(record<Complaint>({ dealer: deviceId, key: bytes(32) }), {
-  max: most,
+  max: MAX_MEMBERS,
 });
 
 interface Self {
@@ -60,17 +68,20 @@ interface Self {
   readonly entropy: (purpose: string, ...bound: readonly Uint8Array[]) => RandomBytes;
 }
 
-/** This member's keys for the dealers. The same again after a restart, and erased with the session. */
+/**
+ * Returns this member's public encryption key for each dealer. The keys derive from the session's
+ * randomness, so they survive a restart and are erased with the session.
+ */
 export async function keysFor(dealers: readonly string[], self: Self): Promise<Uint8Array[]> {
   return Promise.all(dealers.map((dealer) => sealingKeyOf(secretFor(dealer, self))));
 }
 
-/** The secret of the key for a dealer. */
+/** Derives this member's secret decryption key for one dealer. */
 export function secretFor(dealer: string, { entropy }: Pick<Self, "entropy">): Uint8Array {
   return entropy("dealing key", utf8ToBytes(dealer))(32);
 }
 
-/** Whether a member made a key for each dealer. */
+/** Checks that a member published one encryption key per dealer. */
 export function makesKeysFor(
   dealers: readonly string[],
   { keys }: { readonly keys: readonly Uint8Array[] },
@@ -80,17 +91,17 @@ export function makesKeysFor(
     : rejected("BadKeys", "its author has not made a key for each dealer");
 }
 
-/** The keys that each member made for the dealers, in their order. */
-type Made = Collected<{ readonly keys: readonly Uint8Array[] }>;
+/** Each member's published encryption keys, in the dealers' order. */
+type PublishedKeys = Collected<{ readonly keys: readonly Uint8Array[] }>;
 
 interface Receiver {
   readonly id: string;
   readonly key: Uint8Array;
 }
 
-/** The members with the keys that they made for one dealer, the `index`th. */
+/** Returns each member with the encryption key that it published for the dealer at `index`. */
 export function keysFrom(
-  made: Made,
+  made: PublishedKeys,
   members: readonly string[],
   index: number,
 ): readonly Receiver[] {
@@ -98,7 +109,10 @@ export function keysFrom(
   return members.map((id) => ({ id, key: keys.get(id) ?? new Uint8Array() }));
 }
 
-/** Deals each member its share, sealed by the key that it made for this dealer. */
+/**
+ * Evaluates the polynomial for each member, and encrypts each share to the key that the member
+ * published for this dealer.
+ */
 export async function dealTo(
   members: readonly Receiver[],
   polynomial: Polynomial,
@@ -107,20 +121,24 @@ export async function dealTo(
   const sealed = members.map(({ id, key: recipient }, index) => {
     const plaintext = shareAt(polynomial, index + 1);
     const aad = aadOf({ session, dealer: self, member: id });
-    // Never the same randomness for another share or key.
+    // Bind the encryption randomness to the share and the recipient's key, so that it is never
+    // reused for another pair.
     const fresh = entropy("dealing", aad, recipient, plaintext)(64);
-    return seal({ recipient, info, aad, plaintext, entropy: fresh }).catch(nothingFor);
+    return seal({ recipient, info, aad, plaintext, entropy: fresh }).catch(emptyIfKeyInvalid);
   });
   return { coefficients: commitmentsTo(polynomial), shares: await Promise.all(sealed) };
 }
 
-/** A member whose key is none gets no share, and cannot complain: it could not show what opens it. */
-function nothingFor(error: unknown): Uint8Array {
+/**
+ * Substitutes an empty share if a member's public key is invalid. That member cannot complain,
+ * because it has no matching secret key to reveal.
+ */
+function emptyIfKeyInvalid(error: unknown): Uint8Array {
   if (error instanceof ProtocolError && error.code === "NotAdmitted") return new Uint8Array();
   throw error;
 }
 
-/** Whether it deals each member a share, `threshold` of which give the secret. */
+/** Checks a dealing's shape: `threshold` valid commitments, and one share per member. */
 export function dealsTo(
   members: readonly string[],
   threshold: number,
@@ -133,28 +151,30 @@ export function dealsTo(
   );
 }
 
-interface Place {
+interface ShareSlot {
   readonly session: string;
   readonly dealer: string;
   readonly member: string;
 }
 
-function aadOf({ session, dealer, member }: Place): Uint8Array {
+function aadOf({ session, dealer, member }: ShareSlot): Uint8Array {
   return labelled("aura/dealing/place/v1", session, dealer, member);
 }
 
 interface Receiving extends Self {
-  /** Keeps the share, before the others hear that this member has one: it cannot be made a second time. */
+  /**
+   * Stores the share before the member confirms it to the others, because it cannot be recomputed
+   * after the session.
+   */
   readonly device: { readonly save: (share: KeyShare) => Awaitable<void> };
 }
 
 /**
- * Adds up what the dealers dealt this member: its share of the key, which stays here. What is no share is for all to
- * judge, and then the member has none.
- *
- * @param weightOf what a dealer's part counts for
+ * Decrypts and verifies this member's part of each dealing, sums the parts into its key share, and
+ * stores that. If any part is invalid, returns complaints instead of a share.
+ * @param weightOf the factor for a dealer's part: its Lagrange coefficient in a resharing
  */
-export async function addUp(
+export async function combineShares(
   dealt: Collected<Dealing>,
   publicPackage: PublicPackage,
   context: Receiving,
@@ -183,21 +203,24 @@ export async function addUp(
   return { ...share, complaints: [] };
 }
 
-/** A dealing, as all of its session know it. */
-interface Known {
+/** The public record of a session's dealings, from which any device can judge a complaint. */
+interface Transcript {
   readonly session: string;
   readonly dealers: readonly string[];
-  /** In the order of their shares. */
+  /** The members' ids, in the order of their shares. */
   readonly members: readonly string[];
-  readonly made: Made;
+  readonly made: PublishedKeys;
   readonly dealt: Collected<Dealing>;
 }
 
-/** Whether a member's complaints hold: it shows the keys that it had made for the dealers, and they open no share. */
-export async function judge(
+/**
+ * Verifies a member's complaints. Each revealed key must match the one that it published for that
+ * dealer, and must not decrypt a valid share.
+ */
+export async function verifyComplaints(
   complaining: readonly Complaint[],
   member: string,
-  { session, dealers, members, made, dealt }: Known,
+  { session, dealers, members, made, dealt }: Transcript,
 ): Promise<Verdict> {
   for (const { dealer, key } of complaining) {
     const [own] = keysFrom(made, [member], dealers.indexOf(dealer));
@@ -213,9 +236,9 @@ export async function judge(
 }
 
 /**
- * Ends the session where a member has shown that it was dealt no share.
- *
- * @throws ProtocolError `Rejected`, which blames the dealers, with what they dealt and the key that opens it
+ * Fails the session if any member has a verified complaint.
+ * @throws ProtocolError `Rejected`, which blames the dealers and cites each dealing and complaint
+ * as evidence
  */
 export function requireNoComplaint(
   dealt: Collected<Dealing>,
@@ -242,7 +265,7 @@ async function openShare(
   { coefficients, shares }: Dealing,
   number: number,
   key: Uint8Array,
-  place: Place,
+  place: ShareSlot,
 ): Promise<Uint8Array | undefined> {
   const sealed = shares[number - 1] ?? new Uint8Array();
   try {

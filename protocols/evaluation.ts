@@ -1,7 +1,8 @@
 /**
- * What the shares of a key make of an element: any quorum of them together, the element times the key that no device
- * has. Each share proves what it makes, and can prove nothing else: so every quorum comes to the same, and nobody can
- * steer it. The proofs are those of RFC 9497, section 2.2.
+ * Threshold evaluation of a group element, used by key derivation and linking. Each holder
+ * multiplies the element by its share, and any quorum of results combines to the element times the
+ * secret key. Each result carries a proof (RFC 9497, section 2.2), so every quorum gets the same
+ * value and no holder can bias it.
  */
 import { ProtocolError } from "../dsl/index.ts";
 import type { RandomBytes } from "../dsl/index.ts";
@@ -11,7 +12,7 @@ import { weightIn } from "../runtime/crypto/secret-sharing.ts";
 import { blindEvaluate, verifyProof } from "../runtime/crypto/voprf.ts";
 import type { Evaluation } from "../runtime/crypto/voprf.ts";
 
-/** An element with the number of the share that made it. */
+/** One holder's evaluation of an element, with the number of its share. */
 export interface PartialValue {
   /** The share's number, from 1. */
   readonly identifier: number;
@@ -19,12 +20,11 @@ export interface PartialValue {
 }
 
 /**
- * Evaluates one share of the key, and proves it.
+ * Multiplies each blinded element by a key share, and proves the results.
  *
- * The proof is a Schnorr proof: one nonce used for two different challenges gives the share away.
- * So the nonce is not read from `random` but hashed from it together with the share and the
- * elements: even a stream that is replayed gives another nonce for others.
- *
+ * Reusing the nonce of a Schnorr proof for another challenge reveals the share. The nonce is
+ * therefore hashed from `random`, the share and the elements, so that even replayed randomness
+ * gives a different nonce for different elements.
  * @param verifyingShare the share times the base element
  * @param blinded the elements to evaluate: canonical, and none the identity
  */
@@ -40,8 +40,8 @@ export function evaluate(
 }
 
 /**
- * Whether each element is a blinded one times the share behind `verifyingShare`. Malformed bytes
- * and the identity are not.
+ * Verifies that each element is the corresponding blinded element times the share behind
+ * `verifyingShare`. Returns `false` for malformed bytes and the identity.
  */
 export function verifyEvaluation(
   verifyingShare: Uint8Array,
@@ -52,12 +52,12 @@ export function verifyEvaluation(
 }
 
 /**
- * Joins what a quorum made of one blinded element, each verified before, and takes the blinding off.
- *
- * @param values of distinct shares; the `threshold` lowest-numbered are used
- * @param blind the scalar that the element was multiplied with before
- * @returns the element times the key: the same for every quorum, and as secret as what is derived from it
- * @throws ProtocolError `InvalidInput` for fewer than `threshold`, or for a share that comes twice
+ * Interpolates a quorum's verified evaluations of one blinded element, and unblinds the result.
+ * @param values evaluations by distinct shares; the `threshold` lowest-numbered are used
+ * @param blind the scalar with which the element was blinded
+ * @returns the element times the secret key. It is the same for every quorum, and must be kept
+ * secret
+ * @throws ProtocolError `InvalidInput` for fewer than `threshold` values, or a duplicate share
  */
 export function combine(
   values: readonly PartialValue[],
@@ -82,7 +82,10 @@ export function combine(
   });
 }
 
-/** Scaled by this, the Lagrange coefficients of a small quorum are small integers, which are fast to multiply by. */
+/**
+ * Returns a common denominator of the Lagrange coefficients. Scaled by it, those of a small quorum
+ * are small integers, which are fast to multiply by.
+ */
 function commonDenominator(identifiers: readonly number[]): bigint {
   return identifiers
     .flatMap((one, at) => identifiers.slice(0, at).map((other) => BigInt(one - other)))

@@ -1,4 +1,6 @@
-/** The protocols: each a choreography, its events, and the local scripts of its roles. */
+/**
+ * The built-in protocols. Each has a choreography, its events, and the local scripts of its roles.
+ */
 export type { ShownVote, ShownVotes, VotingDevice } from "./ballot/shown-vote.ts";
 export { Budget } from "./budget.ts";
 export type { BudgetOptions, Spending } from "./budget.ts";

@@ -1,6 +1,7 @@
 /**
- * A device's shares of its account's keys. A new share is kept beside the old one, until the account's constitution
- * names the package that it belongs to: then the old one is erased, and a quorum of finders of old phones has nothing.
+ * Stores a device's shares of its account's keys. A new share is stored beside the old one until
+ * the constitution names the new package. The old share is then erased, so that discarded devices
+ * cannot add up to a threshold.
  */
 import { equalBytes, toHex } from "../runtime/crypto/hash.ts";
 import { ProtocolError } from "../dsl/index.ts";
@@ -22,17 +23,17 @@ const damaged = {
 
 type WithKeys = Pick<Constitution, "keys" | "previous">;
 
-/** Which keys the account has and had: `ledger.state`. */
+/** The account's current and past constitutions, which list its keys. Pass `ledger.state`. */
 export interface KeyHistory {
   readonly constitution: WithKeys;
   past(hash: string): WithKeys | undefined;
 }
 
-/** One for a device, for as long as the process lives. */
+/** The store of a device's key shares. Create one instance per device and process. */
 export class KeptShares {
   readonly #secrets: ErasableSecrets;
-  /** Two sessions that end at once do not lose each other's shares. */
-  readonly #inTurn = oneByOne();
+  /** Serialises writes, so that concurrent sessions do not overwrite each other's shares. */
+  readonly #serially = oneByOne();
   /** The account as last given to `erasePast`. */
   #account: KeyHistory | undefined;
 
@@ -42,34 +43,39 @@ export class KeptShares {
   }
 
   /**
-   * Keeps a share that a session has made: pass it as the session's `save`.
-   *
-   * @throws ProtocolError `Storage` where there is no space for more: those that are kept stay
+   * Stores a share that a session has produced. Pass this method as the session's `save`.
+   * @throws ProtocolError `Storage` if the store is full; the existing shares are kept
    */
   save(share: KeyShare): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       const hash = packageHash(share.publicPackage);
-      const mark = this.#returnMark(share);
+      const mark = this.#redealMarker(share);
       if (mark !== undefined) await this.#secrets.save(mark.name, mark.token);
       const kept = await this.#load();
       if (!kept.some((one) => isOf(one, hash))) await this.#write([...kept, share]);
     });
   }
 
-  /** This device's share of a package, whether or not the account goes by it. */
+  /**
+   * Returns this device's share of the package with this hash, whether or not the account has
+   * adopted that package.
+   */
   async of(hash: Uint8Array): Promise<KeyShare | undefined> {
     return (await this.#load()).find((share) => isOf(share, hash));
   }
 
-  /** The share that was saved last: a guardian's, or one that the account does not go by yet. */
+  /**
+   * Returns the most recently saved share of a key. Use it for packages that the constitution does
+   * not name: the guardians', or one not yet adopted.
+   */
   async latest(keyset: string): Promise<KeyShare | undefined> {
     return (await this.#load()).findLast(({ publicPackage }) => publicPackage.keyset === keyset);
   }
 
   /**
-   * This device's share of a key that the account has now; nothing where it has none.
-   *
-   * @throws ProtocolError `Storage` where what is kept is damaged
+   * Returns this device's share of the account's current package for a key, or `undefined` if it
+   * has none.
+   * @throws ProtocolError `Storage` if the stored shares are damaged
    */
   async present(keyset: string, account: KeyHistory): Promise<KeyShare | undefined> {
     const named = account.constitution.keys.find((key) => key.keyset === keyset);
@@ -79,16 +85,15 @@ export class KeptShares {
   }
 
   /**
-   * Erases the shares of packages that the account has left behind, of a key that this device has no part in any more,
-   * too. Call it whenever the account has changed.
-   *
-   * @returns those that are left
+   * Erases the shares of superseded packages, even if this device has no share of the new one. Call
+   * it whenever the constitution changes.
+   * @returns the remaining shares
    */
   erasePast(account: KeyHistory): Promise<readonly KeyShare[]> {
     this.#account = account;
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       const kept = await this.#load();
-      const isReturning = await Promise.all(kept.map((share) => this.#isReturning(share)));
+      const isReturning = await Promise.all(kept.map((share) => this.#isRedealt(share)));
       const present = new Set(account.constitution.keys.map(nameOf));
       const past = new Set(earlierKeys(account).map(nameOf));
       const all = kept.map((share) => {
@@ -98,7 +103,8 @@ export class KeptShares {
       });
       const isOver = ({ name, keyset }: (typeof all)[number], at: number): boolean =>
         past.has(name) ||
-        // A session gave it up: what was made later is what the account goes by.
+        // The share comes from an abandoned session: the account has adopted a package that was
+        // saved after it.
         all.slice(at).some((later) => later.keyset === keyset && present.has(later.name));
       const left = all.filter(
         (one, at) => present.has(one.name) || isReturning[at] === true || !isOver(one, at),
@@ -109,11 +115,12 @@ export class KeptShares {
   }
 
   /**
-   * Erases the shares of a key that were saved before one of this package: a guardian's, once all guardians have theirs.
-   * No constitution names what they hold.
+   * Erases a key's shares that were saved before the share of this package. A guardian calls it
+   * once all guardians have their new shares, because no constitution names the guardians'
+   * packages.
    */
   eraseBefore(hash: Uint8Array): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       const kept = await this.#load();
       const at = kept.findIndex((share) => isOf(share, hash));
       const keyset = kept[at]?.publicPackage.keyset;
@@ -129,16 +136,19 @@ export class KeptShares {
 
   /** Erases this device's share of a package. */
   erase(hash: Uint8Array): Promise<void> {
-    return this.#inTurn(async () =>
+    return this.#serially(async () =>
       this.#write((await this.#load()).filter((share) => !isOf(share, hash))),
     );
   }
 
   /**
-   * A 1-of-1 package depends only on the key and its holder, so one that the account has left behind can be dealt again.
-   * The mark keeps that share from being erased until the key next changes.
+   * Returns the marker that protects a re-dealt share from erasure until the key next changes. A
+   * 1-of-1 package depends only on the key and its holder, so a superseded one can be dealt again
+   * with the same hash.
    */
-  #returnMark(share: KeyShare): { readonly name: string; readonly token: Uint8Array } | undefined {
+  #redealMarker(
+    share: KeyShare,
+  ): { readonly name: string; readonly token: Uint8Array } | undefined {
     const { keyset, threshold } = share.publicPackage;
     const named = this.#account?.constitution.keys.find((key) => key.keyset === keyset);
     if (threshold > 1 || this.#account === undefined || named === undefined) return undefined;
@@ -151,8 +161,8 @@ export class KeptShares {
     return { name: `returning-${toHex(hash)}`, token: encode(named.token) };
   }
 
-  async #isReturning(share: KeyShare): Promise<boolean> {
-    const mark = this.#returnMark(share);
+  async #isRedealt(share: KeyShare): Promise<boolean> {
+    const mark = this.#redealMarker(share);
     const stored = mark && (await this.#secrets.load(mark.name));
     return mark !== undefined && stored !== undefined && equalBytes(stored, mark.token);
   }

@@ -1,4 +1,4 @@
-/** Results that one device computes once in a session, and that its roles share. */
+/** A per-session cache that the roles of one device share. */
 
 /** The part of an action's context that identifies the device's session. */
 export interface InSession {
@@ -7,11 +7,10 @@ export interface InSession {
 }
 
 /**
- * A lookup for a value that is made at its first use in a session. The value is held through the device's private
- * inputs, so no other device sees it, and it is released with them. It does not survive a restart: an action must give
- * the same answer without it.
- *
- * @param sessions how many of the latest sessions keep their value, if they share one object of inputs
+ * Returns a getter for a value that is created on first use in each session. The value is keyed
+ * weakly by the device's inputs object, so no other device sees it, and it is freed with the
+ * inputs. It does not survive a restart, so an action must give the same result without it.
+ * @param sessions how many of the latest sessions keep their value, if they share one inputs object
  */
 export function sessionMemo<Value>(
   make: () => Value,

@@ -1,6 +1,6 @@
 /**
- * A key that members share, as each of them holds it: its own share, with all that belongs to it. A session only
- * names the key that it is about, and every device compares that with what it holds itself.
+ * The types of a threshold key: its public package and a member's share. A session identifies its
+ * key by hash, and each device compares that hash with the package that it holds.
  */
 import { ProtocolError } from "../dsl/index.ts";
 import type { GroupKey } from "../runtime/account/constitution.ts";
@@ -8,13 +8,16 @@ import { equalBytes, labelled } from "../runtime/crypto/hash.ts";
 import { verifyingShareAt } from "../runtime/crypto/secret-sharing.ts";
 import { bytes, list, number, record, text } from "../runtime/schema.ts";
 
-/** What everyone may know of a shared key. */
+/**
+ * The public description of one sharing of a key: its holders, their public shares and the
+ * threshold.
+ */
 export type PublicPackage = {
-  /** Hex id of the account whose key it is. */
+  /** Hex id of the account that owns the key. */
   readonly account: string;
-  /** What the key is for: each key set of an account has a key of its own. */
+  /** The key's name within the account, such as `dkd` or `sig`. */
   readonly keyset: string;
-  /** How many members together can use the key. */
+  /** The number of shares needed to use the key. */
   readonly threshold: number;
   /** Device ids, in the order of their shares: the first is member 1. */
   readonly members: readonly string[];
@@ -26,14 +29,17 @@ export type PublicPackage = {
   readonly verifyingShares: readonly Uint8Array[];
 };
 
-/** What one member holds. No interface, as the public package: a key store takes it as it is. */
+/**
+ * One member's secret share, with the public package. Both are type aliases because a key store's
+ * value type does not accept interfaces.
+ */
 export type KeyShare = {
   /** A scalar, 32 bytes little endian. */
   readonly secret: Uint8Array;
   readonly publicPackage: PublicPackage;
 };
 
-/** By it a device checks what it has stored of a share. */
+/** The schema that validates a stored key share. */
 export const keyShare = record<KeyShare>({
   secret: bytes(32),
   publicPackage: record<PublicPackage>({
@@ -47,7 +53,7 @@ export const keyShare = record<KeyShare>({
   }),
 });
 
-/** The public package of a key with these commitments. */
+/** Builds a public package from the Feldman commitments of a sharing. */
 export function publicPackageOf(
   about: Pick<PublicPackage, "account" | "keyset" | "members">,
   commitments: readonly Uint8Array[],
@@ -59,7 +65,7 @@ export function publicPackageOf(
   return { account, keyset, threshold, members, groupKey, commitments, verifyingShares };
 }
 
-/** Names a public package: 32 bytes over everything in it. */
+/** Returns the 32-byte hash that identifies a public package. It covers every field. */
 export function packageHash(shared: PublicPackage): Uint8Array {
   const { account, keyset, threshold, members, groupKey } = shared;
   const { commitments, verifyingShares } = shared;
@@ -68,33 +74,35 @@ export function packageHash(shared: PublicPackage): Uint8Array {
   return labelled("aura/package/v1", account, keyset, counts, ...members, ...elements);
 }
 
-/** The number of a member's share, from 1; 0 for a device that has none. */
+/** Returns the number of a member's share, from 1, or 0 for a device that has none. */
 export function memberNumber({ members }: Pick<PublicPackage, "members">, device: string): number {
   return members.indexOf(device) + 1;
 }
 
-/** A member's share times the base element; no bytes for a device that has none. */
+/**
+ * Returns a member's share times the base element, or an empty array for a device that has none.
+ */
 export function verifyingShareOf(shared: PublicPackage, device: string): Uint8Array {
   return shared.verifyingShares[memberNumber(shared, device) - 1] ?? new Uint8Array();
 }
 
-/** Which key a session is about. */
+/** The session parameters that identify a threshold key. */
 export interface AboutKey {
-  /** {@link packageHash} of its public package. */
+  /** The {@link packageHash} of the key's public package. */
   readonly packageHash: Uint8Array;
-  /** How many members it takes, for the language to count. */
+  /** The key's threshold, repeated here so that a step can use it as `atLeast`. */
   readonly threshold: number;
 }
 
-/** The parameters by which a session names a key. */
+/** Returns the session parameters that identify a key. */
 export function aboutKey(shared: PublicPackage): AboutKey {
   return { packageHash: packageHash(shared), threshold: shared.threshold };
 }
 
 /**
- * What the account's constitution says of the key, for `AccountKeeper.change({ keys })`.
- *
- * @param token of the operation lock under which the package was made; 0 for the first, made without one
+ * Returns the constitution's entry for a package, to pass to `AccountKeeper.change({ keys })`.
+ * @param token the fencing token of the lock under which the package was made; 0 for the first
+ * package, which needs no lock
  */
 export function groupKeyOf(shared: PublicPackage, token: number): GroupKey {
   const { keyset, groupKey, threshold } = shared;
@@ -108,9 +116,10 @@ interface Holding {
 }
 
 /**
- * The key that this device holds, where the session is about that very one.
- *
- * @throws ProtocolError `InvalidInput`, which blames nobody: this device may be the one that is behind
+ * Returns this device's key share, after checking that it belongs to the package that the session
+ * names.
+ * @throws ProtocolError `InvalidInput` on a mismatch. It blames nobody, because this device may be
+ * the one that is behind
  */
 export function heldKey({ self, params, device }: Holding): KeyShare {
   const { key } = device;

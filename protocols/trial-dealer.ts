@@ -1,6 +1,6 @@
 /**
- * Keys for trials, from a dealer who knows the whole key: so never for anyone's own devices. Real keys
- * are made by genesis, where nobody knows them.
+ * Generates threshold keys for simulations with a trusted dealer, which knows the whole key. Never
+ * use them on real devices: `genesis` generates keys that nobody knows.
  */
 import type { RandomBytes } from "../dsl/index.ts";
 import { commitmentsTo, drawPolynomial, shareAt } from "../runtime/crypto/secret-sharing.ts";
@@ -9,11 +9,11 @@ import type { KeyShare, PublicPackage } from "./shared-key.ts";
 
 export interface TrialKey {
   readonly publicPackage: PublicPackage;
-  /** What a member holds. */
+  /** Returns a member's share. */
   readonly shareOf: (member: string) => KeyShare;
 }
 
-/** A key that any `threshold` of the members, by device id, use together. */
+/** Deals a key that any `threshold` of the members can use. The members are given as device ids. */
 export function dealTrialKey(
   about: Pick<PublicPackage, "account" | "members" | "threshold"> & { readonly keyset?: string },
   random: RandomBytes,

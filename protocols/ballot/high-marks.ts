@@ -12,7 +12,11 @@ import { integer, list, oneOf, record, text } from "../../runtime/schema.ts";
 
 export type SkipKind = "counters" | "locks";
 
-/** A counter's holds several of the largest ranges. A lock's is one that voters of version 0.2 follow. */
+/**
+ * The number of values or tokens that one skip passes over. For counters it covers several of the
+ * largest ranges. For locks it is small enough that voters of version 0.2 still vote for the next
+ * token.
+ */
 export const SKIP_SIZE: Readonly<Record<SkipKind, number>> = {
   counters: 10_000_000,
   locks: 500_000,
@@ -29,9 +33,9 @@ export interface Skip {
 }
 
 export interface HighMark {
-  /** The step of the counter's or lock's votes. */
+  /** The ledger step that holds the votes on the counter or lock. */
   readonly step: string;
-  /** The floor, less all skips. */
+  /** The counter's or lock's floor, minus the values passed over by skips. */
   readonly offset: number;
 }
 
@@ -67,7 +71,10 @@ export function kindOf(step: string): SkipKind {
   return step.startsWith("Counter.") ? "counters" : "locks";
 }
 
-/** The skips of one device, or of all. */
+/**
+ * Returns the number of skips and the highest recorded account age, for device `by` or else for all
+ * devices.
+ */
 export function skipsIn(ledger: Ledger, kind: SkipKind, by?: string): Pick<Skip, "count" | "age"> {
   const counts = new Map<string, number>();
   let age = 0;
@@ -85,7 +92,7 @@ export function skippedIn(ledger: Ledger, kind: SkipKind): number {
   return count * SKIP_SIZE[kind] + age;
 }
 
-/** The last value or token that must not be given out. */
+/** Returns the floor of a counter or lock. Only values or tokens above the floor may be issued. */
 export function floorOf(ledger: Ledger, step: string): number {
   const offset = keptNotes(ledger, markNotes)
     .flatMap(({ note }) => note.payload)

@@ -1,4 +1,7 @@
-/** Votes of the account in the session that is about them. */
+/**
+ * Carries account votes on a lock or counter inside the session that requested them, and checks
+ * them there.
+ */
 import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected, uncounted } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
@@ -12,13 +15,19 @@ import { bytes, list, record } from "../../runtime/schema.ts";
 import { votesAt } from "./places.ts";
 import type { Row } from "./places.ts";
 
-/** What each device brings to a session that votes. */
+/** A device's inputs to a session that votes on a lock or counter. */
 export interface VotingDevice {
-  /** Its `AccountKeeper`: one for all sessions, since rivals meet there. */
+  /**
+   * The device's `AccountKeeper`. Use the same instance in all sessions, because competing requests
+   * are tracked per keeper.
+   */
   readonly keeper: AccountKeeper;
 }
 
-/** A vote as its author shows it in a session, so that whoever counts it has it; empty where it votes for nobody. */
+/**
+ * A copy of a signed vote event, sent in the session so that receivers need not wait for
+ * replication. Empty if the voter abstains.
+ */
 export interface ShownVote {
   readonly vote: Uint8Array;
 }
@@ -27,12 +36,15 @@ const bytesOfVote = bytes({ max: 4096 });
 
 export const shownVote = record<ShownVote>({ vote: bytesOfVote });
 
-/** What the device says in the session of its vote. */
+/** Wraps this device's vote, or its abstention, as a session payload. */
 export function showVote(vote: SignedEvent | undefined): ShownVote {
   return { vote: vote?.bytes ?? new Uint8Array() };
 }
 
-/** Whether it is its author's vote for this. The ledger, which is given it, says whether it is a vote. */
+/**
+ * Accepts a vote if it is the sender's own and its payload equals `wanted`. The vote is appended to
+ * the ledger, which validates it.
+ */
 export function countsFor(
   { vote }: ShownVote,
   { device, author }: { readonly device: VotingDevice } & Authored,
@@ -40,29 +52,35 @@ export function countsFor(
 ): Verdict {
   if (vote.length === 0) return uncounted;
   const admission = device.keeper.ledger.append(vote);
-  // It may be under a constitution that is not known here yet.
+  // The vote may belong to a constitution that this device has not seen yet, so nobody is blamed.
   if (admission.status === "quarantined") return uncounted;
   const { event } = admission;
   if (event.author !== author) return rejected("NotItsVote", "it shows another device's vote");
   return show(event.payload) === show(wanted) ? accepted : uncounted;
 }
 
-/** The votes that decided on something: whoever has them knows it, too. */
+/**
+ * A quorum certificate: the signed votes that granted a lock or counter value, from which any
+ * receiver can verify the decision.
+ */
 export interface ShownVotes {
   readonly votes: readonly Uint8Array[];
 }
 
 export const shownVotes = record<ShownVotes>({ votes: list(bytesOfVote, { max: 64 }) });
 
-/** How many votes decide under a constitution. */
+/** Returns the number of votes that a decision needs under a constitution. */
 export type VotesNeeded = (constitution: Constitution) => number;
 
 export const byQuorum: VotesNeeded = ({ quorum }) => quorum;
 
-/** Two majorities have a device in common, but it may be a Byzantine one. */
+/** A simple majority. Two majorities have a device in common, but it may be a Byzantine one. */
 export const byMajority: VotesNeeded = ({ voters }) => Math.floor(voters.length / 2) + 1;
 
-/** Shows the votes that decided on this in a place of the row; none where they have not. */
+/**
+ * Returns the votes that decided `wanted` at one counter value or lock token, as a payload. The
+ * list is empty if there are too few.
+ */
 export function showVotes(
   ledger: Ledger,
   row: Row,
@@ -70,12 +88,15 @@ export function showVotes(
   wanted: object,
   needed: VotesNeeded = byQuorum,
 ): ShownVotes {
-  const votes = deciding(ledger, votesAt(ledger, row, place), wanted, needed);
+  const votes = decidingVotes(ledger, votesAt(ledger, row, place), wanted, needed);
   return { votes: votes.map(({ bytes: vote }) => vote) };
 }
 
-/** Those of the votes that decided on it; nothing where they have not. */
-export function deciding(
+/**
+ * Returns enough votes for `wanted`, all under one constitution, to decide it. Returns an empty
+ * list if there are too few.
+ */
+export function decidingVotes(
   { state }: Ledger,
   votes: readonly SignedEvent[],
   wanted: object,
@@ -95,7 +116,10 @@ export function deciding(
   return [];
 }
 
-/** Nobody says that it has what was not voted for. */
+/**
+ * Checks that the attached votes decide `wanted`, so that no device can claim a lock or value that
+ * it was not granted.
+ */
 export function decides(
   { votes }: ShownVotes,
   { keeper }: VotingDevice,
@@ -105,8 +129,9 @@ export function decides(
   const { ledger } = keeper;
   const admissions = votes.map((each) => ledger.append(each));
   const known = admissions.flatMap((each) => (each.status === "quarantined" ? [] : [each.event]));
-  if (deciding(ledger, known, wanted, needed).length > 0) return accepted;
-  // Some may be under a constitution that is not known here yet.
+  if (decidingVotes(ledger, known, wanted, needed).length > 0) return accepted;
+  // A quarantined vote may belong to a constitution that this device has not seen yet, so nobody is
+  // blamed.
   if (known.length < votes.length) return uncounted;
   return rejected("NotVotedFor", "too few have voted for its author");
 }

@@ -1,6 +1,7 @@
 /**
- * Counting on, for a relationship: a device gets the next value, or a range of them, and nobody else ever does. Of two at
- * once one gets them, and the other those that follow.
+ * Unique sequence numbers. A quorum of voters gives one device the next value of a counter, or a
+ * range of values, and never gives them to another. If two devices ask at once, one wins and the
+ * other retries with later values.
  */
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
 import type { VotingDevice } from "../ballot/shown-vote.ts";

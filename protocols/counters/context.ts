@@ -1,4 +1,4 @@
-/** What a session that counts works with. */
+/** The parameters, result and action contexts of the counter protocol. */
 import type { TurnContext } from "../../dsl/model/action.ts";
 import type { ActionContext } from "../../dsl/index.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -6,15 +6,18 @@ import type { VotingDevice } from "../ballot/shown-vote.ts";
 import { integer, optional, record, text } from "../../runtime/schema.ts";
 import type { ProposeCount } from "./events.ts";
 
-/** What is agreed on when a device counts on. */
+/** The public parameters of a session that reserves counter values. */
 export interface CountParams {
-  /** Hex id of what is counted. */
+  /** The counter's id, in hex. */
   readonly relationship: string;
-  /** A range, and for how many epochs its values may be used; absent for the next value alone, for good. */
+  /**
+   * Reserves `size` consecutive values that expire after `epochs`. Omit it to reserve one value
+   * that never expires.
+   */
   readonly range?: { readonly size: number; readonly epochs: number } | undefined;
-  /** How many of the account's devices decide. */
+  /** The number of votes needed: `ledger.state.constitution.quorum`. */
   readonly quorum: number;
-  /** How often the device asks, before it gives up. */
+  /** The maximum number of proposals before the requester aborts. */
   readonly tries: number;
 }
 
@@ -42,8 +45,8 @@ export interface CountedValues {
   readonly first: number;
   /** The number of values. */
   readonly size: number;
-  /** Id of the device that reserved them. */
+  /** Id of the device that reserved the values. */
   readonly device: string;
-  /** The epoch from which they may no longer be used. Absent if they do not expire. */
+  /** The epoch from which the values may no longer be used. Absent if they do not expire. */
   readonly expires?: number;
 }

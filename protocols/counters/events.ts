@@ -1,11 +1,14 @@
-/** The ledger events of a session that counts. What counts of it stands in the account's own session. */
+/**
+ * The events of the counter protocol. The votes that change a counter are account events, which
+ * these events only carry.
+ */
 import { event } from "../../dsl/index.ts";
 import { abortPayload, integer, nothing, record } from "../../runtime/schema.ts";
 import { shownVote, shownVotes } from "../ballot/shown-vote.ts";
 
 const count = integer({ min: 0, max: 2 ** 48 - 1 });
 
-/** The device wants the values from this one on. */
+/** The requester proposes to reserve counter values, starting at `first`. */
 export interface ProposeCount {
   readonly first: number;
   /** The first epoch in which a range may no longer be used. */
@@ -18,14 +21,14 @@ export const ProposeCount = event(
   "device",
 );
 
-/** A voter shows what it has voted for. */
+/** A voter sends a copy of its vote. */
 export const ShowCount = event("ShowCount", shownVote, "device");
 
-/** The device has the values, and shows by whose votes. */
+/** The requester announces that it has the values, and attaches the deciding votes. */
 export const TakeCount = event("TakeCount", shownVotes, "device");
 
-/** The votes were split, or another device was first: the next values are tried. */
+/** The requester will propose later values, because the vote was split or another device won. */
 export const RetryCount = event("RetryCount", nothing, "device");
 
-/** A device gives the session up. */
+/** A device aborts the session. */
 export const AbortCount = event("AbortCount", abortPayload, "device");

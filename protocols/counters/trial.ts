@@ -1,4 +1,4 @@
-/** One device takes three values, and all of the account vote. */
+/** Simulation fixture: one device reserves three values, and all devices vote. */
 import { participantsOf, trialOf } from "../../runtime/simulator/trial.ts";
 import { countScripts } from "./index.ts";
 

@@ -1,4 +1,7 @@
-/** The session's input, which each device that is to have the key blinds for itself. */
+/**
+ * Blinds and verifies the PRF input of a key derivation. Each device that is to learn the key
+ * blinds the input separately.
+ */
 import { labelled, toHex } from "../../runtime/crypto/hash.ts";
 import { scalars } from "../../runtime/crypto/ristretto.ts";
 import { blind, isBlinded, ownBlind } from "../blinding.ts";
@@ -9,12 +12,12 @@ import type { BlindedInput, DescribeDkdSession } from "./events.ts";
 import { memoOf } from "./memo.ts";
 import { inputElement } from "./prf.ts";
 
-/** The name of the input that this device has blinded. */
+/** Returns the label of this device's blinded input, by which it finds the matching evaluations. */
 export function ownName(context: Pick<DkdContext, "entropy">): Uint8Array {
   return labelled("aura/dkd/input/v1", scalars.toBytes(ownBlind(context))).slice(0, 16);
 }
 
-/** Blinds the session's input, and proves that it is that. */
+/** Blinds the session's PRF input, and proves that the result comes from that input. */
 export function blindInput(context: DkdContext, about: DescribeDkdSession): BlindedInput {
   const input = inputOf(context, about);
   const blinded = blind(input, about.mask, context);
@@ -23,8 +26,8 @@ export function blindInput(context: DkdContext, about: DescribeDkdSession): Blin
 }
 
 /**
- * Whether it is the session's input that `author` has blinded. Else it could have shares evaluated for a key that
- * nobody approved of, or at a point that tells something of them.
+ * Verifies that `author` blinded the session's PRF input. Otherwise it could obtain evaluations for
+ * a key that nobody approved, or at a point that leaks information about the shares.
  */
 export function isSessionInput(
   context: DkdContext,

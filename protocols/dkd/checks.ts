@@ -1,4 +1,4 @@
-/** What each receiver checks of an event before it counts. */
+/** The `accept` checks of key derivation (DKD), which each device runs on received events. */
 import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected, uncounted } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
@@ -11,14 +11,20 @@ import type { DescribeDkdSession, FinalizeDkdSession, RevealDkdPoint } from "./e
 import { memoOf, revealKey } from "./memo.ts";
 import { checkValueOf } from "./prf.ts";
 
-/** The coordinator asks for what it has blinded: so it told all participants the same. */
+/**
+ * Checks the request against the coordinator's public blinded input, which ensures that all
+ * participants received the same request.
+ */
 export function describesInput(about: DescribeDkdSession, context: Initiated): Verdict {
   const { Initiate, participants } = context;
   const isSame = isSessionInput(context, about, participants.coordinator, Initiate);
   return isSame ? accepted : rejected("BadBlind", "the coordinator has blinded another input");
 }
 
-/** The author used its share of the key. It counts here if this device's input is among those it evaluated. */
+/**
+ * Verifies that the author evaluated with its key share. The event counts towards this device's
+ * quorum only if it covers this device's input.
+ */
 export function usesShare(
   { evaluations, proof }: RevealDkdPoint,
   context: Committed & Authored,
@@ -41,7 +47,7 @@ export function usesShare(
   return isThere ? accepted : uncounted;
 }
 
-/** The coordinator derived what this device derived. */
+/** Checks that the coordinator derived the same key as this device. */
 export function agreesOnKey(
   { checkValue }: FinalizeDkdSession,
   { session, Aggregate }: { readonly session: string; readonly Aggregate: DerivedKey },

@@ -1,6 +1,7 @@
 /**
- * Deterministic key derivation: any `threshold` devices derive one key for a context. Each device that is to have it
- * blinds the input for itself, so that nobody else can read the key off the ledger.
+ * Deterministic key derivation: any `threshold` devices derive the same key for an application and
+ * context, with a threshold version of the verifiable oblivious PRF of RFC 9497. Each device blinds
+ * the input separately, so ledger readers cannot compute the key.
  */
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
 import type { AboutKey } from "../shared-key.ts";

@@ -1,4 +1,4 @@
-/** What a DKD session is about, and what each device brings to it. */
+/** The inputs, result and action contexts of key derivation (DKD). */
 import type { ActionContext, Collected, Verdict } from "../../dsl/index.ts";
 import type { Awaitable } from "../../dsl/model/action.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -24,12 +24,15 @@ export interface Derivation extends DkdRequest {
   readonly epoch: number;
 }
 
-/** Private: stays on its device. */
+/** A device's private inputs to a key derivation. */
 export interface DkdDevice {
   readonly key: KeyShare;
-  /** Whether this device helps to derive that. Asked again when it restarts in the midst of a session. */
+  /**
+   * Decides whether this device helps with a derivation. Called again if the device restarts during
+   * the session.
+   */
   readonly approve: (derivation: Derivation, asking: Asking) => Awaitable<Verdict>;
-  /** What the coordinator asks for. */
+  /** The key to derive. Only the coordinator passes it. */
   readonly request?: DkdRequest;
 }
 
@@ -43,19 +46,19 @@ export interface DerivedKey {
   readonly checkValue: Uint8Array;
 }
 
-/** What an action needs before anything has happened. */
+/** The context that every action of a key derivation receives. */
 export type DkdContext = ActionContext<
   AboutKey,
   DkdDevice,
   Participants<"coordinator", "participant">
 >;
 
-/** What an action needs once the session is initiated. */
+/** An action's context after the coordinator has published its blinded input. */
 export interface Initiated extends DkdContext {
   readonly Initiate: BlindedInput;
 }
 
-/** What a participant knows once it is told what the key is for. */
+/** A participant's context after it has received the application and context to derive for. */
 export interface Described extends Initiated {
   readonly Describe: DescribeDkdSession;
 }
@@ -64,7 +67,7 @@ export interface Committed extends Initiated {
   readonly Commit: Collected<BlindedInput>;
 }
 
-/** What an action needs once a quorum has revealed. */
+/** An action's context after a quorum has published its evaluations. */
 export interface Revealed extends DkdContext {
   readonly Reveal: Collected<RevealDkdPoint>;
 }

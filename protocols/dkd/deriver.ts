@@ -1,8 +1,11 @@
 /**
- * A device's part in all derivations of its account: it helps the others, and has keys derived for itself. What a
- * session is for is sealed. So a device that wants a key takes part in what the others have opened, hears there what
- * it is for, and opens a session of its own only where none gives that key. Devices that ask at once take turns, a
- * short time apart: so the first one's session is there before the next would open another.
+ * Runs all key derivations of one device: its own requests, and those that other devices invite it
+ * to.
+ *
+ * A session's request is encrypted, so a device learns it only by taking part. `derive` therefore
+ * first checks the sessions that the device has joined, and opens a new one only if none yields the
+ * key. Devices that ask at the same time stagger their starts, so that they can share the first
+ * session.
  */
 import { ProtocolError, accepted } from "../../dsl/index.ts";
 import type { Awaitable } from "../../dsl/model/action.ts";
@@ -21,19 +24,20 @@ import { dkd } from "./generated/dkd.protocol.ts";
 
 export interface DeriverOptions {
   readonly agent: DeviceAgent;
-  /** Whether this device helps with what another one asks for. */
+  /** Decides whether this device helps with another device's derivation. */
   readonly approve: DkdDevice["approve"];
   /**
-   * This device's share of the key that a session is about, and of the account's present one where it is asked about
-   * none; nothing where it has no share.
+   * Returns this device's share of the given key, or of the account's current key if called without
+   * an argument. Returns `undefined` if it has no share.
    */
   readonly key: (about?: AboutKey) => Awaitable<KeyShare | undefined>;
   /**
-   * Its epochs are as long as a message takes to the other devices, 200 ms say. Where one takes longer, two sessions
-   * may give the same key. Without `turns`, a device opens its session at once.
+   * The clock that staggers concurrent requests. Its epoch should be one message delay, such as 200
+   * ms; if messages are slower, two sessions may derive the same key. Without `turns`, a device
+   * opens its session at once.
    */
   readonly turns?: TimeSource;
-  /** Fires when the device is to help no more, and to give up what it is at. */
+  /** Stops answering invitations, and aborts the running derivations. */
   readonly signal?: AbortSignal;
 }
 
@@ -45,25 +49,25 @@ type DkdInvitation =
 interface SessionOptions {
   /** Cancels this derivation. */
   readonly signal?: AbortSignal;
-  /** As `Starting.pace`. */
+  /** Multiplies the session's deadlines, like `Starting.pace`. */
   readonly pace?: number;
 }
 
-/** A session in which this device takes part. */
-interface Part {
-  /** Nothing where it ended before this device heard. */
+/** A derivation session in which this device takes part. */
+interface JoinedSession {
+  /** The session's request, or `undefined` if the session ended before this device learned it. */
   readonly purpose: Promise<DkdRequest | undefined>;
   readonly result: Promise<DerivedKey>;
 }
 
 export class Deriver {
   readonly #options: DeriverOptions;
-  /** Those that are not over. */
-  readonly #parts = new Set<Part>();
-  /** For each key that is asked for here: the sessions that may give it. */
-  readonly #asking = new Set<Set<Part>>();
+  /** The derivation sessions that are still running. */
+  readonly #running = new Set<JoinedSession>();
+  /** For each pending `derive` call, the sessions that may yield its key. */
+  readonly #candidates = new Set<Set<JoinedSession>>();
 
-  /** From now on, the device takes part in every derivation that it is invited to. */
+  /** Starts answering every invitation to a key derivation. */
   constructor(options: DeriverOptions) {
     this.#options = options;
     void answerInvitations(options.agent, dkd, {
@@ -75,45 +79,48 @@ export class Deriver {
   }
 
   /**
-   * The key for a request. It is the same whoever derives it, and whenever.
-   *
-   * @param devices ids of those who are to have it, this one among them: at least the threshold, and all of them on
-   * @throws ProtocolError `InvalidState` where this device has no share; as `start` and its `result`
+   * Derives the key for a request. The key is the same on every device and at any time.
+   * @param devices ids of the devices that will learn the key, including this one: at least the
+   * threshold, all online
+   * @throws ProtocolError `InvalidState` if this device has no share, and the errors of `start` and
+   * its `result`
    */
   async derive(
     request: DkdRequest,
     devices: readonly string[],
     options: SessionOptions = {},
   ): Promise<DerivedKey> {
-    const parts = new Set(this.#parts);
-    this.#asking.add(parts);
+    const parts = new Set(this.#running);
+    this.#candidates.add(parts);
     try {
       const key = await this.#options.key();
       if (key === undefined) throw this.#withoutShare();
-      await this.#turn(key);
-      // Those that come meanwhile are among them.
+      await this.#stagger(key);
+      // The loop also visits sessions that are added to the set while it waits.
       for (const { purpose, result } of parts) {
         // Without turns, a stalled session whose purpose is still unknown does not delay this one.
         const known =
           this.#options.turns === undefined
             ? Promise.race([purpose, Promise.resolve(undefined)])
             : purpose;
-        if (!isSame(request, await unlessAborted(known, options.signal))) continue;
-        const derived = await unlessAborted(result.catch(failed), options.signal);
+        if (!isSameRequest(request, await unlessAborted(known, options.signal))) continue;
+        const derived = await unlessAborted(result.catch(ignoreProtocolError), options.signal);
         if (derived !== undefined) return derived;
       }
       return await this.#open(request, devices, key, options);
     } finally {
-      this.#asking.delete(parts);
+      this.#candidates.delete(parts);
     }
   }
 
-  /** The first member has its turn at once; each other one an epoch after the one before it. */
-  async #turn({ publicPackage }: KeyShare): Promise<void> {
+  /**
+   * Delays this device's request by one epoch for each member before it in the key's member list.
+   */
+  async #stagger({ publicPackage }: KeyShare): Promise<void> {
     const { agent, turns } = this.#options;
     const before = memberNumber(publicPackage, agent.device.id) - 1;
     if (before <= 0 || turns === undefined) return;
-    // The epoch that has begun may end at once.
+    // Add one epoch, because the current one may be about to end.
     await new Promise<void>((resolve) => turns.at(turns.epoch() + 1 + before, resolve));
   }
 
@@ -127,7 +134,7 @@ export class Deriver {
     const { result } = agent.start(dkd, {
       params: aboutKey(key.publicPackage),
       participants: { coordinator: agent.device.id, participant: devices },
-      // Whoever asks here need not be asked.
+      // The device that makes the request approves it implicitly.
       inputs: { key, request, approve: () => accepted },
       signal: anySignal([this.#options.signal ?? [], signal ?? []].flat()),
       ...present({ pace }),
@@ -164,9 +171,9 @@ export class Deriver {
     return signal === undefined ? {} : { signal };
   }
 
-  #add(part: Part): void {
-    for (const parts of [this.#parts, ...this.#asking]) parts.add(part);
-    const forget = (): void => void this.#parts.delete(part);
+  #add(part: JoinedSession): void {
+    for (const parts of [this.#running, ...this.#candidates]) parts.add(part);
+    const forget = (): void => void this.#running.delete(part);
     part.result.then(forget, forget);
   }
 
@@ -180,11 +187,14 @@ export class Deriver {
   }
 }
 
-function isSame(one: DkdRequest, other: DkdRequest | undefined): boolean {
+function isSameRequest(one: DkdRequest, other: DkdRequest | undefined): boolean {
   return one.application === other?.application && one.context === other.context;
 }
 
-/** A session that others opened is no reason to give up: this device opens one itself. */
-function failed(error: unknown): undefined {
+/**
+ * Ignores the `ProtocolError` of a joined session, so that this device falls back to opening its
+ * own.
+ */
+function ignoreProtocolError(error: unknown): undefined {
   if (!(error instanceof ProtocolError)) throw error;
 }

@@ -1,16 +1,16 @@
 /**
- * The ledger events of DKD. None of them holds the key, a share or a blinding scalar, and what the key is for is
- * sealed: whoever reads the ledger cannot even check a guess.
+ * The events of key derivation (DKD). None contains the key, a share or a blinding scalar. The
+ * request is encrypted, so a ledger reader cannot even test a guess of it.
  */
 import { event } from "../../dsl/index.ts";
 import { abortPayload, bytes, list, record, text } from "../../runtime/schema.ts";
 
-/** The session's input, blinded by a device that is to have the key. */
+/** The PRF input, blinded by a device that is to learn the key. */
 export interface BlindedInput {
-  /** By this its author finds what the others make of it. */
+  /** A label by which the author finds the evaluations of its input. */
   readonly name: Uint8Array;
   readonly element: Uint8Array;
-  /** That it is this session's input, for those who know what that is. */
+  /** Proof that `element` blinds this session's input. Verifying it takes the decrypted request. */
   readonly proof: Uint8Array;
 }
 
@@ -24,13 +24,13 @@ const blindedInput = record<BlindedInput>({
 export const InitiateDkdSession = event("InitiateDkdSession", blindedInput, "device");
 export type InitiateDkdSession = BlindedInput;
 
-/** What the key is for: sealed to each participant. */
+/** The derivation request, which is encrypted to each participant. */
 export interface DescribeDkdSession {
   /** The application that the key is for, for example `mail`. */
   readonly application: string;
-  /** What the application derives it for, for example an address. */
+  /** Distinguishes the application's keys, for example by an address. */
   readonly context: string;
-  /** Random: without it nobody can check the proofs of blinded inputs. */
+  /** A random secret that is needed to verify the proofs of the blinded inputs. */
   readonly mask: Uint8Array;
 }
 
@@ -44,14 +44,14 @@ export const DescribeDkdSession = event(
 export const RecordDkdCommitment = event("RecordDkdCommitment", blindedInput, "device");
 export type RecordDkdCommitment = BlindedInput;
 
-/** What a participant's share of the key makes of the inputs. */
+/** A participant's evaluations of the blinded inputs with its key share. */
 export interface RevealDkdPoint {
   readonly evaluations: readonly {
     readonly name: Uint8Array;
     readonly blinded: Uint8Array;
     readonly element: Uint8Array;
   }[];
-  /** That all of them were made with its share. */
+  /** One proof that all evaluations used the participant's key share. */
   readonly proof: Uint8Array;
 }
 
@@ -66,7 +66,10 @@ export const RevealDkdPoint = event(
   "device",
 );
 
-/** What the coordinator derived: enough to compare in this session, and to nobody else of any use. */
+/**
+ * The coordinator's check value for the derived key. It serves only for comparison within this
+ * session.
+ */
 export interface FinalizeDkdSession {
   readonly checkValue: Uint8Array;
 }
@@ -77,5 +80,5 @@ export const FinalizeDkdSession = event(
   "device",
 );
 
-/** A device gives the session up. */
+/** A device aborts the session. */
 export const AbortDkdSession = event("AbortDkdSession", abortPayload, "device");

@@ -1,4 +1,7 @@
-/** What one device computes once in a derivation. Its roles share it, and it holds no share, blind or key. */
+/**
+ * Caches the expensive computations of a key derivation across the roles of one device. The cache
+ * holds no share, blinding scalar or key.
+ */
 import { boundedCache } from "../../runtime/bounded-cache.ts";
 import type { BoundedCache } from "../../runtime/bounded-cache.ts";
 import { labelled, toHex } from "../../runtime/crypto/hash.ts";
@@ -7,7 +10,7 @@ import type { InSession } from "../session-memo.ts";
 import type { RevealDkdPoint } from "./events.ts";
 
 interface Memo {
-  /** The session's input as an element, by what it is hashed from. */
+  /** The PRF input as a group element, keyed by a hash of the request and the shared key. */
   readonly inputs: BoundedCache<Uint8Array>;
   /** Whether a proof holds, by the hash of the proof and its statement. This device's own are entered unchecked. */
   readonly proofs: BoundedCache<boolean>;
@@ -18,7 +21,7 @@ export const memoOf: (context: InSession) => Memo = sessionMemo(() => ({
   proofs: boundedCache<boolean>(512),
 }));
 
-/** The key in `proofs` of an author's evaluations. */
+/** Returns the key under which the proof cache stores the verdict on an author's evaluations. */
 export function revealKey(author: string, { evaluations, proof }: RevealDkdPoint): string {
   const pairs = evaluations.flatMap(({ blinded, element }) => [blinded, element]);
   return toHex(labelled("aura/dkd/memo/reveal", author, proof, ...pairs));

@@ -1,8 +1,8 @@
 /**
- * The function that DKD computes: a pseudorandom function under a key that no device has. It is the oblivious one of
- * RFC 9497 (ristretto255-SHA512, mode VOPRF), its key shared (Naor, Pinkas, Reingold: "Distributed Pseudo-random
- * Functions and KDCs", 1999; Jarecki, Kiayias, Krawczyk, Xu: "TOPPSS", 2017). As in the first of these papers, the
- * output is hashed from the element alone, and not from the input again.
+ * The pseudorandom function behind key derivation: the oblivious PRF of RFC 9497
+ * (ristretto255-SHA512, mode VOPRF) with a secret-shared key (Naor, Pinkas, Reingold: "Distributed
+ * Pseudo-random Functions and KDCs", 1999; Jarecki, Kiayias, Krawczyk, Xu: "TOPPSS", 2017). As in
+ * the first paper, the output is a hash of the element alone, without the input.
  */
 import { concatBytes, lengthPrefixed, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { hkdf } from "../../runtime/crypto/kdf.ts";
@@ -16,19 +16,19 @@ const HASH_TO_GROUP = concatBytes(
   utf8ToBytes("-ristretto255-SHA512"),
 );
 
-/** All that a derived key depends on. */
+/** The values that determine a derived key. */
 export interface PrfInput {
   /** Id of the account whose devices derive. */
   readonly account: string;
-  /** The shared key's public key: resharing does not change it. */
+  /** The public key of the shared key. Resharing does not change it. */
   readonly groupKey: Uint8Array;
   /** The application that the key is for. */
   readonly application: string;
-  /** What the application derives it for. */
+  /** Distinguishes the application's keys. */
   readonly context: string;
 }
 
-/** The element that stands for an input. */
+/** Hashes a PRF input to a ristretto255 element. */
 export function inputElement({ account, groupKey, application, context }: PrfInput): Uint8Array {
   return hashToElement(
     lengthPrefixed(LABEL, account, groupKey, application, context),
@@ -37,15 +37,18 @@ export function inputElement({ account, groupKey, application, context }: PrfInp
 }
 
 /**
- * A key out of what `combine` gives. Keys of different purposes say nothing of each other.
- *
+ * Derives key material from the PRF element that `combine` returns. Keys for different purposes are
+ * independent.
  * @param length bytes, 1 to 8160
  */
 export function deriveKey(element: Uint8Array, purpose: string, length: number): Uint8Array {
   return hkdf(element, LABEL, purpose, length);
 }
 
-/** How devices compare a key in a session. Another in each: on the ledger, nobody sees that two derived one key. */
+/**
+ * Returns the value by which devices compare a derived key. It differs per session, so ledger
+ * readers cannot tell that two sessions derived the same key.
+ */
 export function checkValueOf(secretKey: Uint8Array, session: string): Uint8Array {
   return hkdf(secretKey, "aura/dkd/check/v1", session, 32);
 }

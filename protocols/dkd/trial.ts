@@ -1,4 +1,4 @@
-/** A derivation in which all devices take part, and approve of it. */
+/** Simulation fixture: a key derivation that all devices approve and take part in. */
 import { accepted } from "../../dsl/index.ts";
 import { participantsOf, trialOf } from "../../runtime/simulator/trial.ts";
 import { aboutKey } from "../shared-key.ts";
@@ -12,7 +12,7 @@ export const trial = trialOf({
     const members = devices.map(({ id }) => id);
     const key = dealTrialKey({ account: roster.account, members, threshold }, random);
     return {
-      // The coordinator is a participant, too: else `threshold` devices were too few.
+      // The coordinator is also a participant, so that `threshold` devices are enough.
       participants: { ...participantsOf(dkdScripts, setting), participant: members },
       params: aboutKey(key.publicPackage),
       inputs: ({ id }) => ({

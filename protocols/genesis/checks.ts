@@ -1,16 +1,16 @@
-/** What each member checks of the others' events before they count. */
+/** The `accept` checks of distributed key generation, which each member runs on received events. */
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Authored, Awaitable } from "../../dsl/model/action.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { provesFactor } from "../../runtime/crypto/factor-proof.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
-import { dealsTo, judge, makesKeysFor } from "../dealing.ts";
+import { dealsTo, verifyComplaints, makesKeysFor } from "../dealing.ts";
 import { packageHash } from "../shared-key.ts";
 import type { Committed, GenesisContext, Shared } from "./context.ts";
 import type { CommitGenesis, ConfirmGenesis, DealGenesis } from "./events.ts";
 import { commitmentTo, secretStatement } from "./polynomial.ts";
 
-/** The member made a key for each other. */
+/** Checks that the author published one encryption key for each member. */
 export function makesKeys(
   commit: CommitGenesis,
   { participants }: Pick<GenesisContext, "participants">,
@@ -18,7 +18,10 @@ export function makesKeys(
   return makesKeysFor(participants.member, commit);
 }
 
-/** The member shows what it committed to, of the right degree, and knows the secret behind it. */
+/**
+ * Checks that a dealing matches its author's commitment, has the right degree, and proves knowledge
+ * of its secret.
+ */
 export function provesSecret(deal: DealGenesis, context: Committed & Authored): Verdict {
   const { coefficients, proof } = deal;
   const { session, author, params, participants, Commit } = context;
@@ -34,7 +37,10 @@ export function provesSecret(deal: DealGenesis, context: Committed & Authored): 
   return holds ? accepted : rejected("BadProof", "its author does not prove to know the secret");
 }
 
-/** The member arrived at this device's public package, and has its share, or shows that it was dealt none. */
+/**
+ * Checks that the author computed the same public package as this device, and that any complaints
+ * are justified.
+ */
 export function agreesOrComplains(
   { packageHash: hash, complaints }: ConfirmGenesis,
   context: Shared & Authored,
@@ -45,5 +51,5 @@ export function agreesOrComplains(
   }
   const { member: members } = participants;
   const known = { session, dealers: members, members, made: Commit, dealt: Deal };
-  return judge(complaints, author, known);
+  return verifyComplaints(complaints, author, known);
 }

@@ -1,4 +1,7 @@
-/** Distributed key generation: all members make a key that none of them has (Pedersen, 1991). */
+/**
+ * Distributed key generation: the members generate a threshold key that none of them ever holds in
+ * full (Pedersen, 1991).
+ */
 import { choreography, everyone, many, type } from "../../dsl/index.ts";
 import { verify } from "./actions/everyone.ts";
 import { commit, confirm, deal, share } from "./actions/member.ts";

@@ -1,4 +1,4 @@
-/** What a genesis session is about. */
+/** The parameters, inputs and action contexts of distributed key generation. */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import type { ActionContext, Collected } from "../../dsl/index.ts";
 import { integer, record, text } from "../../runtime/schema.ts";
@@ -8,26 +8,40 @@ import type { Participants } from "../../dsl/model/role.ts";
 import type { CommitGenesis, ConfirmGenesis, DealGenesis } from "./events.ts";
 
 export interface GenesisParams {
-  /** What the key is for: each key set of an account is made by a session of its own. */
+  /**
+   * The key's name, such as `dkd` or `sig`. Each of an account's keys is generated in its own
+   * session.
+   */
   readonly keyset: string;
-  /** How many members together can use the key: 2 to all; 1 where there is one. */
+  /**
+   * The number of shares needed to use the key: from 2 to all members, or 1 for a single member.
+   */
   readonly threshold: number;
 }
 
-/** Else whoever opens a session could have honest members blamed for what does not fit its parameters. */
+/**
+ * Validates the parameters. Otherwise the device that opens a session could choose invalid ones and
+ * have honest members blamed.
+ */
 export const genesisParams = record<GenesisParams>({
   keyset: text({ matches: /^[a-z][a-z0-9-]{0,31}$/ }),
   threshold: integer({ min: 1, max: 64 }),
 });
 
 export interface GenesisDevice {
-  /** Hex id of the account whose key it will be. */
+  /** Hex id of the account that will own the key. */
   readonly account: string;
-  /** Keeps this member's share, before the others hear that it has one: it cannot be made a second time. */
+  /**
+   * Stores this member's share. Called before the member confirms, because the share cannot be
+   * recomputed after the session.
+   */
   readonly save: (share: KeyShare) => Awaitable<void>;
 }
 
-/** The members are those who take part, in their order. */
+/**
+ * An action's context in key generation. The `member` participants become the key's holders, in
+ * that order.
+ */
 export type GenesisContext = ActionContext<
   GenesisParams,
   GenesisDevice,

@@ -1,13 +1,18 @@
-/** The ledger events of genesis. Shares stand on the ledger sealed, each to its member. */
+/**
+ * The events of distributed key generation. Each share on the ledger is encrypted to its member.
+ */
 import { event } from "../../dsl/index.ts";
 import { abortPayload, bytes, record } from "../../runtime/schema.ts";
 import { complaints, dealingKeys, elements, sealedShares } from "../dealing.ts";
 import type { Complaint, Dealing } from "../dealing.ts";
 
-/** Binds a member to its polynomial before anyone has shown theirs. */
+/** Binds a member to its polynomial before any polynomial is revealed. */
 export interface CommitGenesis {
   readonly commitment: Uint8Array;
-  /** By which it can be dealt to: one a member, in their order. */
+  /**
+   * The public keys to which the dealers encrypt this member's shares: one per dealer, in the
+   * members' order.
+   */
   readonly keys: readonly Uint8Array[];
 }
 
@@ -17,9 +22,9 @@ export const CommitGenesis = event(
   "device",
 );
 
-/** A member shares a secret of its own, which is its part of the key. */
+/** A member's sharing of its own random secret. The key is the sum of all members' secrets. */
 export interface DealGenesis extends Dealing {
-  /** That the member knows the secret. */
+  /** Proof that the member knows its secret. */
   readonly proof: Uint8Array;
 }
 
@@ -29,7 +34,10 @@ export const DealGenesis = event(
   "device",
 );
 
-/** The public package that a member arrived at, and has its share of; or it shows which members dealt it none. */
+/**
+ * A member confirms the public package that it computed, and lists the dealers whose shares were
+ * invalid.
+ */
 export interface ConfirmGenesis {
   readonly packageHash: Uint8Array;
   readonly complaints: readonly Complaint[];
@@ -41,5 +49,5 @@ export const ConfirmGenesis = event(
   "device",
 );
 
-/** A device gives the session up. */
+/** A device aborts the session. */
 export const AbortGenesis = event("AbortGenesis", abortPayload, "device");

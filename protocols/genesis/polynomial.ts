@@ -1,4 +1,7 @@
-/** A member's own polynomial, and what the others are shown of it. */
+/**
+ * A member's secret polynomial in distributed key generation, with its commitments and proof of
+ * knowledge.
+ */
 import { ProtocolError } from "../../dsl/index.ts";
 import { proveFactor } from "../../runtime/crypto/factor-proof.ts";
 import type { FactorStatement } from "../../runtime/crypto/factor-proof.ts";
@@ -11,9 +14,9 @@ import type { GenesisContext } from "./context.ts";
 const maxMembers = 64;
 
 /**
- * This member's polynomial. The same in each step, and after a restart: it comes from the session's randomness.
- *
- * @throws ProtocolError `InvalidInput` for a threshold or members that cannot be
+ * Returns this member's polynomial. It derives from the session's randomness, so it is the same in
+ * each step and after a restart.
+ * @throws ProtocolError `InvalidInput` for an invalid threshold or too many members
  */
 export function ownPolynomial({ params, participants, entropy }: GenesisContext): Polynomial {
   const { threshold } = params;
@@ -28,11 +31,14 @@ export function ownPolynomial({ params, participants, entropy }: GenesisContext)
   return drawPolynomial(threshold, entropy("polynomial"));
 }
 
-/** What everybody may know of a member's part of the key. */
+/** The public side of one member's contribution to the key. */
 export interface Part {
-  /** The coefficients of its polynomial times the base element, the secret's first. */
+  /**
+   * Feldman commitments: each coefficient of the polynomial times the base element, starting with
+   * the secret.
+   */
   readonly coefficients: readonly Uint8Array[];
-  /** That the member knows the secret: without it, it could choose its part by those of others. */
+  /** Proof that the member knows its secret, which prevents a rogue-key attack. */
   readonly proof: Uint8Array;
 }
 
@@ -44,7 +50,10 @@ export function ownPart(context: GenesisContext): Part {
   return { coefficients, proof: proveFactor(secret, statement, context.entropy("proof")) };
 }
 
-/** What a member proves: that it knows the secret behind these coefficients, in this session. */
+/**
+ * Returns the statement that a member proves: it knows the secret behind these commitments, in this
+ * session.
+ */
 export function secretStatement(
   session: string,
   author: string,
@@ -55,7 +64,7 @@ export function secretStatement(
   return { base: baseElement, product, occasion };
 }
 
-/** What binds a member to what it will show. */
+/** Returns the hash that binds a member to the commitments and proof that it will reveal. */
 export function commitmentTo(
   session: string,
   author: string,

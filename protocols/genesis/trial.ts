@@ -1,4 +1,4 @@
-/** A genesis in which all devices of the account are members. */
+/** Simulation fixture: all devices of the account generate a key. */
 import { trialOf } from "../../runtime/simulator/trial.ts";
 import { genesisScripts } from "./index.ts";
 

@@ -1,4 +1,4 @@
-/** What the proposer and the consenting devices both check of a plan. */
+/** A check on the plan of a key change, shared by the proposer and the consenting devices. */
 import type { GroupKey } from "../../runtime/account/constitution.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
 import type { KeyPlan, PlannedKey } from "./context.ts";

@@ -26,7 +26,7 @@ interface Replaced {
 
 export interface PlannedKey extends Holders {
   readonly keyset: string;
-  /** Absent for `make`. */
+  /** The key as it was when the plan was made. Absent for `make`. */
   readonly before?: Replaced;
   /** The guardians who receive a newly generated key afterwards. */
   readonly guardians?: Holders;
@@ -43,9 +43,9 @@ export interface KeyPlan {
   readonly height: number;
   /** The epoch at which the proposer stops waiting for consent. */
   readonly deadline: number;
-  /** Pace of the sessions that carry it out. */
+  /** The deadline multiplier of the sessions that carry out the plan. */
   readonly pace: number;
-  /** Whether the reconciler proposed it. */
+  /** Whether the plan was proposed by the device's background reconciler, not by a user. */
   readonly automatic: boolean;
 }
 
@@ -71,7 +71,7 @@ export const keyPlan = record<KeyPlan>({
   automatic: boolean(),
 });
 
-/** Both steps run again after a restart. */
+/** The proposer's callbacks for a key change. Both are called again after a restart. */
 export interface KeyChangeDevice {
   readonly awaitConsent: (session: string, signal: AbortSignal) => Promise<void>;
   readonly apply: (session: string, signal: AbortSignal) => Promise<void>;

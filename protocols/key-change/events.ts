@@ -2,5 +2,5 @@
 import { event } from "../../dsl/index.ts";
 import { abortPayload } from "../../runtime/schema.ts";
 
-/** The proposer withdraws the plan, and with it every question and consent. */
+/** The proposer withdraws the plan, which cancels all open prompts and all consent to it. */
 export const AbortKeyChange = event("AbortKeyChange", abortPayload, "device");

@@ -1,4 +1,4 @@
-/** A plan that changes nothing, and so needs no consent. */
+/** Simulation fixture: a plan that changes nothing, and so needs no consent. */
 import { trialOf } from "../../runtime/simulator/trial.ts";
 import { proposer } from "./generated/key-change.proposer.ts";
 

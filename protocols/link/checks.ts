@@ -1,4 +1,4 @@
-/** What each receiver checks of an event before it counts. */
+/** The `accept` checks of the link protocol, which each device runs on received events. */
 import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
@@ -15,7 +15,10 @@ import { linkStatement } from "./offer.ts";
 import type { SignedOffer } from "./offer.ts";
 import type { PublicPackage } from "../shared-key.ts";
 
-/** The offer is another account's, signed by its group, and its link key is what the coordinator has blinded. */
+/**
+ * Checks that the offer is validly signed by another account, and that the coordinator blinded the
+ * offer's link key.
+ */
 export function describesPeer(about: DescribeLink, context: Asked): Verdict {
   const { offer, groupKey, mask } = about;
   const { session, participants, Ask } = context;
@@ -26,7 +29,10 @@ export function describesPeer(about: DescribeLink, context: Asked): Verdict {
     : rejected("BadBlind", "the coordinator has blinded another key than that of the offer");
 }
 
-/** Why nobody is linked by an offer, however new it is; nothing for a good one. */
+/**
+ * Returns the reason why an offer is invalid, or `undefined` if it is valid. Does not check the
+ * expiry.
+ */
 export function offerFault(
   offer: SignedOffer,
   groupKey: Uint8Array,
@@ -42,7 +48,7 @@ export function offerFault(
   return isSigned ? undefined : "the offer is not signed by the group that it is said to be of";
 }
 
-/** The author used its share of the link key. */
+/** Verifies that the author evaluated with its share of the link key. */
 export function usesShare({ element, proof }: EvaluateLink, context: Asked & Authored): Verdict {
   const verifyingShare = verifyingShareOf(linkKey(context).publicPackage, context.author);
   const made = { elements: [element], proof };

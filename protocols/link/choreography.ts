@@ -1,7 +1,7 @@
 /**
- * Linking: two accounts come to one secret, by Diffie and Hellman's exchange between keys that no device has. Any
- * `threshold` devices use their shares on the other account's key, which one of them blinds, and which they all have
- * seen signed by that account.
+ * Linking: two accounts agree on a secret by threshold Diffie–Hellman. The coordinator blinds the
+ * other account's public key. Any `threshold` devices check that account's signed offer, and apply
+ * their shares to the blinded key.
  */
 import { choreography, many, one, type } from "../../dsl/index.ts";
 import type { AboutKey } from "../shared-key.ts";

@@ -1,4 +1,4 @@
-/** What a linking session is about, and what each device brings to it. */
+/** The inputs and action contexts of the link protocol. */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { ActionContext, Collected, Verdict } from "../../dsl/index.ts";
 import type { Awaitable } from "../../dsl/model/action.ts";
@@ -10,14 +10,17 @@ import type { AskForLink, DescribeLink, EvaluateLink } from "./events.ts";
 import type { SignedOffer } from "./offer.ts";
 import type { Link } from "./secret.ts";
 
-/** What the coordinator brings. With whom the account is linked is between its devices. */
+/**
+ * The coordinator's private request to link with another account. Only the account's devices learn
+ * who the peer is.
+ */
 export interface LinkRequest {
-  /** What `drawEphemeral` gave for this account's own offer. */
+  /** The secret that `drawEphemeral` returned for this account's own offer. */
   readonly ephemeral: Uint8Array;
   readonly offer: SignedOffer;
-  /** The Ed25519 key of the other account's group: known from elsewhere, and not from the offer. */
+  /** The other account's Ed25519 group key. Obtain it from a trusted source, not from the offer. */
   readonly groupKey: Uint8Array;
-  /** Keeps the link, before the session is over. Then erase `ephemeral`. */
+  /** Stores the link. Called before the session ends; erase `ephemeral` afterwards. */
   readonly save: (link: Link) => Awaitable<void>;
 }
 
@@ -37,18 +40,18 @@ export interface Linking {
   readonly epoch: number;
 }
 
-/** Private: stays on its device. */
+/** A device's private inputs to a link session. */
 export interface LinkDevice {
-  /** Of the key set `link`. */
+  /** This device's share of the account's `link` key. */
   readonly key: KeyShare;
   /** Unix time, in seconds. */
   readonly now: () => number;
   readonly approve: (linking: Linking, asking: Asking) => Awaitable<Verdict>;
-  /** Of the coordinator alone. */
+  /** The link to make. Only the coordinator passes it. */
   readonly request?: LinkRequest;
 }
 
-/** What an action needs before anything has happened. */
+/** The context that every action of a link session receives. */
 export type LinkContext = ActionContext<
   AboutKey,
   LinkDevice,
@@ -68,10 +71,9 @@ export interface Evaluated extends Asked {
 }
 
 /**
- * The share that this device uses. Whoever is linked with chooses what it is used on: so it is never that of a key which
- * is there for something else.
- *
- * @throws ProtocolError `InvalidInput` where it is, and as `heldKey`
+ * Returns this device's share of the `link` key. The peer chooses the element that the share is
+ * applied to, so a key with any other purpose is refused.
+ * @throws ProtocolError `InvalidInput` for another key, and the errors of `heldKey`
  */
 export function linkKey(context: Pick<LinkContext, "self" | "params" | "device">): KeyShare {
   const key = heldKey(context);

@@ -1,4 +1,7 @@
-/** The ledger events of linking. With whom is sealed, and the secret is in none of them. */
+/**
+ * The events of the link protocol. The peer's identity is encrypted, and no event contains the
+ * secret.
+ */
 import { event } from "../../dsl/index.ts";
 import { abortPayload, bytes, record } from "../../runtime/schema.ts";
 import { signedOffer } from "./offer.ts";
@@ -7,7 +10,10 @@ import type { SignedOffer } from "./offer.ts";
 /** The other account's link key, blinded. */
 export interface AskForLink {
   readonly element: Uint8Array;
-  /** That it is that, for those who know which. */
+  /**
+   * Proof that `element` blinds the offer's link key. Verifying it takes the decrypted offer and
+   * mask.
+   */
   readonly proof: Uint8Array;
 }
 
@@ -17,12 +23,12 @@ export const AskForLink = event(
   "device",
 );
 
-/** With whom: sealed to each participant. */
+/** The peer's offer, which is encrypted to each participant. */
 export interface DescribeLink {
   readonly offer: SignedOffer;
   /** The Ed25519 key of the other account's group. */
   readonly groupKey: Uint8Array;
-  /** Random: without it nobody can check the proof. */
+  /** A random secret that is needed to verify the proof of blinding. */
   readonly mask: Uint8Array;
 }
 
@@ -32,7 +38,7 @@ export const DescribeLink = event(
   "device",
 );
 
-/** What a participant's share of the link key makes of the blinded one. */
+/** The peer's blinded link key times a participant's share, with a proof. */
 export interface EvaluateLink {
   readonly element: Uint8Array;
   readonly proof: Uint8Array;
@@ -44,12 +50,15 @@ export const EvaluateLink = event(
   "device",
 );
 
-/** What the application shows to the other account: that this one has the secret. */
+/**
+ * The confirmation value that the application sends to the peer, to prove that this account has the
+ * secret.
+ */
 export interface ShowLink {
   readonly confirmation: Uint8Array;
 }
 
 export const ShowLink = event("ShowLink", record<ShowLink>({ confirmation: bytes(16) }), "device");
 
-/** A device gives the session up. */
+/** A device aborts the session. */
 export const AbortLink = event("AbortLink", abortPayload, "device");

@@ -1,6 +1,6 @@
 /**
- * What an account tells another one to be linked with it: its link key, and a key for this link alone. The account's
- * group signs it, and the application carries it over.
+ * Link offers. An offer holds an account's long-term link key and an ephemeral key for one link.
+ * The account signs it with its group key, and the application delivers it to the peer.
  */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
@@ -13,23 +13,23 @@ import type { PublicPackage } from "../shared-key.ts";
 import type { Statement } from "../signing/statement.ts";
 import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
 
-/** The keys that an account brings to a link. */
+/** One account's public keys for a link. */
 export interface LinkSide {
   /** Hex id of the account. */
   readonly account: string;
-  /** Public key of its key set `link`, 32 bytes. */
+  /** The public key of the account's `link` key, 32 bytes. */
   readonly linkKey: Uint8Array;
-  /** Public side of what {@link drawEphemeral} gave, 32 bytes. */
+  /** The public key for the secret from {@link drawEphemeral}, 32 bytes. */
   readonly ephemeral: Uint8Array;
 }
 
 export interface LinkOffer extends LinkSide {
-  /** The first second in which it is no longer good, counted from 1970. */
+  /** The Unix time in seconds from which the offer is no longer valid. */
   readonly until: number;
 }
 
 export interface SignedOffer extends LinkOffer {
-  /** Of the account's group, for the {@link linkStatement}. */
+  /** The account's group signature of the {@link linkStatement}. */
   readonly signature: Uint8Array;
 }
 
@@ -42,34 +42,34 @@ export const signedOffer: Schema<SignedOffer> = record<SignedOffer>({
 });
 
 /**
- * The secret of a key for one link. Keep it, in `erasable` of a key store say, until the link is made, and erase it
- * then: nobody finds the link's secret afterwards, whatever else they find.
+ * Generates the ephemeral secret for one link. Store it, for example in a key store's `erasable`,
+ * and erase it once the link is made. The link's secret then cannot be recomputed, even with both
+ * accounts' link keys.
  */
 export function drawEphemeral(random: RandomBytes): Uint8Array {
   return scalars.toBytes(scalarFrom(random(64)));
 }
 
-/** What this account brings to a link. */
+/** Returns this account's public keys for a link, given its link key and the ephemeral secret. */
 export function sideOf(key: PublicPackage, ephemeral: Uint8Array): LinkSide {
   const { account, groupKey } = key;
   const own = times(baseElement, scalars.fromBytes(ephemeral));
   return { account, linkKey: groupKey, ephemeral: own };
 }
 
-/** What an account's group signs, by `signThreshold`, to offer a link. */
+/** Returns the statement that an account signs, with `signThreshold`, to offer a link. */
 export function linkStatement({ account, linkKey, ephemeral, until }: LinkOffer): Statement {
   return { account, purpose: "link", message: concatBytes(linkKey, ephemeral), until };
 }
 
-/** An offer as bytes, for a message or a code to scan. Nothing of it is secret. */
+/** Encodes an offer for a message or a QR code. It contains no secret. */
 export function encodeOffer({ signature, ...offer }: SignedOffer): Uint8Array {
   return encode({ ...offer, signature });
 }
 
 /**
- * The offer that these bytes are. Whether it holds, the devices check when they link.
- *
- * @throws ProtocolError `NotAdmitted` for other bytes
+ * Decodes an offer. The signature is not checked here: the devices check it in the link session.
+ * @throws ProtocolError `NotAdmitted` if the bytes are not an offer
  */
 export function readOffer(encoded: Uint8Array): SignedOffer {
   const reading = readCbor(encoded, { maxBytes: 1024, maxDepth: 2 });

@@ -1,4 +1,4 @@
-/** The secret of two accounts, as each of them comes to it. */
+/** Derives the shared secret of two linked accounts, and its confirmation values. */
 import { concatBytes, lengthPrefixed } from "../../runtime/crypto/hash.ts";
 import { hkdf } from "../../runtime/crypto/kdf.ts";
 import type { LinkSide } from "./offer.ts";
@@ -16,11 +16,11 @@ export interface Link {
 }
 
 /**
- * Mixes what the accounts' lasting keys give with what their keys for this link give. Both sides name the keys in one
- * order, and who has another in mind comes to another secret.
- *
- * @param lasting one link key's secret times the other's element
- * @param ephemeral the same of the keys for this link
+ * Derives the link from the long-term and the ephemeral Diffie–Hellman results. Both sides hash the
+ * account ids and public keys in the same order, so sides that disagree on any of them get
+ * different secrets.
+ * @param lasting one account's secret link key times the other's public link key
+ * @param ephemeral the same product for the ephemeral keys
  */
 export function linkOf(
   own: LinkSide,

@@ -1,4 +1,4 @@
-/** A link with an account of one device, which must come to the same secret. */
+/** Simulation fixture: a link with a single-device account, which must derive the same secret. */
 import { accepted } from "../../dsl/index.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
@@ -38,7 +38,7 @@ export const trial = trialOf({
   },
 });
 
-/** An account of one device that offers a link. */
+/** Simulates the peer, a single-device account that offers a link. */
 function peerOf(random: RandomBytes) {
   const about = { account: "b".repeat(64), members: ["peer"], threshold: 1, keyset: "link" };
   const key = dealTrialKey(about, random);

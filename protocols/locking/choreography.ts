@@ -1,6 +1,6 @@
 /**
- * The operation lock: of several devices that want to do the same at once, one does. A quorum of the account's devices
- * votes for one of them; which one is a matter of luck that nobody can help along.
+ * Leased locks with fencing tokens. When several devices request a lock at once, a quorum of the
+ * account's devices grants it to one. The winner is chosen by a hash that no device can influence.
  */
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
 import type { VotingDevice } from "../ballot/shown-vote.ts";
@@ -12,7 +12,7 @@ import { lockParams } from "./context.ts";
 import type { ReturnParams } from "./context.ts";
 import * as events from "./events.ts";
 
-/** Takes the lock, for as long as it says. Who is not granted it in all its tries gives up. */
+/** Acquires the lock for `lease` epochs. The requester aborts if none of its `tries` is granted. */
 export const takeLock = choreography("take-lock", {
   roles: { holder: one, voter: many },
   session: `
@@ -83,7 +83,7 @@ export const takeLock = choreography("take-lock", {
   )
   .returns("Held");
 
-/** Gives the lock back before it ends by itself. */
+/** Releases the lock before its lease expires. */
 export const giveLock = choreography("give-lock", {
   roles: { holder: one, voter: many },
   session: "Release{holder}",

@@ -1,4 +1,4 @@
-/** What a session about an operation lock works with. */
+/** The parameters, result and action contexts of the lock protocol. */
 import type { TurnContext } from "../../dsl/model/action.ts";
 import type { ActionContext } from "../../dsl/index.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -6,15 +6,17 @@ import type { VotingDevice } from "../ballot/shown-vote.ts";
 import { boolean, integer, optional, record, text } from "../../runtime/schema.ts";
 import type { RequestOperationLock } from "./events.ts";
 
-/** What is agreed on when a lock is asked for. The quorum is that of the constitution: `ledger.state.constitution.quorum`. */
+/**
+ * The public parameters of a lock request. Take `quorum` from `ledger.state.constitution.quorum`.
+ */
 export interface LockParams {
-  /** What only one device at a time may do: a name of your own. */
+  /** The lock's name, which you choose. */
   readonly operation: string;
-  /** Epochs after which the lock ends by itself. */
+  /** The number of epochs after which the lock expires. */
   readonly lease: number;
-  /** How many of the account's devices decide. */
+  /** The number of votes needed to grant the lock. */
   readonly quorum: number;
-  /** How often the holder asks, before it gives up. */
+  /** The maximum number of requests before the requester aborts. */
   readonly tries: number;
   /** A majority of the voters decides instead of the account's quorum. Set `quorum` to that majority. */
   readonly majority?: boolean | undefined;
@@ -22,17 +24,22 @@ export interface LockParams {
   readonly uncontended?: boolean | undefined;
 }
 
-/** Three days, where an epoch is a second: devices that are seldom on together need as long. */
-export const MOST_LEASE = 1 << 18;
+/**
+ * The longest lease: three days of one-second epochs. Devices that are seldom online together need
+ * that long.
+ */
+export const MAX_LEASE = 1 << 18;
 
 const terms = {
-  lease: integer({ min: 1, max: MOST_LEASE }),
+  lease: integer({ min: 1, max: MAX_LEASE }),
   quorum: integer({ min: 1, max: 64 }),
   tries: integer({ min: 1, max: 1 << 10 }),
   uncontended: optional(boolean()),
 };
 
-/** For a protocol that says itself what the lock is for. */
+/**
+ * The schema of the lock parameters without the name, for a protocol that fixes the name itself.
+ */
 export const lockTerms = record<Omit<LockParams, "operation" | "majority">>(terms);
 
 export const lockParams = record<LockParams>({
@@ -41,7 +48,7 @@ export const lockParams = record<LockParams>({
   majority: optional(boolean()),
 });
 
-/** What is given back: what `takeLock` returned has the token. */
+/** Identifies the lock to release. The token is in the result of `takeLock`. */
 export interface ReturnParams {
   readonly operation: string;
   readonly token: number;
@@ -58,12 +65,15 @@ export type GiveContext = ActionContext<
   Participants<"holder", "voter">
 >;
 
-/** What everyone knows in the end. */
+/** A granted lock: the result of `takeLock` on every device. */
 export interface HeldLock {
-  /** Above all tokens before it: whoever guards a resource refuses a lower one than it has seen. */
+  /**
+   * The fencing token, higher than all earlier ones. A protected resource should reject a token
+   * lower than one it has seen.
+   */
   readonly token: number;
-  /** Device id. */
+  /** Id of the device that holds the lock. */
   readonly holder: string;
-  /** The first epoch in which it is no longer held. */
+  /** The first epoch in which the lock is no longer held. */
   readonly until: number;
 }

@@ -1,11 +1,14 @@
-/** The ledger events of the operation lock's sessions. What counts of it stands in the account's own session. */
+/**
+ * The events of the lock protocol. The votes that grant a lock are account events, which these
+ * events only carry.
+ */
 import { event } from "../../dsl/index.ts";
 import { abortPayload, integer, nothing, record } from "../../runtime/schema.ts";
 import { shownVote, shownVotes } from "../ballot/shown-vote.ts";
 
 const token = integer({ min: 1, max: 2 ** 48 - 1 });
 
-/** The holder wants the lock under this token, from this epoch on. */
+/** A request for the lock with fencing token `token` and a lease that starts at epoch `from`. */
 export interface RequestOperationLock {
   readonly token: number;
   readonly from: number;
@@ -18,16 +21,16 @@ export const lockRequest = record<RequestOperationLock>({
 
 export const RequestOperationLock = event("RequestOperationLock", lockRequest, "device");
 
-/** A voter shows what it has voted for. */
+/** A voter sends a copy of its vote. */
 export const ShowGrant = event("ShowGrant", shownVote, "device");
 
-/** The holder was granted the lock, and shows by whom. */
+/** The holder announces that it has the lock, and attaches the deciding votes. */
 export const HoldOperationLock = event("HoldOperationLock", shownVotes, "device");
 
 /** The holder was not granted the lock, and asks again. */
 export const RetryOperationLock = event("RetryOperationLock", nothing, "device");
 
-/** The holder is done: the lock under this token is free. */
+/** The holder announces that it has released the lock with this token. */
 export interface ReturnOperationLock {
   readonly token: number;
 }
@@ -38,5 +41,5 @@ export const ReturnOperationLock = event(
   "device",
 );
 
-/** A device gives the session up. */
+/** A device aborts the session. */
 export const AbortLocking = event("AbortLocking", abortPayload, "device");

@@ -1,4 +1,7 @@
-/** What an honest device votes for, whoever asks it: so that no two have a lock at once. */
+/**
+ * The voting rules that ensure mutual exclusion: an honest voter never supports two grants of a
+ * lock whose leases overlap.
+ */
 import { isPayloadOf } from "../../runtime/account/events.ts";
 import type { AccountPayload } from "../../runtime/account/events.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
@@ -6,7 +9,7 @@ import { show } from "../../runtime/event/show.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { isAhead, rowAt, votesAt, votesOf } from "../ballot/places.ts";
 import type { Row } from "../ballot/places.ts";
-import { byMajority, byQuorum, deciding } from "../ballot/shown-vote.ts";
+import { byMajority, byQuorum, decidingVotes } from "../ballot/shown-vote.ts";
 import type { VotesNeeded } from "../ballot/shown-vote.ts";
 import type { LockParams, Requested } from "./context.ts";
 import { recentEvents } from "../../runtime/ledger/live.ts";
@@ -20,7 +23,7 @@ export function votesNeeded({ majority }: Pick<LockParams, "majority">): VotesNe
   return majority === true ? byMajority : byQuorum;
 }
 
-/** What a session's holder asks the account for. */
+/** Returns the vote payload that would grant this session's request. */
 export function grantOf({ params, participants, session, Request }: Requested): Grant {
   const { operation, lease } = params;
   return { operation, holder: participants.holder, session, lease, ...Request };
@@ -31,8 +34,9 @@ export function rowOf(ledger: Ledger, operation: string): Row {
 }
 
 /**
- * Whether the device can vote for it: nobody has the lock then, nor can get it by a vote that the device gave before. Any
- * two quorums have an honest device in common, so no two grants of them are for one time.
+ * Whether the device may vote for a grant. No other device may hold the lock at that time, or still
+ * be able to win it with this device's earlier vote. Any two quorums share an honest device, so two
+ * grants never overlap.
  */
 export function canGrant(
   ledger: Ledger,
@@ -55,7 +59,7 @@ export function canGrant(
   return isAhead(ledger, row, device, token) && votesOf(ledger, row, device).every(hasExpired);
 }
 
-/** What the device has voted for. */
+/** Returns the grants of a lock that the device has recently voted for. */
 export function grantsBy(ledger: Ledger, operation: string, device: string): readonly Grant[] {
   return grantsIn(votesOf(ledger, rowOf(ledger, operation), device));
 }
@@ -69,7 +73,9 @@ function grantsIn(votes: readonly SignedEvent[]): readonly Grant[] {
 /** The grant of this token that at least a majority has voted for. */
 export function grantAt(ledger: Ledger, operation: string, token: number): Grant | undefined {
   const votes = votesAt(ledger, rowOf(ledger, operation), token);
-  return grantsIn(votes).find((grant) => deciding(ledger, votes, grant, byMajority).length > 0);
+  return grantsIn(votes).find(
+    (grant) => decidingVotes(ledger, votes, grant, byMajority).length > 0,
+  );
 }
 
 /** The last grant that at least a majority has voted for. `state.lock` shows only those of a quorum. */
@@ -85,8 +91,11 @@ export function latestGrant(ledger: Ledger, operation: string): Grant | undefine
   return undefined;
 }
 
-/** The last token that the device gave back, or did without: it does not ask for it again. */
-export function lastReturned(ledger: Ledger, operation: string, device: string): number {
+/**
+ * Returns the highest token that the device has released, granted or not. It must not request that
+ * token again.
+ */
+export function lastReleased(ledger: Ledger, operation: string, device: string): number {
   const step = `ReleaseOperationLock.${operation}`;
   const returned = recentEvents(ledger, { session: ledger.account, step, authors: [device] });
   return returned.reduce((last, { iteration }) => Math.max(last, iteration), 0);

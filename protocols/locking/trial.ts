@@ -1,4 +1,4 @@
-/** One device takes the lock for a while, and all of the account vote. */
+/** Simulation fixture: one device takes a lock, and all devices vote. */
 import { participantsOf, trialOf } from "../../runtime/simulator/trial.ts";
 import { takeLockScripts } from "./index.ts";
 

@@ -1,4 +1,7 @@
-/** What the ledger says of an account that is to be recovered, and what it is afterwards. */
+/**
+ * Reads the ledger for a recovery: the rosters during and after it, other recovery attempts, and
+ * the veto terms that follow from them.
+ */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { AccountRoster } from "../../runtime/account/authority.ts";
 import type { DeviceMember } from "../../runtime/event/device.ts";
@@ -17,27 +20,27 @@ import type { Session } from "../../runtime/event/session.ts";
 import { showNoVeto } from "../../runtime/compat/abort-reasons.ts";
 
 /**
- * Where the account stands while guardians recover it: as before, with new devices that have no vote. Each guardian's
- * device makes it of its own ledger, and is put there. One that another guardian made could leave out who can veto.
- *
- * @throws ProtocolError `InvalidInput` for a device that belongs to the account, or did
+ * Returns the roster to use during a recovery: the current one, plus the new devices without a
+ * vote. Each guardian must compute it from its own ledger and adopt it, because a roster from
+ * another guardian could omit devices that can veto.
+ * @throws ProtocolError `InvalidInput` if a new device is a current or former member
  */
 export function recoveringRoster(
   ledger: Ledger,
   devices: readonly Pick<DeviceMember, "id" | "signingKey">[],
 ): AccountRoster {
   const known = devices.find(({ id }) => ledger.state.member(id) !== undefined);
-  if (known !== undefined) throw misplaced(`${known.id} belongs to the account already`);
+  if (known !== undefined) throw rosterError(`${known.id} belongs to the account already`);
   const add = devices.map(({ id, signingKey }) => ({ id, kind: "device" as const, signingKey }));
   return changedByHand(ledger, { add });
 }
 
 /**
- * Where the account stands after its recovery. Open the ledger of each device and guardian with it that has come to
- * the end of the session; no other device follows by itself.
- *
- * @param ledger as it was in the session, or before it
- * @throws ProtocolError `InvalidInput` where only some of the new devices belong to the account, or with other keys
+ * Returns the roster after a recovery. Reopen the ledger with it on each device and guardian that
+ * completed the session. Other devices do not adopt it automatically.
+ * @param ledger the ledger as it was during or before the session
+ * @throws ProtocolError `InvalidInput` if only some of the new devices are members, or if their
+ * keys differ
  */
 export function recoveredRoster(ledger: Ledger, recovery: AccountRecovery): AccountRoster {
   const cards = recovery.add.map(({ device: id, signingKey }) => ({ id, signingKey }));
@@ -47,7 +50,7 @@ export function recoveredRoster(ledger: Ledger, recovery: AccountRecovery): Acco
   const add = recovery.add.map(({ device: id, signingKey, votingKey }) => {
     const known = ledger.state.member(id);
     if (known !== undefined && !equalBytes(known.signingKey, signingKey))
-      throw misplaced(`${id} has other keys`);
+      throw rosterError(`${id} has other keys`);
     return { id, kind: "device" as const, signingKey, votingKey };
   });
   const last = new Map(recovery.remove.map((one) => [one.device, one.last]));
@@ -55,35 +58,38 @@ export function recoveredRoster(ledger: Ledger, recovery: AccountRecovery): Acco
   return changedByHand({ state: { roster }, ends }, { add, remove: [...last.keys()] });
 }
 
-/** Whether the ledger knows the new devices: that of a guardian does once its holder has put it there. */
+/**
+ * Whether all new devices are members on this ledger. On a guardian, that is so once it has adopted
+ * `recoveringRoster`.
+ */
 export function isRecovering({ state }: Ledger, { add }: AccountRecovery): boolean {
   return add.every(({ device }) => state.member(device) !== undefined);
 }
 
-export function misplaced(what: string): ProtocolError {
+export function rosterError(what: string): ProtocolError {
   const todo = "Call recoveringRoster once per guardian, with only the new devices";
   return new ProtocolError({ code: "InvalidInput", what, todo });
 }
 
-/** A recovery of the account, as its guardians see it. */
+/** Identifies a recovery session and its guardians. */
 export interface Recovering {
   /** Id of the session. */
   readonly session: string;
   readonly guardians: readonly string[];
-  /** How many of them it takes. */
+  /** The number of guardians that must approve. */
   readonly threshold: number;
 }
 
-/** Another one. */
+/** The state of another recovery session of the same account. */
 interface Attempt {
   readonly isOver: boolean;
-  /** Guardians who have approved of it and stay with it. */
+  /** The guardians that approved the attempt and have not aborted since. */
   readonly approvedBy: readonly string[];
-  /** Whether devices of the owner have ended it, though the guardians had approved. */
+  /** Whether the owner's devices vetoed the attempt after enough guardians had approved. */
   readonly isVetoed: boolean;
 }
 
-export function attemptsBeside(
+export function otherAttempts(
   ledger: Ledger,
   { session, guardians, threshold }: Recovering,
 ): readonly Attempt[] {
@@ -97,7 +103,8 @@ export function attemptsBeside(
     const { id, status } = other;
     const left = (role: string): ReadonlySet<string> =>
       new Set(ledger.events({ session: id, step: abortedStep(role) }).map(({ author }) => author));
-    // Any device can write in a session of its own that it is a guardian, and approves.
+    // Count only the real guardians, because any device can open a session that lists itself as a
+    // guardian.
     const yes = ledger
       .events({ session: id, type: GuardianApproval.name, authors: guardians })
       .filter(({ payload }) => fits(approval, payload) && payload.approves);
@@ -110,13 +117,14 @@ export function attemptsBeside(
         status === "Aborted" &&
         approved.length >= threshold &&
         left("owner").size > 0 &&
-        // Format 1 guardians take every such abort for a veto, and all guardians must agree on the terms.
+        // Format 1 guardians treat every abort by an owner's device as a veto, and all guardians
+        // must compute the same terms.
         !(supportsFormat(ledger, guardians, 2) && endedWithoutVeto(ledger, other)),
     };
   });
 }
 
-/** The reasons that the role's members gave for aborting it. */
+/** Returns the reasons that a role's members gave for aborting the session. */
 export function abortReasons(
   ledger: Ledger,
   { id, participants }: Pick<Session, "id" | "participants">,
@@ -130,8 +138,8 @@ export function abortReasons(
 }
 
 /**
- * The owner's devices also abort when a recovery expires or is withdrawn. A thief could word a veto like that, so the
- * sponsor's record has to agree.
+ * Whether the recovery expired or was withdrawn, which the owner's devices also record as an abort.
+ * A thief could disguise a veto that way, so the sponsor's record has to agree.
  */
 function endedWithoutVeto(ledger: Ledger, session: Pick<Session, "id" | "participants">): boolean {
   return showNoVeto(
@@ -141,17 +149,17 @@ function endedWithoutVeto(ledger: Ledger, session: Pick<Session, "id" | "partici
 }
 
 /**
- * How long the owner's devices can veto, and how many it takes. One ends the first recovery; but a thief has a device,
- * too, so that afterwards it takes a quorum of them, which has three times as long.
- *
- * @param shortest what the guardians ask for at least, in epochs
+ * Returns the cooldown and the number of devices needed for a veto. At first one device can veto. A
+ * thief could do that too, so after a vetoed attempt a veto takes a quorum and the cooldown
+ * triples.
+ * @param shortest the guardians' minimum cooldown, in epochs
  */
 export function termsOf(
   ledger: Ledger,
   recovering: Recovering,
   shortest: number,
 ): { readonly cooldown: number; readonly vetoes: number } {
-  const isFirst = !attemptsBeside(ledger, recovering).some(({ isVetoed }) => isVetoed);
+  const isFirst = !otherAttempts(ledger, recovering).some(({ isVetoed }) => isVetoed);
   if (isFirst) return { cooldown: shortest, vetoes: 1 };
   return { cooldown: 3 * shortest, vetoes: ledger.state.constitution.quorum };
 }

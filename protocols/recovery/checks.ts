@@ -1,4 +1,4 @@
-/** What each device checks of the others' events before they count. */
+/** The `accept` checks of account recovery, which each device runs on received events. */
 import { accepted, rejected, uncounted } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
@@ -10,7 +10,7 @@ export function approves({ approves: isYes }: events.GuardianApproval): Verdict 
   return isYes ? accepted : uncounted;
 }
 
-/** The new device has its share of the package that the guardians have made. */
+/** Checks that the new device confirms the package that the guardians dealt. */
 export function hasSameKey(
   { packageHash }: events.CompleteRecovery,
   { Reshare }: Pick<Reshared, "Reshare">,

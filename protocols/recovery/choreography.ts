@@ -1,7 +1,7 @@
 /**
- * Recovery: guardians help whoever has lost their devices. They hold shares of the account's key in a package of their
- * own, and share it anew among new devices, so that nobody ever has it. Before that, the owner's devices that are still
- * on have time to object.
+ * Account recovery after a loss of devices. The guardians hold their own sharing of the account's
+ * key, and reshare it to the new devices without reconstructing it. Before that, a cooldown gives
+ * the owner's remaining devices time to veto.
  */
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
 import { resharing } from "../resharing/choreography.ts";
@@ -48,7 +48,8 @@ export const recovery = choreography("recovery", {
       nextThreshold,
     }),
   })
-  // The owner's devices have not heard of the new ones: nothing waits for them any more.
+  // Sent only to the guardians: the owner's old devices do not know the new ones, so no later step
+  // waits for them.
   .distribute("Complete", {
     by: "seeker",
     to: "guardian",

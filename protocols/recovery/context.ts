@@ -1,4 +1,4 @@
-/** What a recovery is about, and what each device brings to it. */
+/** The parameters, inputs and action contexts of account recovery. */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import type { ActionContext, Collected } from "../../dsl/index.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -15,19 +15,25 @@ export interface NewDevice {
   readonly votingKey: VotingKey;
 }
 
-/** What becomes of the account. */
+/** The membership change that a recovery makes. */
 export interface AccountRecovery {
-  /** New devices, which belong to the account without a vote until then, with the voting keys that they made. */
+  /**
+   * The new devices and their voting keys. They are members without a vote until the recovery
+   * completes.
+   */
   readonly add: readonly NewDevice[];
-  /** Devices that are lost, with hashes of their last events that are to count. */
+  /** The lost devices, each with the hashes of its last valid events. */
   readonly remove: readonly { readonly device: string; readonly last: readonly string[] }[];
 }
 
-/** The key is that of the guardians' package; {@link planRecovery} makes all of this. */
+/**
+ * The public parameters of a recovery, as {@link planRecovery} builds them. The key to reshare is
+ * the guardians' package.
+ */
 export interface RecoveryParams extends ResharingParams, AccountRecovery {
   /** For how many epochs after the guardians' approval the owner's devices can veto. */
   readonly cooldown: number;
-  /** How many of the owner's devices it takes for that. */
+  /** The number of the owner's devices needed for a veto. */
   readonly vetoes: number;
 }
 
@@ -65,17 +71,20 @@ export interface RecoveryRequest {
   readonly cooldown: number;
 }
 
-/** Guardians bring their share of the guardians' package as `key`; new devices keep in `save` what they get. */
+/**
+ * A device's private inputs to a recovery. A guardian passes its share of the guardians' package as
+ * `key`, and a new device receives its share through `save`.
+ */
 export interface RecoveryDevice extends ResharingDevice {
   readonly ledger: Ledger;
-  /** Asks a guardian's holder, who calls the person that has lost their devices. */
+  /** Asks the guardian's user to approve. The user should first call the account's owner. */
   readonly confirm: (
     request: RecoveryRequest,
     options: { readonly signal: AbortSignal },
   ) => Awaitable<boolean>;
-  /** The shortest cooldown that this guardian puts up with, in epochs. */
+  /** The shortest cooldown that this guardian accepts, in epochs. */
   readonly cooldown: number;
-  /** What `makeVotingKey` gave on this new device. */
+  /** On a new device, the public key that `makeVotingKey` returned. */
   readonly publicVotingKey?: VotingKey;
 }
 

@@ -2,10 +2,13 @@
 import { event } from "../../dsl/index.ts";
 import { abortPayload, boolean, bytes, nothing, record } from "../../runtime/schema.ts";
 
-/** A guardian asks the others to help. What for is in the session's parameters, which nobody can tell two ways. */
+/**
+ * The sponsor asks the other guardians to recover the account. The details are in the session's
+ * parameters, which the session id binds, so it cannot equivocate.
+ */
 export const InitiateRecovery = event("InitiateRecovery", nothing, "device");
 
-/** A guardian has asked its holder. */
+/** The answer of a guardian's user to a recovery request. */
 export interface GuardianApproval {
   readonly approves: boolean;
 }
@@ -14,7 +17,9 @@ export const approval = record<GuardianApproval>({ approves: boolean() });
 
 export const GuardianApproval = event("GuardianApproval", approval, "device");
 
-/** A new device has its share of the key: the guardians can go on to the new constitution. */
+/**
+ * A new device confirms that it has its key share, so the guardians can adopt the new constitution.
+ */
 export interface CompleteRecovery {
   readonly packageHash: Uint8Array;
 }
@@ -25,5 +30,8 @@ export const CompleteRecovery = event(
   "device",
 );
 
-/** A device gives the session up. Of an owner's device, it is a veto until the cooldown is over. */
+/**
+ * A device aborts the session. From one of the owner's devices, this is a veto until the cooldown
+ * ends.
+ */
 export const AbortRecovery = event("AbortRecovery", abortPayload, "device");

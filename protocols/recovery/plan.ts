@@ -1,30 +1,33 @@
-/** What a guardian asks the others for. */
+/**
+ * Builds the parameters and participants of a recovery session, for the guardian that starts it.
+ */
 import { MAX_ENDS } from "../../runtime/account/constitution-schema.ts";
 import type { VotingKey } from "../../runtime/crypto/voting-key.ts";
 import type { DeviceMember } from "../../runtime/event/device.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { aboutKey } from "../shared-key.ts";
 import type { PublicPackage } from "../shared-key.ts";
-import { misplaced, termsOf } from "./account.ts";
+import { rosterError, termsOf } from "./account.ts";
 import type { RecoveryParams } from "./context.ts";
 
 export interface RecoveryPlan {
   readonly ledger: Ledger;
   /** The guardians' package of the key. */
   readonly shared: PublicPackage;
-  /** New devices that belong to the account without a vote, and the voting keys that they made. */
+  /**
+   * The new devices' voting keys, by device id. The devices must already be members without a vote.
+   */
   readonly add: Readonly<Record<string, VotingKey>>;
   /** Ids of the devices that are lost. */
   readonly remove: readonly string[];
-  /** How many of the new devices together will use the key. */
+  /** The key's threshold among the new devices. */
   readonly threshold: number;
-  /** The shortest that the guardians put up with, in epochs. */
+  /** The guardians' minimum cooldown, in epochs. */
   readonly cooldown: number;
 }
 
 /**
- * Parameters and participants of the session, for a guardian who starts it.
- *
+ * Returns the parameters and participants with which the sponsoring guardian starts a recovery.
  * @throws ProtocolError `InvalidInput` for a new device that does not belong to the account yet
  */
 export function planRecovery(
@@ -50,9 +53,9 @@ export function planRecovery(
   return { params, participants };
 }
 
-/** @throws ProtocolError `InvalidInput` where it does not belong to the account */
+/** @throws ProtocolError `InvalidInput` if `id` is not a device of the account */
 function newMember({ state }: Ledger, id: string): DeviceMember {
   const member = state.member(id);
   if (member?.kind === "device") return member;
-  throw misplaced(`${id} is not a device of the account`);
+  throw rosterError(`${id} is not a device of the account`);
 }

@@ -1,12 +1,14 @@
-/** What a holder is asked about a recovery. */
+/** Builds the description of a recovery that a user is asked to approve. */
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { codeOf } from "../../runtime/membership/by-hand.ts";
 import { recoveredRoster } from "./account.ts";
 import type { RecoveryContext, RecoveryRequest } from "./context.ts";
 
 /**
- * @param ledger that of a guardian or a new device, which knows what the account will be
- * @throws ProtocolError `InvalidInput` where that does not have the new devices
+ * Summarises a recovery session for a user.
+ * @param ledger the ledger of a guardian or new device. Without it the request has no `code`
+ * @throws ProtocolError `InvalidInput` if the ledger has only some of the new devices, or other
+ * keys for them
  */
 export function recoveryRequest(
   { params, participants }: Pick<RecoveryContext, "params" | "participants">,

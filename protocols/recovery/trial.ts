@@ -1,4 +1,7 @@
-/** The last device is new; the first is the owner's, and is on, and all others are guardians. */
+/**
+ * Simulation fixture for recovery. The first device is the owner's and is online, the others are
+ * guardians, and the last is also the new device.
+ */
 import { accepted } from "../../dsl/index.ts";
 import { accountRoster } from "../../runtime/account/authority.ts";
 import { makeVotingSecret, votingKeyOf } from "../../runtime/crypto/voting-key.ts";
@@ -31,7 +34,8 @@ export const trial = trialOf({
     const [sponsor = ""] = members;
     const key = dealTrialKey({ account, members, threshold }, random);
     const voteFrom = (height: number) => votingKeyOf(makeVotingSecret(random(32), height, 4));
-    // In the account of the simulated world, the new device is a device like others.
+    // In the simulator's own account the new device is an ordinary member, so the recovery gets a
+    // separate ledger on which only the first device votes.
     const votes = { votingKey: voteFrom(0) };
     const people = devices.map(publicSide);
     const roster = accountRoster(people.map((one, at) => (at === 0 ? { ...one, ...votes } : one)));

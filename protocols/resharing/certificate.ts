@@ -36,7 +36,10 @@ export const packageCertificate = record<PackageCertificate>({
   proofs: list(bytes(64), { max: 64 }),
 });
 
-/** The package, unless the description is malformed. */
+/**
+ * Returns the public package that a description defines, or `undefined` if the description is
+ * malformed.
+ */
 export function describedPackage(
   account: string,
   description: PackageDescription,
@@ -50,7 +53,10 @@ export function describedPackage(
   return isValid ? publicPackageOf({ ...description, account }, commitments) : undefined;
 }
 
-/** The package, if all proofs hold. Forging a certificate takes the key itself. */
+/**
+ * Returns the certified package, or `undefined` if a proof is invalid. Forging a certificate takes
+ * the key itself.
+ */
 export function certifiedPackage(
   account: string,
   certificate: PackageCertificate,
@@ -88,7 +94,8 @@ export function certificateOf(
   const dealer = [...new Set(PinDealers.map(({ author }) => author))];
   const degrees = new Set(PinDealers.map(({ payload }) => payload.coefficients.length));
   if (dealer.length < pinned.length || degrees.size !== 1 || degrees.has(0)) return undefined;
-  // Without members, no verifying share is computed from commitments that are not checked yet.
+  // Pass no members, so that no verifying share is computed from commitments that are not yet
+  // validated.
   const roles = { proposer, dealer, member: [] };
   const { keyset, commitments } = nextPackage({ participants: roles, Propose, PinDealers });
   return { keyset, members, commitments, session, proofs };

@@ -1,4 +1,4 @@
-/** What each device checks of the others' events before they count. */
+/** The `accept` checks of resharing, which each device runs on received events. */
 import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
@@ -7,18 +7,21 @@ import type { FactorStatement } from "../../runtime/crypto/factor-proof.ts";
 import { equalBytes, labelled } from "../../runtime/crypto/hash.ts";
 import { baseElement, isElement } from "../../runtime/crypto/ristretto.ts";
 import { verifyingShareAt } from "../../runtime/crypto/secret-sharing.ts";
-import { dealsTo, judge, makesKeysFor } from "../dealing.ts";
+import { dealsTo, verifyComplaints, makesKeysFor } from "../dealing.ts";
 import { memberNumber, packageHash, publicPackageOf, verifyingShareOf } from "../shared-key.ts";
 import type { PublicPackage } from "../shared-key.ts";
 import type { Packaged, Proposed, ResharingContext } from "./context.ts";
 import type * as events from "./events.ts";
 
-/** The proposer describes the key that the session is about, and it can be shared so. */
+/**
+ * Checks that the proposal describes the package that the session names, and that the dealers and
+ * new threshold are valid.
+ */
 export function describesKey(
   key: events.ProposeResharing,
   { params, participants }: Pick<ResharingContext, "params" | "participants">,
 ): Verdict {
-  const fault = faultOf({ params, participants, Propose: key });
+  const fault = proposalFault({ params, participants, Propose: key });
   if (fault !== undefined) return rejected("BadProposal", fault);
   const isWell = key.commitments.length === params.threshold && key.commitments.every(isElement);
   const isIt =
@@ -26,8 +29,11 @@ export function describesKey(
   return isIt ? accepted : rejected("BadProposal", "it describes another key than the session's");
 }
 
-/** Why the key cannot be shared so; nothing where it can. */
-export function faultOf({
+/**
+ * Returns the reason why the dealers or the new threshold are invalid, or `undefined` if they are
+ * valid.
+ */
+export function proposalFault({
   params,
   participants,
   Propose,
@@ -40,7 +46,7 @@ export function faultOf({
   return isWell ? undefined : `it cannot be for ${nextThreshold} of ${members.length} members`;
 }
 
-/** The member made a key for each dealer. */
+/** Checks that the author published one encryption key per dealer. */
 export function makesKeys(
   joining: events.JoinResharing,
   { participants }: Pick<ResharingContext, "participants">,
@@ -48,7 +54,10 @@ export function makesKeys(
   return makesKeysFor(participants.dealer, joining);
 }
 
-/** The dealer shares its own share of the key, and by a polynomial for the new threshold. */
+/**
+ * Checks that a dealing shares the author's current key share, with a polynomial for the new
+ * threshold.
+ */
 export function continuesShare(
   dealing: events.DistributeSubShare,
   context: Pick<Proposed, "params" | "participants" | "Propose"> & Authored,
@@ -65,7 +74,7 @@ export function continuesShare(
     : rejected("WrongShare", "its author does not share its share of the key");
 }
 
-/** The member has its share of the new package, or shows that a dealer gave it none. */
+/** Verifies a member's proof of possession of its new share, or its complaints if it has any. */
 export async function hasShareOrProvesWhyNot(
   { proof, complaints }: events.AcknowledgeSubShares,
   context: Pick<Packaged, "session" | "participants" | "Join" | "PinDealers" | "Package"> &
@@ -75,13 +84,13 @@ export async function hasShareOrProvesWhyNot(
   if (complaints.length > 0) {
     const { dealer: dealers, member: members } = participants;
     const known = { session, dealers, members, made: Join, dealt: PinDealers };
-    return judge(complaints, author, known);
+    return verifyComplaints(complaints, author, known);
   }
   const holds = provesFactor(shareStatement(session, author, Package), proof);
   return holds ? accepted : rejected("BadProof", "its author does not prove to know its share");
 }
 
-/** The proposer names the package that this device arrived at. */
+/** Checks that the proposer computed the same new package as this device. */
 export function agreesOnPackage(
   { packageHash: hash }: events.FinalizeResharing,
   { Package }: Pick<Packaged, "Package">,
@@ -90,7 +99,9 @@ export function agreesOnPackage(
   return isSame ? accepted : rejected("PackageMismatch", "it arrived at another public package");
 }
 
-/** What a member proves: that it knows its share of the package, in this session. */
+/**
+ * Returns the statement that a member proves: it knows its share of the package, in this session.
+ */
 export function shareStatement(
   session: string,
   author: string,

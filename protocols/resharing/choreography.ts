@@ -1,7 +1,7 @@
 /**
- * Resharing: those who hold a key share it anew, with other members or another threshold. The key stays the same, and
- * nobody ever has it (Desmedt and Jajodia, "Redistributing Secret Shares to New Access Structures", 1997; with the
- * checks of Wong, Wang and Wing, 2002).
+ * Resharing: a key's holders deal new shares of it, for other members or another threshold. The key
+ * stays the same and is never reconstructed (Desmedt and Jajodia, "Redistributing Secret Shares to
+ * New Access Structures", 1997; with the checks of Wong, Wang and Wing, 2002).
  */
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
 import type { VotingDevice } from "../ballot/shown-vote.ts";
@@ -76,8 +76,8 @@ export const resharing = choreography("resharing", {
   .returns("Finalize");
 
 /**
- * The same, one at a time: under the account's lock, which is given back once the account goes by the new package. The
- * lock's token keeps whoever comes too late from changing the key.
+ * Resharing under the account's `resharing` lock, which is released once the account has adopted
+ * the new package. The lock's fencing token prevents a stale proposer from changing the key.
  */
 export const protectedResharing = choreography("protected-resharing", {
   roles: { proposer: one, dealer: many, member: many, voter: many },

@@ -1,4 +1,4 @@
-/** What a resharing is about, and what each device brings to it. */
+/** The parameters, inputs and action contexts of resharing. */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import type { ActionContext, Collected, Verdict } from "../../dsl/index.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -11,13 +11,16 @@ import type { MadeShare } from "../dealing.ts";
 import type * as events from "./events.ts";
 import type { Asking } from "../approval.ts";
 
-/** The key as it is now. Dealers are those of its members who are asked; the threshold of them is enough. */
+/**
+ * The public parameters of a resharing: the key's current package, and its new threshold. The
+ * dealers are current holders, of which the current threshold is enough.
+ */
 export interface ResharingParams extends AboutKey {
-  /** How many of the new members together will use the key. */
+  /** The number of new shares that will be needed to use the key. */
   readonly nextThreshold: number;
 }
 
-/** A resharing under the account's lock. */
+/** The parameters of a resharing that runs under the account's lock. */
 export interface ProtectedParams {
   readonly key: ResharingParams;
   readonly lock: Omit<LockParams, "operation">;
@@ -25,7 +28,10 @@ export interface ProtectedParams {
 
 const count = integer({ min: 1, max: 64 });
 
-/** Else whoever opens a session could have honest dealers blamed for what does not fit its parameters. */
+/**
+ * Validates the parameters. Otherwise the device that opens a session could choose invalid ones and
+ * have honest dealers blamed.
+ */
 export const resharingParams = record<ResharingParams>({
   packageHash: bytes(32),
   threshold: count,
@@ -42,34 +48,36 @@ export interface Resharing {
   readonly members: readonly string[];
   /** The number of shares that will be needed to use the key. */
   readonly threshold: number;
-  /** Id of the device that proposes it. */
+  /** Id of the device that proposes the resharing. */
   readonly proposer: string;
 }
 
 export interface ResharingDevice {
-  /** Hex id of the account whose key it is. */
+  /** Hex id of the account that owns the key. */
   readonly account: string;
-  /** This device's share of the key as it is now: dealers have one, and the proposer. */
+  /** This device's current share of the key. Required for the dealers and the proposer. */
   readonly key?: KeyShare;
-  /** Whether this device helps with that. Asked again when it restarts in the midst of a session. */
+  /**
+   * Decides whether this device deals its share. Called again if the device restarts during the
+   * session.
+   */
   readonly approve: (resharing: Resharing, asking: Asking) => Awaitable<Verdict>;
   /**
-   * Keeps this member's new share, before the others hear that it has one. The old one is good until the account's
-   * constitution names the new package.
+   * Stores this member's new share, before the member acknowledges it. The old share stays valid
+   * until the constitution names the new package.
    */
   readonly save: (share: KeyShare) => Awaitable<void>;
   /**
-   * Has the account go by the new package, with `AccountKeeper.change`: only the proposer under a lock needs it. Called again
-   * when it restarts.
-   *
-   * @param leaving the `remove` of when it began
+   * Has the account adopt the new package, with `AccountKeeper.change`. Only the proposer of
+   * `protectedResharing` needs it. Called again after a restart.
+   * @param leaving the value of `remove` when the session began
    */
   readonly adopt?: (
     key: GroupKey,
     leaving: readonly string[],
     asking?: Asking,
   ) => Awaitable<unknown>;
-  /** Device ids of those who leave the account with that. */
+  /** Ids of the devices to remove from the account when it adopts the new package. */
   readonly remove?: readonly string[];
 }
 
@@ -88,7 +96,10 @@ export interface Joined extends Proposed {
 }
 
 export interface Packaged extends Joined {
-  /** What the key is shared by: of as many dealers as it takes. */
+  /**
+   * The dealings that the proposer pinned, at least a threshold of them. They define the new
+   * sharing.
+   */
   readonly PinDealers: Collected<events.DistributeSubShare>;
   readonly Package: PublicPackage;
 }

@@ -1,4 +1,4 @@
-/** The ledger events of resharing. Sub-shares stand on the ledger sealed, each to its member. */
+/** The events of resharing. Each sub-share on the ledger is encrypted to its member. */
 import { event } from "../../dsl/index.ts";
 import {
   abortPayload,
@@ -12,7 +12,7 @@ import {
 import { complaints, dealingKeys, elements, sealedShares } from "../dealing.ts";
 import type { Complaint, Dealing } from "../dealing.ts";
 
-/** The key as it is now: for new members, who do not know it. */
+/** Describes the key's current package, which new members do not know yet. */
 export interface ProposeResharing {
   readonly account: string;
   readonly keyset: string;
@@ -29,7 +29,7 @@ export const proposeResharing = record<ProposeResharing>({
 
 export const ProposeResharing = event("ProposeResharing", proposeResharing, "device");
 
-/** A member makes keys for this session, one a dealer, by which it can be dealt to. */
+/** A new member's public encryption keys for this session, one per dealer. */
 export interface JoinResharing {
   readonly keys: readonly Uint8Array[];
 }
@@ -40,7 +40,7 @@ export const JoinResharing = event(
   "device",
 );
 
-/** A dealer shares its share of the key. */
+/** A dealer's sharing of its own key share among the new members. */
 export interface DistributeSubShare extends Dealing {}
 
 export const distributeSubShare = record<DistributeSubShare>({
@@ -50,9 +50,11 @@ export const distributeSubShare = record<DistributeSubShare>({
 
 export const DistributeSubShare = event("DistributeSubShare", distributeSubShare, "device");
 
-/** A member has its share of the new package; or it shows which dealers gave it none. */
+/**
+ * A member proves that it has its new share, or lists the dealers whose sub-shares were invalid.
+ */
 export interface AcknowledgeSubShares {
-  /** That it knows its share: 64 bytes, or none. */
+  /** Proof of possession of the new share: 64 bytes, or empty if there are complaints. */
   readonly proof: Uint8Array;
   readonly complaints: readonly Complaint[];
 }
@@ -64,7 +66,10 @@ export const acknowledgeSubShares = record<AcknowledgeSubShares>({
 
 export const AcknowledgeSubShares = event("AcknowledgeSubShares", acknowledgeSubShares, "device");
 
-/** All members have their shares: the account can go on to the new package. */
+/**
+ * The proposer announces that all members have their shares, so the account can adopt the new
+ * package.
+ */
 export interface FinalizeResharing {
   readonly packageHash: Uint8Array;
 }
@@ -75,7 +80,7 @@ export const FinalizeResharing = event(
   "device",
 );
 
-/** The proposer has the account's lock. */
+/** The proposer announces that it holds the account's `resharing` lock. */
 export interface BeginResharing {
   readonly token: number;
 }
@@ -84,9 +89,9 @@ export const beginResharing = record<BeginResharing>({ token: integer({ min: 1 }
 
 export const BeginResharing = event("BeginResharing", beginResharing, "device");
 
-/** The account goes by the new package. */
+/** The proposer announces that the account has adopted the new package. */
 export interface CompleteResharing extends FinalizeResharing {
-  /** Of the lock under which it was made. */
+  /** The fencing token of the lock under which the package was made. */
   readonly token: number;
 }
 
@@ -96,5 +101,5 @@ export const CompleteResharing = event(
   "device",
 );
 
-/** A device gives the session up. Whoever holds a share of the old package keeps it. */
+/** A device aborts the session. The old shares stay valid. */
 export const AbortResharing = event("AbortResharing", abortPayload, "device");

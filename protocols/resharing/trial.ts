@@ -1,4 +1,4 @@
-/** A key that all devices hold is shared anew among all of them. */
+/** Simulation fixture: all devices reshare a key among themselves. */
 import { accepted } from "../../dsl/index.ts";
 import { participantsOf, trialOf } from "../../runtime/simulator/trial.ts";
 import { aboutKey } from "../shared-key.ts";

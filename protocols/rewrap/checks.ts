@@ -1,11 +1,13 @@
-/** What each member checks of what it is handed. */
+/** The `accept` check of rewrap, which each member runs on the keys that it receives. */
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
 import type { HandKeys, NameKey } from "./events.ts";
 import { nameOfKey } from "./member-keys.ts";
 
-/** All members are handed one key: else what one of them wraps, another could not open. */
+/**
+ * Checks the received key against the announced id, so that all members encrypt with the same key.
+ */
 export function isNamed({ present }: HandKeys, { Name }: { readonly Name: NameKey }): Verdict {
   return equalBytes(nameOfKey(present), Name.name)
     ? accepted

@@ -1,6 +1,6 @@
 /**
- * Rewrapping: after each change of its members, an account has a new key for what its devices keep of others. One device
- * hands it, with the earlier ones, to each that is there.
+ * Rewrap: rotates the data key that an account's devices share, after a change of members. One
+ * device sends the new key and all earlier ones, encrypted, to each device that is online.
  */
 import { choreography, many, one, type } from "../../dsl/index.ts";
 import { hand, name } from "./actions/keeper.ts";

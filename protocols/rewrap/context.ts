@@ -1,4 +1,4 @@
-/** What a session is about, and what each device brings to it. */
+/** The parameters, inputs and action contexts of rewrap. */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { ActionContext } from "../../dsl/index.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -6,12 +6,12 @@ import type { HandKeys, NameKey } from "./events.ts";
 import type { Keyring } from "./keyring.ts";
 
 export interface RewrapParams {
-  /** Hex hash of the constitution that holds. */
+  /** Hex hash of the current constitution. */
   readonly constitution: string;
 }
 
 export interface RewrapDevice {
-  /** One for as long as the process lives, whatever sessions come and go. */
+  /** The device's keyring. Use one instance for all sessions of a process. */
   readonly ring: Keyring;
 }
 
@@ -30,11 +30,12 @@ export interface Handed extends Named {
 }
 
 /**
- * Keys are for the devices of the constitution that holds, and for no guardian.
- *
- * @throws ProtocolError `Outdated` where the members have changed; `InvalidInput` for one who is to have none
+ * Checks that the session is for the current constitution, and that `to` is one of its devices.
+ * Guardians get no data keys.
+ * @throws ProtocolError `Outdated` if the constitution has changed; `InvalidInput` if `to` is not a
+ * device
  */
-export function requirePresent({ account, params, self }: RewrapContext, to = self): void {
+export function requireCurrentDevice({ account, params, self }: RewrapContext, to = self): void {
   if (account.constitution !== params.constitution) {
     throw new ProtocolError({
       code: "Outdated",

@@ -1,16 +1,16 @@
-/** The ledger events of rewrapping. The keys are sealed, each time to one device. */
+/** The events of rewrap. The data keys are encrypted separately to each device. */
 import { event } from "../../dsl/index.ts";
 import { abortPayload, bytes, list, nothing, record } from "../../runtime/schema.ts";
 import { MAX_EARLIER } from "./member-keys.ts";
 
-/** Names the key of the present members. */
+/** Announces the id of the current constitution's data key. */
 export interface NameKey {
   readonly name: Uint8Array;
 }
 
 export const NameKey = event("NameKey", record<NameKey>({ name: bytes(16) }), "device");
 
-/** That key, and the earlier ones: sealed to a device. */
+/** The current and earlier data keys, encrypted to one device. */
 export interface HandKeys {
   readonly present: Uint8Array;
   readonly earlier: readonly Uint8Array[];
@@ -22,8 +22,8 @@ export const HandKeys = event(
   "device",
 );
 
-/** A member has them for good. */
+/** A member confirms that it has stored the keys durably. */
 export const KeepKeys = event("KeepKeys", nothing, "device");
 
-/** A device gives the session up. */
+/** A device aborts the session. */
 export const AbortRewrap = event("AbortRewrap", abortPayload, "device");

@@ -1,4 +1,7 @@
-/** What a device keeps of its account's secrets: the keys that it was given, and what to do with them. */
+/**
+ * Stores the data keys that a device has received through rewrap, and encrypts and decrypts secrets
+ * with them.
+ */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
 import { concatBytes, equalBytes, toHex, utf8ToBytes } from "../../runtime/crypto/hash.ts";
@@ -11,14 +14,20 @@ import { bytes, list } from "../../runtime/schema.ts";
 import { keyNamed, memberKeys, merged, nameOfKey } from "./member-keys.ts";
 import type { MemberKeys } from "./member-keys.ts";
 
-/** A secret of the account, and what it is: for example the id of the account that it is shared with. */
+/**
+ * A secret to encrypt, and a name that is bound to the ciphertext, such as the id of the account
+ * that it is shared with.
+ */
 export interface NamedSecret {
   readonly name: string;
   readonly secret: Uint8Array;
 }
 
 const FILE = "member-keys";
-/** Keys that no longer fit the event that hands them out. They still decrypt on this device. */
+/**
+ * The store entry for old keys that no longer fit in a `HandKeys` event. They still decrypt on this
+ * device.
+ */
 const OVERFLOW = "member-keys-overflow";
 const NAME_BYTES = 16;
 const damaged = {
@@ -28,22 +37,22 @@ const damaged = {
 
 export class Keyring {
   readonly #store: Pick<ErasableSecrets, "load" | "save">;
-  /** Two sessions at once do not lose each other's keys. */
-  readonly #inTurn = oneByOne();
+  /** Serialises writes, so that concurrent sessions do not overwrite each other's keys. */
+  readonly #serially = oneByOne();
 
-  /** @param store `erasable` of a key store, say */
+  /** @param store holds the keys, for example a key store's `erasable` */
   constructor(store: Pick<ErasableSecrets, "load" | "save">) {
     this.#store = store;
   }
 
-  /** The keys that this device has; nothing where it was never given any. */
+  /** Returns this device's data keys, or `undefined` if it has never received any. */
   keys(): Promise<MemberKeys | undefined> {
     return loadValues(this.#store, FILE, memberKeys, damaged);
   }
 
-  /** Keeps more keys, for good before it answers. */
+  /** Merges keys into the keyring, and stores them durably before it resolves. */
   add(given: MemberKeys): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       const own = await this.keys();
       const { earlier, ...keys } = merged(own, given);
       const remaining = new Set([keys.present, ...earlier].map((key) => toHex(key)));
@@ -55,10 +64,10 @@ export class Keyring {
   }
 
   /**
-   * Encrypts a secret for all devices of the account. The result can lie wherever they find it, on their ledger too.
-   *
-   * @param constitution hex hash of the one that holds: `ledger.state.constitution.hash`
-   * @throws ProtocolError `InvalidState` where the members are others than those who were given the present key
+   * Encrypts a secret for all devices of the account. The ciphertext can be stored anywhere,
+   * including the ledger.
+   * @param constitution hex hash of the current constitution: `ledger.state.constitution.hash`
+   * @throws ProtocolError `InvalidState` if this device has no key for that constitution
    */
   async wrap(
     constitution: string,
@@ -72,10 +81,9 @@ export class Keyring {
   }
 
   /**
-   * Opens what {@link wrap} made, on whatever device.
-   *
-   * @throws ProtocolError `InvalidState` where this device was not given the key; `Storage` for another name, or
-   *   changed bytes
+   * Decrypts a secret that {@link wrap} encrypted on any device of the account.
+   * @throws ProtocolError `InvalidState` if this device lacks the key; `Storage` if the name is
+   * wrong or the bytes were altered
    */
   async unwrap(name: string, wrapped: Uint8Array): Promise<Uint8Array> {
     const id = wrapped.subarray(0, NAME_BYTES);

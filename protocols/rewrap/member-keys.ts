@@ -1,18 +1,24 @@
-/** The keys that devices of an account were given, one for each membership, as plain data. */
+/**
+ * The data keys of a keyring as plain data, one key per constitution, and the rule for merging two
+ * sets.
+ */
 import { equalBytes, labelled, toHex } from "../../runtime/crypto/hash.ts";
 import { bytes, list, record, text } from "../../runtime/schema.ts";
 import type { Schema } from "../../runtime/schema.ts";
 
-/** Secret. Whoever has the present key has the earlier ones, too: so nothing is encrypted anew when a device joins. */
+/**
+ * The current and earlier data keys, all secret. A device always receives the earlier keys too, so
+ * nothing is re-encrypted when it joins.
+ */
 export interface MemberKeys {
-  /** Hex hash of the constitution whose devices were given the present key. */
+  /** Hex hash of the constitution that the current key belongs to. */
   readonly constitution: string;
-  /** 32 bytes. */
+  /** The current data key, 32 bytes. */
   readonly present: Uint8Array;
   readonly earlier: readonly Uint8Array[];
 }
 
-/** So many fit into one event. Beyond that, the oldest are not handed out. */
+/** The number of earlier keys that fit in one event. Older keys are not distributed. */
 export const MAX_EARLIER = 1200;
 
 export const memberKeys: Schema<MemberKeys> = record<MemberKeys>({
@@ -21,14 +27,14 @@ export const memberKeys: Schema<MemberKeys> = record<MemberKeys>({
   earlier: list(bytes(32), { max: MAX_EARLIER }),
 });
 
-/** By its name a key is found, and nothing is known of it. */
+/** Returns a key's public id, a 16-byte hash that reveals nothing about the key. */
 export function nameOfKey(key: Uint8Array): Uint8Array {
   return labelled("aura/member-key/v1", key).slice(0, 16);
 }
 
 /**
- * What a device has once it is given more. Two devices can make a key for one membership at once: all go on with the one
- * of the lower name.
+ * Merges received keys into a device's own. If two devices generated a key for one constitution
+ * concurrently, the key with the lower id becomes current everywhere.
  */
 export function merged(own: MemberKeys | undefined, given: MemberKeys): MemberKeys {
   const { constitution } = given;
@@ -36,14 +42,14 @@ export function merged(own: MemberKeys | undefined, given: MemberKeys): MemberKe
   const [present = given.present] = rivals
     .map((each) => each.present)
     .toSorted((a, b) => (hexName(a) < hexName(b) ? -1 : 1));
-  // Who hands out more than there is space for pushes nothing out that this device has.
+  // Own keys come first, so that an overlong received list cannot push them out.
   const keys = [own?.present ?? [], given.present, own?.earlier ?? [], given.earlier].flat();
   const all = new Map(keys.map((key) => [hexName(key), key]));
   all.delete(hexName(present));
   return { constitution, present, earlier: [...all.values()].slice(0, MAX_EARLIER) };
 }
 
-/** The key of this name; nothing where it is not among them. */
+/** Returns the key with this id, or `undefined` if there is none. */
 export function keyNamed(keys: MemberKeys | undefined, name: Uint8Array): Uint8Array | undefined {
   return keysOf(keys).find((key) => equalBytes(nameOfKey(key), name));
 }

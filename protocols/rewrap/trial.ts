@@ -1,4 +1,4 @@
-/** The first key of an account, for all of its devices. */
+/** Simulation fixture: an account's first data key is distributed to all of its devices. */
 import { memorySecrets } from "../../runtime/event/erasable.ts";
 import { participantsOf, trialOf } from "../../runtime/simulator/trial.ts";
 import { Keyring, rewrapScripts } from "./index.ts";

@@ -1,4 +1,7 @@
-/** An attempt: who is pinned, and as which share of which key. */
+/**
+ * Derives the FROST inputs of a signing attempt from an action's context: the key, the message and
+ * the selected signers.
+ */
 import type { FrostPublic } from "../../runtime/crypto/frost-keys.ts";
 import { frostMemo } from "../../runtime/crypto/frost.ts";
 import type { FrostCommitment, FrostMemo } from "../../runtime/crypto/frost.ts";
@@ -11,50 +14,59 @@ import { signingPackage } from "./signing-package.ts";
 import { statementBytes } from "./statement.ts";
 import type { Statement } from "./statement.ts";
 
-/** A caller of `signThreshold` may pass the same inputs to concurrent sessions. */
+/**
+ * Caches FROST computations for the last 16 sessions, because a caller of `signThreshold` may pass
+ * the same inputs to concurrent sessions.
+ */
 const memoOf = sessionMemo(frostMemo, 16);
 
-/** What a session signs, and with which key: as this device holds it. */
+/** The message and public key of a signing session, in the form that FROST needs. */
 export interface Signing {
   readonly frostKey: FrostPublic;
   /** The bytes that are signed. */
   readonly message: Uint8Array;
-  /** The number of a device's share, from 1; 0 where it has none. */
+  /** Returns the number of a device's share, from 1, or 0 if it has none. */
   readonly numberOf: (device: string) => number;
   readonly memo: FrostMemo;
 }
 
-/** @throws ProtocolError `InvalidInput` where the session is about another key than this device's */
+/** @throws ProtocolError `InvalidInput` if the session names another key than this device holds */
 export function signingOf(context: SigningContext): Signing {
   const { publicPackage } = heldKey(context);
   const { account } = publicPackage;
   return {
     frostKey: signingPackage(publicPackage),
-    message: bytesOf(askedIn(context, account)),
+    message: bytesOf(subjectOf(context, account)),
     numberOf: (device) => memberNumber(publicPackage, device),
     memo: memoOf(context),
   };
 }
 
-/** What a session is to sign: a statement, or an event whose author asks for it. */
-export function askedIn({ params, participants, device }: SigningContext, account: string): Asked {
+/**
+ * Returns the subject of a signing session: a statement, or a group event whose author is the
+ * coordinator.
+ */
+export function subjectOf(
+  { params, participants, device }: SigningContext,
+  account: string,
+): Subject {
   return "event" in params
     ? { event: { ...params.event, account, author: participants.coordinator } }
     : { statement: { ...(device.unsealed ?? params), account } };
 }
 
-type Asked = { readonly event: GroupEvent } | { readonly statement: Statement };
+type Subject = { readonly event: GroupEvent } | { readonly statement: Statement };
 
-function bytesOf(asked: Asked): Uint8Array {
+function bytesOf(asked: Subject): Uint8Array {
   return "event" in asked ? groupEventBytes(asked.event) : statementBytes(asked.statement);
 }
 
-/** Those whom an attempt is made without. */
-export function leftOut({ last }: Pick<Attempting, "last">): readonly string[] {
+/** Returns the signers that are excluded because they failed in an earlier attempt. */
+export function excludedSigners({ last }: Pick<Attempting, "last">): readonly string[] {
   return last.Retry?.without ?? [];
 }
 
-/** The commitments that the attempt's signature is made under. */
+/** Returns the selected signers' nonce commitments, with their share numbers. */
 export function commitmentsOf(
   { Attempt }: Pick<Pinned, "Attempt">,
   { numberOf }: Signing,

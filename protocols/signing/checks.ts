@@ -1,11 +1,11 @@
-/** What each device checks of the others' events before they count. */
+/** The `accept` checks of threshold signing, which each device runs on received events. */
 import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { isFrostCommitment, verifyFrostShare } from "../../runtime/crypto/frost.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
 import { pureChecks } from "../../runtime/session/journal/verdicts.ts";
-import { commitmentsOf, leftOut, signingOf } from "./attempt.ts";
+import { commitmentsOf, excludedSigners, signingOf } from "./attempt.ts";
 import type { Attempting, SigningContext, Pinned } from "./context.ts";
 import type {
   CommitNonces,
@@ -16,18 +16,22 @@ import type {
 } from "./events.ts";
 import { maskShare, maskSignature } from "./sealed-statement.ts";
 
-// They read only the params, the key and statement that these fix, and the coordinator's broadcasts.
+// These checks are pure: they read only the params, the key and statement that the params fix, and
+// the coordinator's broadcasts.
 for (const check of [commitsWell, pinsCommitters, verifiesShare, holdsForKey, leavesOutSigners])
   pureChecks.add(check);
 
-/** The author has a share of the key, is not left out, and committed to points of prime order. */
+/**
+ * Checks that the author holds a share, is not excluded, and committed to two points of prime
+ * order.
+ */
 export function commitsWell({ commitment }: CommitNonces, context: Attempting & Authored): Verdict {
   const { author } = context;
   const { numberOf, memo } = signingOf(context);
   if (numberOf(author) === 0) {
     return rejected("NoShare", "its author has no share of the key");
   }
-  if (leftOut(context).includes(author)) {
+  if (excludedSigners(context).includes(author)) {
     return rejected("LeftOut", "its author did not do its part in an attempt before");
   }
   if (isFrostCommitment(commitment, memo)) return accepted;
@@ -35,8 +39,9 @@ export function commitsWell({ commitment }: CommitNonces, context: Attempting & 
 }
 
 /**
- * As many distinct signers are pinned as it takes, in order, none of them left out. Whether each has made the very
- * commitment is for itself to say, and it gives no share under another: a signer could have told two devices two.
+ * Checks that the coordinator selected exactly `threshold` distinct signers, in order and none
+ * excluded. The commitments are not compared with the signers' events, because a signer could have
+ * equivocated. Instead, each signer refuses to sign under a commitment that is not its own.
  */
 export function pinsCommitters({ signers }: PinSigners, context: Attempting): Verdict {
   const { numberOf, memo } = signingOf(context);
@@ -48,14 +53,16 @@ export function pinsCommitters({ signers }: PinSigners, context: Attempting): Ve
       "it does not pin as many signers of the key as it takes, in order",
     );
   }
-  if (signers.some(({ device }) => leftOut(context).includes(device))) {
+  if (signers.some(({ device }) => excludedSigners(context).includes(device))) {
     return rejected("BadAttempt", "it pins a signer that is left out");
   }
   const isWell = signers.every(({ commitment }) => isFrostCommitment(commitment, memo));
   return isWell ? accepted : rejected("BadAttempt", "it pins what is no commitment");
 }
 
-/** The share is what its author owes to the signature; or there is none. */
+/**
+ * Verifies a signature share. An empty share is accepted, and makes the attempt fail without blame.
+ */
 export function verifiesShare({ share }: ShareSignature, context: Pinned & Authored): Verdict {
   if (share.length === 0) return accepted;
   const { author, Attempt } = context;
@@ -69,16 +76,22 @@ export function verifiesShare({ share }: ShareSignature, context: Pinned & Autho
   return holds ? accepted : rejected("BadShare", "it is not its author's share of the signature");
 }
 
-/** The signature holds, by the rule that admits events to the ledger. */
+/**
+ * Verifies the final signature under the group key, with the same Ed25519 rules that the ledger
+ * applies to events.
+ */
 export function holdsForKey({ signature }: FinalizeSignature, context: SigningContext): Verdict {
   const { frostKey, message } = signingOf(context);
   const holds = signatures.verify(frostKey.groupKey, message, maskSignature(context, signature));
   return holds ? accepted : rejected("BadSignature", "it does not hold for the group's key");
 }
 
-/** It leaves out somebody more, all of them signers of the attempt or left out before. */
+/**
+ * Checks that a retry keeps all earlier exclusions and adds at least one, and that it adds only
+ * signers of the failed attempt.
+ */
 export function leavesOutSigners({ without }: RetrySigning, context: Pinned): Verdict {
-  const before = leftOut(context);
+  const before = excludedSigners(context);
   const pinned = new Set(context.Attempt.signers.map(({ device }) => device));
   const fits =
     new Set(without).size === without.length &&

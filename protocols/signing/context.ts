@@ -1,4 +1,4 @@
-/** What a signing session is about, and what each device brings to it. */
+/** The parameters, inputs and action contexts of threshold signing. */
 import type { ActionContext, Collected, Verdict } from "../../dsl/index.ts";
 import type { Awaitable, TurnContext } from "../../dsl/model/action.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -10,12 +10,15 @@ import type { UnsealedStatement } from "./sealed-statement.ts";
 import type { Statement } from "./statement.ts";
 import type { Asking } from "../approval.ts";
 
-/** An event that the coordinator is about to write, and what it says. */
+/** The slot and content of an event that the coordinator asks the group to sign. */
 export type EventAsked = Omit<GroupEvent, "account" | "author">;
 
-/** Public: every device has the same, for the session's id binds it. */
+/**
+ * The public parameters of a signing session. The session id binds them, so every device has the
+ * same.
+ */
 export type SigningParams = AboutKey & {
-  /** Most attempts. Each that fails leaves out a signer at least. */
+  /** The maximum number of attempts. Each failed attempt excludes at least one signer. */
   readonly attempts: number;
 } & (Omit<Statement, "account"> | { readonly event: EventAsked });
 
@@ -27,29 +30,32 @@ export interface StatementAsked extends Statement {
   readonly coordinator: string;
 }
 
-/** Private: stays on its device. */
+/** A device's private inputs to a signing session. */
 export interface SigningDevice {
   readonly key: KeyShare;
-  /** One for as long as the process lives, whatever sessions come and go. */
+  /** The device's nonce vault. Use one instance for all sessions of a process. */
   readonly nonces: NonceVault;
-  /** Whether this device signs that. Asked again when it restarts in the midst of a session. */
+  /**
+   * Decides whether this device signs a statement. Called again if the device restarts during the
+   * session.
+   */
   readonly approve: (asked: StatementAsked, asking: Asking) => Awaitable<Verdict>;
   /** The statement to sign, when the parameters carry it encrypted. */
   readonly unsealed?: UnsealedStatement;
-  /** Whether this device signs the event; it signs none where not given. */
+  /** Decides whether this device signs a group event. Without it, the device signs no events. */
   readonly approveEvent?: (event: GroupEvent, signal: AbortSignal) => Awaitable<Verdict>;
 }
 
-/** What an action needs before anything has happened. */
+/** The context that every action of a signing session receives. */
 export type SigningContext = ActionContext<
   SigningParams,
   SigningDevice,
   Participants<"coordinator", "signer">
 >;
 
-/** What an attempt begins with. */
+/** An action's context within one signing attempt. */
 export interface Attempting extends SigningContext, TurnContext {
-  /** What the attempt before this one ended with; nothing in the first. */
+  /** The `Retry` message of the previous attempt. Absent in the first attempt. */
   readonly last: { readonly Retry?: RetrySigning };
 }
 
@@ -57,7 +63,7 @@ export interface Committed extends Attempting {
   readonly Commit: Collected<CommitNonces>;
 }
 
-/** What an action needs once the signers are pinned. */
+/** An action's context after the coordinator has selected the signers. */
 export interface Pinned extends Attempting {
   readonly Attempt: PinSigners;
 }
@@ -66,5 +72,5 @@ export interface Shared extends Pinned {
   readonly Share: Collected<ShareSignature> | undefined;
 }
 
-/** How an attempt ended: with the signature, or with those who did not do their part. */
+/** The outcome of an attempt: the signature, or the signers whose shares were missing. */
 export type Attempted = { readonly signature: Uint8Array } | { readonly failed: readonly string[] };

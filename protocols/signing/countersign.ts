@@ -1,6 +1,7 @@
 /**
- * Events that the account's group signs. Who writes one asks the others in a session of its own; they sign what their
- * own roles would count, and one content for a place. So no device alone has nonsense signed, or two stories.
+ * Obtains the account's group signature for `"threshold"` events. The author asks the other devices
+ * in a separate signing session. Each signs only an event that its own roles would accept, and only
+ * one content per slot, so a single device can neither get an invalid event signed nor equivocate.
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { ProtocolError, accepted, rejected } from "../../dsl/index.ts";
@@ -28,29 +29,43 @@ import type { FinalizeSignature } from "./events.ts";
 import type { NonceVault } from "./nonce-vault.ts";
 import { attemptsOf, forgetNonces, signByOne } from "./sign-threshold.ts";
 
-/** As long as the coordinator waits for commitments. */
+/**
+ * Epochs to wait for the verdict of an event's receiver. Equal to the coordinator's deadline for
+ * commitments.
+ */
 const JUDGE_PATIENCE = 30;
 
-/** No device answers so many at once. */
-const KEPT = 1000;
+/**
+ * The number of approved slots to remember in memory, more than a device ever signs concurrently.
+ */
+const MAX_AGREED_SLOTS = 1000;
 
-/** For so many epochs, a device that fell silent is asked only where it takes it. */
-const grudge = 100;
+/**
+ * For this many epochs after a signer has failed, it is asked only if the threshold cannot be met
+ * without it.
+ */
+const AVOID_EPOCHS = 100;
 
 export interface CountersigningOptions {
-  /** This device's share of the account's key `sig`, as it is now. */
+  /** Returns this device's share of the account's current `sig` key. */
   readonly key: () => Awaitable<KeyShare | undefined>;
-  /** One for as long as the process lives. */
+  /** The device's nonce vault. Use one instance per process. */
   readonly nonces: NonceVault;
-  /** What more this device asks before it signs an event that its own roles would count. */
+  /** An extra check before this device signs an event that its own roles would accept. */
   readonly approve?: (event: GroupEvent) => Awaitable<Verdict>;
-  /** Hears of what keeps the device from answering the others: a disk that fails, one of another version. */
+  /**
+   * Receives errors that keep this device from answering signing requests, such as a disk failure
+   * or a version mismatch.
+   */
   readonly onError: (error: unknown) => void;
-  /** From when it fires, this device answers nobody any more. */
+  /** Stops this device from answering signing requests. */
   readonly signal?: AbortSignal;
 }
 
-/** Makes a device one of those who sign for its account: `new DeviceAgent({ …, group: countersigning({ … }) })`. */
+/**
+ * Lets a device sign group events for its account: `new DeviceAgent({ …, group: countersigning({ …
+ * }) })`.
+ */
 export function countersigning(options: CountersigningOptions): (agent: DeviceAgent) => Group {
   return (agent) => {
     const signer = new Countersigner(agent, options);
@@ -62,9 +77,12 @@ export function countersigning(options: CountersigningOptions): (agent: DeviceAg
 class Countersigner implements Group {
   readonly #agent: DeviceAgent;
   readonly #options: CountersigningOptions;
-  /** Place → what this device has agreed to sign there, before the ledger shows it. */
+  /**
+   * Slot → the content that this device has agreed to sign for it, which the ledger may not show
+   * yet.
+   */
   readonly #agreed = new Map<string, string>();
-  /** Device id → the epoch until which it is not asked. */
+  /** Device id → the epoch until which that signer is avoided, because it failed in an attempt. */
   readonly #silent = new Map<string, number>();
 
   constructor(agent: DeviceAgent, options: CountersigningOptions) {
@@ -72,7 +90,7 @@ class Countersigner implements Group {
     this.#options = options;
   }
 
-  /** Answers whoever asks for itself. */
+  /** Joins each event-signing session that was opened by its own coordinator. */
   serve(): Promise<void> {
     const { signal, onError } = this.#options;
     const stopping = signal === undefined ? {} : { signal };
@@ -95,7 +113,10 @@ class Countersigner implements Group {
     });
   }
 
-  /** Asks the devices that take part in the session, for they can judge the event. */
+  /**
+   * Obtains the group signature for an event from the participants of its session, since only they
+   * can validate it.
+   */
   async sign(
     event: GroupEvent,
     session: Session,
@@ -119,7 +140,8 @@ class Countersigner implements Group {
       const group = signByOne(groupEventBytes(event), key, device.random);
       return { says: event.payload, group };
     }
-    // A device that runs again may have asked for another content: the others stand by the first.
+    // After a restart, repeat the content first requested for this slot, because the other signers
+    // will sign no other.
     const [first = event] = askedBefore(ledger, event).values();
     const heard = signers.filter((one) => (this.#silent.get(one) ?? 0) <= time.epoch());
     const asked = heard.length < shared.threshold ? signers : heard;
@@ -152,11 +174,14 @@ class Countersigner implements Group {
       return { says: payload, group: await this.#signatureOf(run) };
     } finally {
       signal.removeEventListener("abort", cancel);
-      this.#remember(run.session.id);
+      this.#recordFailedSigners(run.session.id);
     }
   }
 
-  /** The signature as soon as it is there: that the others have heard of it is for their session to wait for. */
+  /**
+   * Returns the signature as soon as this device has written `Finalize`, without waiting for the
+   * signing session to end.
+   */
   async #signatureOf(run: SessionRun<FinalizeSignature>): Promise<Uint8Array> {
     const { ledger, device } = this.#agent;
     for await (const { kind, step } of run.events()) {
@@ -167,16 +192,22 @@ class Countersigner implements Group {
     return (await run.result).signature;
   }
 
-  /** Notes who did not do its part, so that the next event does not wait for it as well. */
-  #remember(session: string): void {
+  /**
+   * Records the signers that failed in a session, so that the next event does not wait for them
+   * too.
+   */
+  #recordFailedSigners(session: string): void {
     const { ledger, time, device } = this.#agent;
     for (const { payload } of ledger.events({ session, step: "Retry", authors: [device.id] })) {
       if (!fits(retrySigning, payload)) continue;
-      for (const one of payload.without) this.#silent.set(one, time.epoch() + grudge);
+      for (const one of payload.without) this.#silent.set(one, time.epoch() + AVOID_EPOCHS);
     }
   }
 
-  /** The reason with which a device without a share leaves: the signers may wait for its verdict. */
+  /**
+   * Validates the event on a device that has no share, and returns the reason with which it
+   * declines the session. The reason carries its verdict, which the signers may be waiting for.
+   */
   async #judgeWithoutShare(signing: Session, author: string): Promise<string> {
     const { params, account } = signing;
     const { signal = new AbortController().signal } = this.#options;
@@ -185,7 +216,10 @@ class Countersigner implements Group {
     return verdict.accepted ? APPROVED_WITHOUT_SHARE : "it does not accept the event";
   }
 
-  /** @param judge given if this device is the author; other signers find it in their scripts */
+  /**
+   * @param judge the receiver that must validate the event. Given only on the author; other signers
+   * find it in their scripts
+   */
   #inputs(key: KeyShare, signing: () => Session, judge?: string): SigningDevice {
     return {
       key,
@@ -207,7 +241,10 @@ class Countersigner implements Group {
     return own.accepted ? this.#agree(event) : own;
   }
 
-  /** The verdict of this device's roles, or of the event's judge if they do not receive it. */
+  /**
+   * Returns the verdict of this device's roles on a draft event. If they do not receive the event,
+   * waits for its receiver's verdict.
+   */
   async #foresee(
     event: GroupEvent,
     signing: Session,
@@ -230,12 +267,12 @@ class Countersigner implements Group {
     return endorsementBy(judge, signing, ledger, anySignal([signal, silent.signal])).finally(stop);
   }
 
-  /** One content for a place, whatever its author asks for. */
+  /** Agrees to sign an event unless this device has agreed to other content for the same slot. */
   #agree(event: GroupEvent): Verdict {
     const { ledger, device } = this.#agent;
     const place = [event.author, event.session, event.step, event.iteration].join(" ");
     const content = toHex(groupEventBytes(event));
-    // What it wrote in a session that the account has dropped is gone: it may have signed there.
+    // A closed session's events may be deleted, so assume that this device signed in it.
     const isSigned = (session: string): boolean =>
       ledger.closed(session) !== undefined ||
       ledger.events({ session, step: "Commit", authors: [device.id] }).length > 0;
@@ -245,7 +282,7 @@ class Countersigner implements Group {
       (before === undefined ? content : toHex(groupEventBytes(before[1])));
     this.#agreed.set(place, agreed);
     const [oldest] = this.#agreed.keys();
-    if (oldest !== undefined && this.#agreed.size > KEPT) this.#agreed.delete(oldest);
+    if (oldest !== undefined && this.#agreed.size > MAX_AGREED_SLOTS) this.#agreed.delete(oldest);
     if (agreed === content) return accepted;
     return rejected("SignedAnother", "this device has signed something else in its place");
   }

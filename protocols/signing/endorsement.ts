@@ -1,6 +1,7 @@
 /**
- * Only the receiver of an addressed event can run its `accept`. The other signers wait until the
- * signing session shows that this device, the judge, has approved.
+ * Obtains the receiver's verdict on an addressed group event. Only the receiver, called the judge,
+ * can run the event's `accept`, so the other signers wait until the signing session shows its
+ * approval.
  */
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";

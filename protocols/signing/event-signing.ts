@@ -1,4 +1,4 @@
-/** The sessions in which devices ask the others to sign an event of the group. */
+/** The variant of the signing protocol in which a device asks the others to sign a group event. */
 import { fits, anything, bytes, integer, record, text } from "../../runtime/schema.ts";
 import type { Schema } from "../../runtime/schema.ts";
 import type { GroupEvent } from "../../runtime/event/group-signed.ts";
@@ -26,7 +26,10 @@ const params: Schema<EventParams> = record<EventParams>({
 
 const name = "event-signing";
 
-/** Signing, under a name of its own: who answers for events is not asked about statements. */
+/**
+ * The signing protocol under a separate name, so that invitations to sign events and to sign
+ * statements reach different handlers.
+ */
 export const eventSigning = Object.freeze({
   ...signing,
   name,
@@ -37,7 +40,10 @@ export const eventSigning = Object.freeze({
   },
 });
 
-/** What the author of an event has asked the group to sign in its place, by session. */
+/**
+ * Returns the events that the author has recently asked the group to sign for the same slot, by
+ * signing session.
+ */
 export function askedBefore(ledger: Ledger, event: GroupEvent): ReadonlyMap<string, GroupEvent> {
   const { account, author } = event;
   const asked = recentSessions(ledger).flatMap(({ id: session, protocol }) => {
@@ -47,17 +53,20 @@ export function askedBefore(ledger: Ledger, event: GroupEvent): ReadonlyMap<stri
       .map(readRecord);
     if (opened?.kind !== "opened" || !fits(params, opened.session.params)) return [];
     const other = { ...opened.session.params.event, account, author };
-    return isSamePlace(event, other) ? [[session, other] as const] : [];
+    return isSameSlot(event, other) ? [[session, other] as const] : [];
   });
   return new Map(asked);
 }
 
-/** The session whose event a session of this protocol signs. */
+/**
+ * For an event-signing session, returns the id of the session that the signed event belongs to.
+ * Returns `undefined` for other protocols.
+ */
 export function signedForSession(protocol: string, paramsOf: () => unknown): string | undefined {
   const given = protocol === name ? paramsOf() : undefined;
   return fits(params, given) ? given.event.session : undefined;
 }
 
-function isSamePlace(a: GroupEvent, b: GroupEvent): boolean {
+function isSameSlot(a: GroupEvent, b: GroupEvent): boolean {
   return a.session === b.session && a.step === b.step && a.iteration === b.iteration;
 }

@@ -1,4 +1,4 @@
-/** The ledger events of signing. All of it may be seen: no nonce and no key share is among it. */
+/** The events of threshold signing. None contains a nonce or a key share. */
 import { event } from "../../dsl/index.ts";
 import type { Schema } from "../../runtime/schema.ts";
 import { abortPayload, bytes, deviceId, list, record, where } from "../../runtime/schema.ts";
@@ -15,7 +15,7 @@ export const CommitNonces = event(
   "device",
 );
 
-/** Pins who signs in an attempt, and under which commitments. */
+/** The coordinator selects the signers of an attempt, with their nonce commitments. */
 export interface PinSigners {
   readonly signers: readonly { device: string; commitment: Uint8Array }[];
 }
@@ -28,7 +28,7 @@ export const PinSigners = event(
   "device",
 );
 
-/** A signer's share of the signature; no bytes where it is not pinned, or its nonces are gone. */
+/** A signer's signature share. Empty if the signer was not selected or has lost its nonces. */
 export interface ShareSignature {
   readonly share: Uint8Array;
 }
@@ -43,7 +43,7 @@ export const ShareSignature = event(
   "device",
 );
 
-/** The signature. */
+/** The coordinator publishes the aggregated signature. */
 export interface FinalizeSignature {
   readonly signature: Uint8Array;
 }
@@ -54,7 +54,7 @@ export const finalizeSignature: Schema<FinalizeSignature> = record<FinalizeSigna
 
 export const FinalizeSignature = event("FinalizeSignature", finalizeSignature, "device");
 
-/** An attempt failed: the next is made without these, and those left out before. */
+/** The coordinator starts another attempt. `without` lists all signers excluded so far. */
 export interface RetrySigning {
   readonly without: readonly string[];
 }
@@ -65,5 +65,5 @@ export const retrySigning: Schema<RetrySigning> = record<RetrySigning>({
 
 export const RetrySigning = event("RetrySigning", retrySigning, "device");
 
-/** A device gives the session up. */
+/** A device aborts the session. */
 export const AbortSigning = event("AbortSigning", abortPayload, "device");

@@ -1,9 +1,11 @@
 /**
- * The nonces of this device. One that signs under two lists of commitments, or two messages, gives
- * the key share away (RFC 9591, section 7.3), and the ledger cannot prevent it: a device that lost
- * its copy of the ledger would be asked again. So nonces are not of the session's reproducible
- * randomness. They are drawn anew, live in memory alone, and die with the process; and before a share
- * leaves, a mark that cannot be taken back says that its nonces are burnt.
+ * Holds a device's FROST nonces and ensures that each is used once. Using a nonce for two messages
+ * or commitment lists reveals the key share (RFC 9591, section 7.3), and the ledger cannot prevent
+ * that, since a device may lose its copy.
+ *
+ * Nonces therefore come from fresh randomness, not the session's reproducible stream, and exist
+ * only in memory. Before a signature share is released, a durable mark records that its nonces are
+ * spent.
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
@@ -11,24 +13,23 @@ import { frostCommit } from "../../runtime/crypto/frost.ts";
 import type { FrostSecret } from "../../runtime/crypto/frost-keys.ts";
 import { equalBytes, toHex } from "../../runtime/crypto/hash.ts";
 
-/** Marks that outlive the process. */
+/** A durable record of spent nonces. */
 export interface BurnMarks {
   /**
-   * Sets a mark, durably before it answers.
-   *
-   * @returns `false` where it was set before, by whatever process
+   * Sets a mark, and stores it durably before it returns.
+   * @returns `false` if any process has set the mark before
    */
   readonly burn: (mark: string) => Awaitable<boolean>;
 }
 
 export interface NonceVaultOptions {
   readonly marks: BurnMarks;
-  /** Fresh randomness: never a stream that can be made again. */
+  /** A source of fresh randomness. It must never be a reproducible stream. */
   readonly random: RandomBytes;
 }
 
-/** Nonces that are not burnt, and the commitment that was shown for them. */
-interface Held {
+/** Unspent nonces, and their published commitment. */
+interface UnspentNonces {
   readonly turn: number;
   readonly nonces: Uint8Array;
   readonly commitment: Uint8Array;
@@ -36,16 +37,18 @@ interface Held {
 
 export class NonceVault {
   readonly #options: NonceVaultOptions;
-  /** By session: an attempt's nonces are of no use in the next. */
-  readonly #held = new Map<string, Held>();
+  /**
+   * The current attempt's nonces, by session id. Each attempt replaces those of the previous one.
+   */
+  readonly #held = new Map<string, UnspentNonces>();
 
   constructor(options: NonceVaultOptions) {
     this.#options = options;
   }
 
   /**
-   * A commitment to nonces for an attempt of a session, the `turn`th. Asked again in the same process
-   * before the nonces are spent, the same.
+   * Generates nonces for attempt `turn` of a session, and returns their commitment. Repeated calls
+   * return the same commitment until the nonces are spent or the process ends.
    */
   commit(session: string, turn: number, secret: FrostSecret): Uint8Array {
     const held = this.#held.get(session);
@@ -57,11 +60,11 @@ export class NonceVault {
   }
 
   /**
-   * The nonces of an attempt, once: they are out of memory, and marked as burnt, before this answers. Whoever
-   * gets them wipes them.
-   *
-   * @param commitment what they are to be used under; under another one they are burnt unused
-   * @returns `undefined` where they are not held: drawn by a process that is gone, or spent
+   * Returns an attempt's nonces at most once, after removing them from the vault and durably
+   * marking them as spent. The caller must wipe them.
+   * @param commitment the commitment that the coordinator pinned. If it differs, the nonces are
+   * destroyed unused
+   * @returns `undefined` if the nonces are already spent, or were lost in a restart
    */
   async spend(
     session: string,
@@ -69,7 +72,7 @@ export class NonceVault {
     commitment: Uint8Array,
   ): Promise<Uint8Array | undefined> {
     const held = this.#held.get(session);
-    // Before anything is awaited: of two who ask at once, one gets them.
+    // Delete before the first `await`, so that only one of two concurrent callers gets the nonces.
     this.#held.delete(session);
     if (held === undefined) return undefined;
     let isBurnt = false;
@@ -82,14 +85,16 @@ export class NonceVault {
     }
   }
 
-  /** Wipes what is left of a session's nonces: call it when the session is over, however it ended. */
+  /** Wipes a session's unspent nonces. Call it when the session ends, whatever the outcome. */
   forget(session: string): void {
     this.#held.get(session)?.nonces.fill(0);
     this.#held.delete(session);
   }
 }
 
-/** Marks that do not outlive the process: for tests, and for devices without a disk. */
+/**
+ * Returns in-memory marks, which are lost on a restart. For tests, and for devices without a disk.
+ */
 export function memoryMarks(): BurnMarks {
   const burnt = new Set<string>();
   return Object.freeze({

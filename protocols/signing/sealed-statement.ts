@@ -31,7 +31,10 @@ export function maskSignature(context: Masking, signature: Uint8Array): Uint8Arr
   return masked(context, "signature", signature);
 }
 
-/** Each slot is written once per session, so its pad is used once. The event's signature authenticates the result. */
+/**
+ * XORs a value with a pad derived for its slot. Each slot is written once per session, so no pad is
+ * reused. The event's signature authenticates the result.
+ */
 function masked({ session, device }: Masking, slot: string, value: Uint8Array): Uint8Array {
   if (device.unsealed === undefined || value.length === 0) return value;
   const info = lengthPrefixed(session, slot);

@@ -1,4 +1,7 @@
-/** Signing, as a caller sees it: a statement in, 64 bytes out. */
+/**
+ * Functions that open and run a signing session, which turns a statement into a 64-byte Ed25519
+ * signature.
+ */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
@@ -25,21 +28,21 @@ export interface SigningSpec extends Omit<Statement, "account"> {
   readonly roster: AccountRoster;
   /** The key to sign with. */
   readonly key: PublicPackage;
-  /** Device id of the one that asks. */
+  /** Id of the device that requests the signature. */
   readonly coordinator: string;
-  /** Device ids of those who are asked: at least the threshold. */
+  /** Ids of the devices that are asked to sign: at least the threshold. */
   readonly signers: readonly string[];
-  /** 16 random bytes: a session that ended without a signature is tried again under others. */
+  /** 16 random bytes that make the session id unique. Use new ones to retry a failed session. */
   readonly nonce: Uint8Array;
   /** Multiplies every deadline. It is part of the session's id, so every device must pass the same. */
   readonly pace?: number;
 }
 
 /**
- * The session in which `signers` are asked to sign. Every device makes it from the same values.
- *
- * @throws ProtocolError `InvalidInput` for a key that takes one device, which {@link signByOne} signs with; and as
- *   `openSession`
+ * Builds the session in which `signers` are asked to sign. Every device must build it from the same
+ * values.
+ * @throws ProtocolError `InvalidInput` for a key with threshold 1, which needs {@link signByOne};
+ * and the errors of `openSession`
  */
 export function signingSession(spec: SigningSpec): Session {
   const { roster, nonce, signers, purpose, message, until, key, pace } = spec;
@@ -58,24 +61,29 @@ export function signingSession(spec: SigningSpec): Session {
   return openSession({ roster, script: coordinator, params, participants, nonce, ...timing });
 }
 
-/** Signs these bytes by a key that takes one device: those of a statement are `statementBytes`. */
+/**
+ * Signs bytes locally with a key of threshold 1. To sign a statement, pass its `statementBytes`.
+ */
 export function signByOne(bytes: Uint8Array, key: KeyShare, random: RandomBytes): Uint8Array {
   return signAlone(key.secret, signingPackage(key.publicPackage).groupKey, bytes, random);
 }
 
-/** Most attempts: each that fails leaves somebody out. */
+/**
+ * Returns the maximum number of signing attempts, given that each failed attempt excludes at least
+ * one signer.
+ */
 export function attemptsOf({ threshold }: PublicPackage, signers: readonly string[]): number {
   return Math.max(1, signers.length - threshold + 1);
 }
 
 /**
- * Plays this device's part in a signing session, on its ledger, and wipes its nonces however that ends.
+ * Runs this device's roles in a signing session, and wipes its nonces whatever the outcome.
  *
- * A session that fails is no proof that nothing is signed: whoever saw enough shares can still join them. The
- * statement's `until` says when that stops to matter.
- *
+ * A failed session may still yield a signature, because anyone who saw enough shares can aggregate
+ * them. The statement's `until` limits how long that matters.
+ * @throws ProtocolError `InvalidInput` if this device has no role in the session, and the errors of
+ * `runScript`
  * @returns the group's Ed25519 signature, for `verifyStatement`
- * @throws ProtocolError as `runScript`; `InvalidInput` for a device that plays no part
  */
 export async function signThreshold(
   agent: DeviceAgent,
@@ -97,7 +105,7 @@ export async function signThreshold(
   });
 }
 
-/** Wipes a session's nonces however it ends. */
+/** Wipes a session's nonces when it ends, whatever the outcome. */
 export function forgetNonces(nonces: NonceVault, { session, result }: SessionRun<unknown>): void {
   const forget = (): void => nonces.forget(session.id);
   result.then(forget, forget);

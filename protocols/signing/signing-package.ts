@@ -3,14 +3,16 @@ import { edwardsOf } from "../../runtime/crypto/edwards.ts";
 import type { FrostPublic } from "../../runtime/crypto/frost-keys.ts";
 import type { PublicPackage } from "../shared-key.ts";
 
-/** Converting takes longer than verifying a share, and each check needs it. */
+/**
+ * Caches converted packages. Every check needs one, and converting takes longer than verifying a
+ * share.
+ */
 const converted = new WeakMap<PublicPackage, FrostPublic>();
 
 /**
- * The Ed25519 side of a shared key. The members' shares stay as they are: the scalars of both groups
- * are the same.
- *
- * @throws ProtocolError `InvalidInput` for a package with something else than elements
+ * Converts a public package from ristretto255 to Ed25519 points. The secret shares need no
+ * conversion, because both groups have the same scalars.
+ * @throws ProtocolError `InvalidInput` if the package contains an invalid element
  */
 export function signingPackage(shared: PublicPackage): FrostPublic {
   const known = converted.get(shared);

@@ -1,4 +1,7 @@
-/** The sessions in which devices ask the others to sign a statement of an application. */
+/**
+ * The variant of the signing protocol in which a device asks the others to sign an application's
+ * statement.
+ */
 import { bytes, integer, record, text } from "../../runtime/schema.ts";
 import type { Schema } from "../../runtime/schema.ts";
 import type { SigningParams } from "./context.ts";

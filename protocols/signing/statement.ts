@@ -1,7 +1,6 @@
 /**
- * What a group signs: never bare bytes, but a statement that says whose it is, what it is for and how long it is good.
- * So what is signed for one purpose is of no use for another, and a share that comes late completes nothing that
- * still counts.
+ * Signed statements. A group signs a message together with its account, purpose and expiry, so a
+ * signature cannot be reused for another purpose, and one that is completed too late is worthless.
  */
 import { lengthPrefixed } from "../../runtime/crypto/hash.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
@@ -26,20 +25,19 @@ export type VerifyEd25519 = (
 ) => boolean;
 
 /**
- * The bytes that are signed: the label `aura/statement/v1`, the account, the purpose, the message and the time in
- * decimal digits, each after its length in four bytes, the highest first.
+ * Returns the bytes that are signed: the label `aura/statement/v1`, the account, the purpose, the
+ * message and the expiry in decimal digits, each prefixed by its length as four big-endian bytes.
  */
 export function statementBytes({ account, purpose, message, until }: Statement): Uint8Array {
   return lengthPrefixed("aura/statement/v1", account, purpose, message, String(until));
 }
 
 /**
- * Whether the group has signed a statement that is still good. Outsiders call it with what they expect: their own
- * challenge as the message, and the account and purpose that they ask about.
- *
+ * Checks a statement's signature and expiry. Build the statement from the values that you expect:
+ * your own challenge as the message, and the account and purpose in question.
  * @param publicKey the group's Ed25519 key
  * @param now Unix time, in seconds
- * @param verify any Ed25519; this package's own where not given
+ * @param verify an Ed25519 verifier; defaults to this package's own
  */
 export function verifyStatement(
   statement: Statement,

@@ -1,4 +1,4 @@
-/** A statement that all devices are asked to sign, and approve of. */
+/** Simulation fixture: all devices approve and sign a statement. */
 import { accepted } from "../../dsl/index.ts";
 import { participantsOf, trialOf } from "../../runtime/simulator/trial.ts";
 import { aboutKey } from "../shared-key.ts";
@@ -22,7 +22,7 @@ export const trial = trialOf({
       },
       inputs: ({ id }) => ({
         key: key.shareOf(id),
-        // A device that starts again draws others: the randomness has gone on.
+        // A restarted device gets different nonces, because the random stream has advanced.
         nonces: new NonceVault({ marks: memoryMarks(), random }),
         approve: () => accepted,
       }),

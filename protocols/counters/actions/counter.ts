@@ -1,4 +1,4 @@
-/** What whoever counts on says and does. */
+/** Actions of the `counter` role, the device that requests counter values. */
 import { nextPlace } from "../../ballot/places.ts";
 import { showVotes } from "../../ballot/shown-vote.ts";
 import type { ShownVotes } from "../../ballot/shown-vote.ts";
@@ -7,14 +7,17 @@ import type { ProposeCount } from "../events.ts";
 import { rowOf } from "../rules.ts";
 import { countOf, valuesOf } from "./everyone.ts";
 
-/** Goes on from the last value that was given out, as far as this device knows. */
+/** Proposes the next value after those that this device knows to be issued. */
 export function propose({ device, params, epoch }: CountContext): ProposeCount {
   const { ledger } = device.keeper;
   const first = nextPlace(ledger, rowOf(ledger, params.relationship));
   return { first, expires: epoch + (params.range?.epochs ?? 0) };
 }
 
-/** Whether the account says so: of an earlier try, it may give the same values until another epoch. */
+/**
+ * Whether the account's state shows the values as reserved by this session. The expiry is compared
+ * too, because an earlier try may have reserved the same values with another expiry.
+ */
 export function isTaken(context: Proposed): boolean {
   const { first, expires } = valuesOf(context);
   const { latest } = context.device.keeper.ledger.state.counter(context.params.relationship);
@@ -23,7 +26,7 @@ export function isTaken(context: Proposed): boolean {
   );
 }
 
-/** Shows the votes, so that nobody has to wait for them. */
+/** Attaches the deciding votes, so that the other devices need not wait for replication. */
 export function take(context: Proposed): ShownVotes {
   const { ledger } = context.device.keeper;
   const { first, size } = valuesOf(context);

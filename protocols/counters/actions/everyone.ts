@@ -1,8 +1,8 @@
-/** What all compute alike. */
+/** Computations that every role of the counter protocol performs identically. */
 import type { CountedValues, Proposed } from "../context.ts";
 import type { Count } from "../rules.ts";
 
-/** The values that a session is about. */
+/** Returns the counter values that the current proposal asks for. */
 export function valuesOf({
   params,
   participants,
@@ -16,7 +16,7 @@ export function valuesOf({
     : { first, size: range.size, device, expires };
 }
 
-/** What the device in this session asks the account for. */
+/** Returns the account event that voters sign to grant the current proposal. */
 export function countOf(context: Proposed): Count {
   const { params, session } = context;
   const { first, size, device, expires } = valuesOf(context);

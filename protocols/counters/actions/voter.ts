@@ -1,4 +1,4 @@
-/** What the devices that decide say. */
+/** Actions of the `voter` role in the counter protocol. */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { isAhead, votesOf } from "../../ballot/places.ts";
@@ -18,7 +18,7 @@ interface Claim {
 
 const rivals = new Rivals<Claim>();
 
-/** Keeps in mind who counts on. */
+/** Records this session's proposal among the competing requests for the counter. */
 export function hear(context: Proposed): true {
   const { device, params, participants } = context;
   const row = rowOf(device.keeper.ledger, params.relationship);
@@ -29,7 +29,10 @@ export function hear(context: Proposed): true {
   return true;
 }
 
-/** Votes for one of those who want the next values, and for nothing that overlaps with what it has voted for before. */
+/**
+ * Votes for one of the competing requests, and never for values that overlap this device's earlier
+ * votes.
+ */
 export async function vote(context: Proposed): Promise<ShownVote> {
   const { self, epoch, params } = context;
   const { keeper } = context.device;
@@ -38,7 +41,7 @@ export async function vote(context: Proposed): Promise<ShownVote> {
   const isOwn = ({ payload }: SignedEvent): boolean => show(payload) === show(own.payload);
   const cast = await keeper.vote(() => {
     const row = rowOf(ledger, params.relationship);
-    // The device may have started again since.
+    // Repeat an earlier vote for this proposal, which may have been cast before a restart.
     if (votesOf(ledger, row, self).some(isOwn)) return own;
     return rivals
       .inOrder(keeper, row)

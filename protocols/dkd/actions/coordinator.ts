@@ -1,4 +1,4 @@
-/** What the coordinator says. */
+/** Actions of the `coordinator` role in key derivation (DKD). */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { blindInput } from "../blinded-input.ts";
 import type { DerivedKey, DkdContext } from "../context.ts";
@@ -10,7 +10,10 @@ export function initiate(context: DkdContext): BlindedInput {
   return blindInput(context, describe(context));
 }
 
-/** Says what the key is for, to the participants alone. */
+/**
+ * Returns the application and context to derive a key for, which are sent encrypted to each
+ * participant.
+ */
 export function describe({ device, entropy, self }: DkdContext): DescribeDkdSession {
   const { request } = device;
   if (request !== undefined) return { ...request, mask: entropy("mask")(32) };
@@ -22,7 +25,10 @@ export function describe({ device, entropy, self }: DkdContext): DescribeDkdSess
   });
 }
 
-/** Shows what everyone can compare, and never the key. */
+/**
+ * Publishes a check value with which the participants compare their derived keys, without revealing
+ * the key.
+ */
 export function finalize({
   session,
   Aggregate,

@@ -1,4 +1,7 @@
-/** What everyone computes: the key, the same from every quorum of reveals. */
+/**
+ * The last computation of key derivation (DKD), in which every role combines the evaluations into
+ * the key.
+ */
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { ownBlind } from "../../blinding.ts";
@@ -9,9 +12,8 @@ import type { DerivedKey, Revealed } from "../context.ts";
 import { deriveKey } from "../prf.ts";
 
 /**
- * Joins what any `threshold` participants made of this device's input, and takes its blinding off. Lagrange
- * interpolation in the exponent gives the one value that the undivided key would give, whichever quorum this
- * device happened to see.
+ * Combines `threshold` evaluations of this device's blinded input, unblinds the result and derives
+ * the key. Lagrange interpolation in the exponent gives the same value for every quorum.
  */
 export function aggregate(context: Pick<Revealed, AggregateNeeds>): DerivedKey {
   const { publicPackage } = heldKey(context);

@@ -1,4 +1,4 @@
-/** What each participant says and decides. */
+/** Actions of the `participant` role in key derivation (DKD). */
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { baseElement, scalars, times } from "../../../runtime/crypto/ristretto.ts";
 import { askingIn, requireApproval } from "../../approval.ts";
@@ -9,16 +9,15 @@ import type { Committed, Described } from "../context.ts";
 import type { BlindedInput, RevealDkdPoint } from "../events.ts";
 import { memoOf, revealKey } from "../memo.ts";
 
-/** Blinds the session's input, to have the key, too. */
+/** Publishes this participant's own blinding of the PRF input, so that it learns the key too. */
 export function commit(context: Described): BlindedInput {
   return blindInput(context, context.Describe);
 }
 
 /**
- * Asks this device's policy. One that does not approve leaves, and the others go on.
- *
- * @returns the inputs that the share is used for: whoever blinded something else, or has left the account meanwhile,
- *   gets no key
+ * Asks this device's policy. If it declines, the device leaves and the others continue.
+ * @returns the blinded inputs to evaluate. A device that blinded another input, or has since been
+ * removed from the account, is omitted and gets no key
  */
 export async function approve(context: Described & Committed): Promise<readonly BlindedInput[]> {
   const { Initiate, Describe, Commit, device, participants, session, epoch } = context;
@@ -33,11 +32,11 @@ export async function approve(context: Described & Committed): Promise<readonly 
   const devices = [...new Set(inputs.map(({ author }) => author))];
   const about = { application, context: what, coordinator, devices, session, epoch };
   requireApproval(await device.approve(about, askingIn(context)), context.self, "the derivation");
-  // A person may have taken a while to answer.
+  // Check membership again, because a device may have been removed while the user was deciding.
   return inputs.filter(isPresent).map(({ payload }) => payload);
 }
 
-/** Evaluates the inputs with this device's share of the key. */
+/** Evaluates the approved blinded inputs with this device's key share, and proves the result. */
 export function reveal(
   context: Described & { readonly Approve: readonly BlindedInput[] },
 ): RevealDkdPoint {

@@ -1,4 +1,7 @@
-/** What the coordinator says and computes: the link's secret is on its device alone. */
+/**
+ * Actions of the `coordinator` role in linking two accounts. Only the coordinator learns the secret
+ * in this session.
+ */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { scalars, times } from "../../../runtime/crypto/ristretto.ts";
 import { blind, ownBlind } from "../../blinding.ts";
@@ -12,7 +15,10 @@ import { sideOf } from "../offer.ts";
 import { linkOf } from "../secret.ts";
 import type { Link } from "../secret.ts";
 
-/** Asks for what the account's link key makes of the other's, blinded. */
+/**
+ * Checks the peer's offer, and publishes the peer's link key, blinded, for the participants to
+ * apply their shares to.
+ */
 export function ask(context: LinkContext): AskForLink {
   const { offer, groupKey } = requestOf(context);
   const fault = offerFault(offer, groupKey, linkKey(context).publicPackage);
@@ -20,13 +26,16 @@ export function ask(context: LinkContext): AskForLink {
   return blind(offer.linkKey, describe(context).mask, context);
 }
 
-/** Says with whom, to the participants alone. */
+/** Returns the peer's offer, which is sent encrypted to each participant. */
 export function describe(context: LinkContext): DescribeLink {
   const { offer, groupKey } = requestOf(context);
   return { offer, groupKey, mask: context.entropy("mask")(32) };
 }
 
-/** Takes the blinding off, and mixes in what the keys for this link give. */
+/**
+ * Combines and unblinds the evaluations, mixes in the ephemeral Diffie–Hellman result, and stores
+ * the link.
+ */
 export async function join(context: Evaluated): Promise<Link> {
   const { ephemeral, offer, save } = requestOf(context);
   const { publicPackage } = linkKey(context);
@@ -42,7 +51,7 @@ export async function join(context: Evaluated): Promise<Link> {
   return link;
 }
 
-/** Shows what the other side can compare, and never the secret. */
+/** Publishes the confirmation value that the peer can compare. It does not reveal the secret. */
 export function show({ Join }: { readonly Join: Link }): ShowLink {
   return { confirmation: Join.shown };
 }

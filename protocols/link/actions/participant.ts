@@ -1,4 +1,4 @@
-/** What each participant decides and says. */
+/** Actions of the `participant` role in linking two accounts. */
 import { rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import { askingIn, requireApproval } from "../../approval.ts";
@@ -8,7 +8,7 @@ import { linkKey } from "../context.ts";
 import type { Asked, Described } from "../context.ts";
 import type { EvaluateLink } from "../events.ts";
 
-/** Asks this device's policy. One that does not approve leaves, and the others go on. */
+/** Asks this device's policy. If it declines, the device leaves and the others continue. */
 export async function approve(context: Described): Promise<true> {
   requireApproval(await judge(context), context.self, "the link");
   return true;
@@ -25,7 +25,7 @@ async function judge(context: Described): Promise<Verdict> {
   );
 }
 
-/** Uses this device's share of the link key on the other account's. */
+/** Multiplies the peer's blinded link key by this device's share, and proves the result. */
 export function use(context: Asked): EvaluateLink {
   const { self, entropy, Ask } = context;
   const { secret, publicPackage } = linkKey(context);

@@ -1,7 +1,7 @@
-/** What all compute alike. */
+/** The result of taking a lock, which every role computes identically. */
 import type { HeldLock, Requested } from "../context.ts";
 
-/** What everyone knows of a lock that was granted. */
+/** Returns the token, holder and expiry of the granted lock. */
 export function held({
   params,
   participants,

@@ -1,4 +1,4 @@
-/** What whoever wants the lock says and does. */
+/** Actions of the `holder` role, the device that requests or releases a lock. */
 import { isHeld } from "../../../runtime/account/locks.ts";
 import { nextPlace, votesAt } from "../../ballot/places.ts";
 import { showVotes } from "../../ballot/shown-vote.ts";
@@ -9,25 +9,26 @@ import {
   grantAt,
   grantOf,
   isVoid,
-  lastReturned,
+  lastReleased,
   latestGrant,
   rowOf,
   votesNeeded,
 } from "../rules.ts";
 
-/** Asks for the next token, from now on. */
+/** Requests the next fencing token, with a lease that starts in the current epoch. */
 export function request({ device, params, self, epoch }: LockContext): RequestOperationLock {
   const { ledger } = device.keeper;
   const { operation } = params;
   const next = nextPlace(ledger, rowOf(ledger, operation));
   const granted = latestGrant(ledger, operation)?.token ?? 0;
-  const token = Math.max(next, granted + 1, lastReturned(ledger, operation, self) + 1);
+  const token = Math.max(next, granted + 1, lastReleased(ledger, operation, self) + 1);
   return { token, from: epoch };
 }
 
 /**
- * Whether the account says so. Where it does not, and somebody has voted for this device, it does without: else they
- * would have to wait, for the other votes may still come.
+ * Whether the ledger shows the lock as granted to this request. If not, releases the token when it
+ * has any votes or this is the last try. Late votes could still grant it, so the voters would
+ * otherwise have to wait for the lease to end.
  */
 export function isGranted(context: Requested): boolean {
   const { device, params, self, session, epoch, Request, turn } = context;
@@ -36,7 +37,7 @@ export function isGranted(context: Requested): boolean {
   const { ledger } = device.keeper;
   const grant = grantAt(ledger, operation, token);
   if (grant?.holder === self && !isVoid(ledger, grant)) {
-    // Another session of this device has asked for the same token, and keeps what it was granted.
+    // Another session of this device was granted the same token, so it must not be released here.
     if (grant.session !== session) return false;
     const lock = ledger.state.lock(operation);
     const isDecided =
@@ -51,7 +52,7 @@ export function isGranted(context: Requested): boolean {
   return false;
 }
 
-/** Shows the votes, so that nobody has to wait for them. */
+/** Attaches the deciding votes, so that the other devices need not wait for replication. */
 export function hold(context: Requested): ShownVotes {
   const { ledger } = context.device.keeper;
   const row = rowOf(ledger, context.params.operation);
@@ -64,7 +65,9 @@ export function hold(context: Requested): ShownVotes {
   );
 }
 
-/** Tells the account, and then those who wait for it. */
+/**
+ * Records the release on the account's ledger, and returns the payload that notifies the voters.
+ */
 export function giveBack({ device, params }: GiveContext): ReturnOperationLock {
   const { operation, token } = params;
   device.keeper.release(operation, token);

@@ -1,4 +1,4 @@
-/** What the devices that decide say. */
+/** Actions of the `voter` role in the lock protocol. */
 import { Rivals } from "../../ballot/rivals.ts";
 import { showVote } from "../../ballot/shown-vote.ts";
 import type { ShownVote } from "../../ballot/shown-vote.ts";
@@ -8,7 +8,7 @@ import type { Grant } from "../rules.ts";
 
 const rivals = new Rivals<Grant>();
 
-/** Keeps in mind who asks. */
+/** Records this session's request among the competing requests for the lock. */
 export function hear(context: Requested): true {
   const { device, params, participants } = context;
   const row = rowOf(device.keeper.ledger, params.operation);
@@ -16,7 +16,10 @@ export function hear(context: Requested): true {
   return true;
 }
 
-/** Votes for one of those who have asked until now. What the device has said before of that token stands. */
+/**
+ * Votes for one of the requests seen so far. If this device has already voted on the requested
+ * token, repeats that vote.
+ */
 export async function vote(context: Requested): Promise<ShownVote> {
   const { self, epoch, params, Request } = context;
   const { keeper } = context.device;

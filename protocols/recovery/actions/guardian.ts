@@ -1,35 +1,37 @@
-/** What a guardian says and does. */
+/** Actions of the `guardian` role in account recovery. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { heldKey } from "../../shared-key.ts";
-import { attemptsBeside, hasApproved, termsOf } from "../account.ts";
+import { otherAttempts, hasApproved, termsOf } from "../account.ts";
 import type { Approved, RecoveryContext } from "../context.ts";
 import type { GuardianApproval } from "../events.ts";
 import { recoveryRequest } from "../request.ts";
 
 /**
- * Asks the guardian's holder.
- *
- * @throws ProtocolError `Rejected` for a recovery that no holder is to be asked for
+ * Checks the recovery's terms, then asks the guardian's user to approve it.
+ * @throws ProtocolError `Rejected` if the terms are unacceptable; the user is not asked then
  */
 export async function approve(context: RecoveryContext): Promise<GuardianApproval> {
   const { device, self, params, participants, signal } = context;
   // On a replay the account may have moved on, and the checks below would no longer pass.
   if (hasApproved(device.ledger, context.session, self)) return { approves: true };
   heldKey(context);
-  const fault = faultOf(context);
+  const fault = refusalReason(context);
   if (fault !== undefined) throw refused(self, fault);
   const request = recoveryRequest({ params, participants }, device.ledger);
   return { approves: await device.confirm(request, { signal }) };
 }
 
-/** Why this guardian takes no part, whatever its holder would say. */
-function faultOf({ self, session, device, params, participants }: RecoveryContext) {
+/**
+ * Returns the reason why this guardian refuses the recovery without asking its user, or `undefined`
+ * if there is none.
+ */
+function refusalReason({ self, session, device, params, participants }: RecoveryContext) {
   const { ledger, cooldown } = device;
   const { constitution } = ledger.state;
   const recovering = { session, guardians: participants.guardian, threshold: params.threshold };
   const terms = termsOf(ledger, recovering, cooldown);
-  const isElsewhere = attemptsBeside(ledger, recovering).some(
+  const isElsewhere = otherAttempts(ledger, recovering).some(
     ({ isOver, approvedBy }) =>
       !isOver && (approvedBy.includes(self) || approvedBy.length >= params.threshold),
   );
@@ -43,7 +45,7 @@ function faultOf({ self, session, device, params, participants }: RecoveryContex
   return `the sponsor's cooldown is ${params.cooldown} epochs and this guardian's is ${terms.cooldown} epochs, so the sponsor should start again with the longer one`;
 }
 
-/** A guardian who has not approved, or not in time, takes no part in the rest. */
+/** Takes this guardian out of the session unless its approval was counted in time. */
 export function stay({ self, CollectGuardianApproval }: Approved): true {
   if (CollectGuardianApproval.some(({ author }) => author === self)) return true;
   throw refused(self, "it has not approved");

@@ -1,13 +1,12 @@
-/** What a new device says and does. */
+/** Actions of the `seeker` role: a new device that recovers the account. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { show } from "../../../runtime/event/show.ts";
 import type { RecoveryContext, Reshared } from "../context.ts";
 import type { CompleteRecovery } from "../events.ts";
 
 /**
- * Sees that the vote that this new device is to have will be its own.
- *
- * @throws ProtocolError `Rejected` otherwise: then nobody gets a share
+ * Checks that the recovery registers this device's own voting key.
+ * @throws ProtocolError `Rejected` if the key differs; no shares are dealt then
  */
 export function claim({ self, device, params }: RecoveryContext): true {
   const own = params.add.find((one) => one.device === self);
@@ -20,7 +19,7 @@ export function claim({ self, device, params }: RecoveryContext): true {
   });
 }
 
-/** Tells the guardians that this new device has its share. */
+/** Confirms to the guardians that this new device has its share. */
 export function complete({ Reshare }: Pick<Reshared, "Reshare">): CompleteRecovery {
   return { packageHash: Reshare.packageHash };
 }

@@ -1,4 +1,7 @@
-/** What a dealer says: it shares its own share among the new members. */
+/**
+ * Actions of the `dealer` role in resharing: a current holder that shares its own share among the
+ * new members.
+ */
 import { scalars } from "../../../runtime/crypto/ristretto.ts";
 import { drawPolynomial } from "../../../runtime/crypto/secret-sharing.ts";
 import { askingIn, requireApproval } from "../../approval.ts";
@@ -7,7 +10,7 @@ import { heldKey } from "../../shared-key.ts";
 import type { Joined, Proposed } from "../context.ts";
 import type { DistributeSubShare } from "../events.ts";
 
-/** Shows this device who will hold the key. */
+/** Asks this device's policy to approve the key's new members and threshold. */
 export async function approve(context: Proposed): Promise<true> {
   const { device, params, participants } = context;
   const { keyset } = heldKey(context).publicPackage;
@@ -18,7 +21,7 @@ export async function approve(context: Proposed): Promise<true> {
   return true;
 }
 
-/** Shares this device's share among the new members. */
+/** Splits this device's key share into encrypted sub-shares for the new members. */
 export async function deal(context: Joined): Promise<DistributeSubShare> {
   const { self, params, participants, entropy, Join } = context;
   const own = scalars.fromBytes(heldKey(context).secret);

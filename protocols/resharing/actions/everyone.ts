@@ -1,4 +1,7 @@
-/** What all compute alike: the key as it will be. */
+/**
+ * Computations that every role of a resharing performs identically, above all the new public
+ * package.
+ */
 import {
   requireDegree,
   sumOfCommitments,
@@ -9,7 +12,7 @@ import { memberNumber, publicPackageOf } from "../../shared-key.ts";
 import type { PublicPackage } from "../../shared-key.ts";
 import type { Acknowledged, Packaged } from "../context.ts";
 
-/** What a dealer's part counts for: all dealers together have the key. */
+/** Returns a dealer's Lagrange coefficient among the pinned dealers. */
 export function weightOf(
   dealer: string,
   { Propose, PinDealers }: Pick<Packaged, "Propose" | "PinDealers">,
@@ -18,7 +21,7 @@ export function weightOf(
   return weightIn(numbers, memberNumber(Propose, dealer));
 }
 
-/** The key's public package for the new members. */
+/** Computes the key's new public package from the pinned dealings. */
 export function nextPackage(
   context: Pick<Packaged, "participants" | "Propose" | "PinDealers">,
 ): PublicPackage {
@@ -32,7 +35,10 @@ export function nextPackage(
   return publicPackageOf({ account, keyset, members }, sumOfCommitments(parts));
 }
 
-/** Ends the session where a member was dealt no share. */
+/**
+ * Fails the session if a member has proved that it received an invalid sub-share, or if the new
+ * polynomial's degree is too low.
+ */
 export function verify({
   PinDealers,
   Package,

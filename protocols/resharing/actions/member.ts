@@ -1,15 +1,15 @@
-/** What a member of the new package says and computes. */
+/** Actions of the `member` role in resharing: a holder of the new package. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { proveFactor } from "../../../runtime/crypto/factor-proof.ts";
 import { scalars } from "../../../runtime/crypto/ristretto.ts";
-import { addUp, keysFor } from "../../dealing.ts";
+import { combineShares, keysFor } from "../../dealing.ts";
 import type { MadeShare } from "../../dealing.ts";
 import { shareStatement } from "../checks.ts";
 import type { Packaged, Proposed, Shared } from "../context.ts";
 import type { AcknowledgeSubShares, JoinResharing } from "../events.ts";
 import { weightOf } from "./everyone.ts";
 
-/** Makes this member's keys for the dealers. */
+/** Publishes this member's encryption keys, one per dealer. */
 export async function join(context: Proposed): Promise<JoinResharing> {
   const { self, device, participants, Propose } = context;
   if (Propose.account === device.account)
@@ -22,13 +22,16 @@ export async function join(context: Proposed): Promise<JoinResharing> {
   });
 }
 
-/** This member's share of the new package, of the sub-shares. */
+/** Combines the sub-shares into this member's share of the new package. */
 export function share(context: Packaged): Promise<MadeShare> {
   const { Package, PinDealers } = context;
-  return addUp(PinDealers, Package, context, (dealer) => weightOf(dealer, context));
+  return combineShares(PinDealers, Package, context, (dealer) => weightOf(dealer, context));
 }
 
-/** Proves that this device knows its share, or that a dealer gave it none. */
+/**
+ * Proves possession of the new share, or publishes complaints against the dealers whose sub-shares
+ * were invalid.
+ */
 export function acknowledge(context: Shared): AcknowledgeSubShares {
   const { session, self, entropy, Package, Share } = context;
   const { secret, complaints } = Share;

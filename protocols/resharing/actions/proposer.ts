@@ -1,20 +1,22 @@
-/** What the proposer says. It has no say in who gets what. */
+/**
+ * Actions of the `proposer` role in resharing. The session's parameters and participants fix who
+ * gets shares, and these actions cannot change that.
+ */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { askingIn } from "../../approval.ts";
 import { heldKey, packageHash } from "../../shared-key.ts";
-import { faultOf } from "../checks.ts";
+import { proposalFault } from "../checks.ts";
 import type { Packaged, Reshared, ResharingContext } from "../context.ts";
 import type { CompleteResharing, FinalizeResharing, ProposeResharing } from "../events.ts";
 
 /**
- * Tells the new members of the key as it is now.
- *
- * @throws ProtocolError `InvalidInput` where a dealer has no share, or the new threshold cannot be
+ * Describes the key's current public package to the new members.
+ * @throws ProtocolError `InvalidInput` if a dealer has no share, or the new threshold is invalid
  */
 export function propose(context: ResharingContext): ProposeResharing {
   const { account, keyset, members, commitments } = heldKey(context).publicPackage;
   const Propose = { account, keyset, members, commitments };
-  const fault = faultOf({ ...context, Propose });
+  const fault = proposalFault({ ...context, Propose });
   if (fault === undefined) return Propose;
   throw new ProtocolError({
     code: "InvalidInput",
@@ -23,12 +25,12 @@ export function propose(context: ResharingContext): ProposeResharing {
   });
 }
 
-/** Says that all members have their shares. */
+/** Announces the new package, once all members have their shares. */
 export function finalize({ Package }: Pick<Packaged, "Package">): FinalizeResharing {
   return { packageHash: packageHash(Package) };
 }
 
-/** Has the account go by the new package, and says that it does. */
+/** Has the account adopt the new package, and returns the payload that announces it. */
 export async function complete(context: Reshared): Promise<CompleteResharing> {
   const { params, device, Lock, Reshare } = context;
   const { publicPackage } = heldKey({ ...context, params: params.key });

@@ -1,15 +1,18 @@
-/** What the keeper says. */
+/** Actions of the `keeper` role in rewrap: the device that distributes the data keys. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import type { Addressee } from "../../../dsl/model/action.ts";
-import { requirePresent } from "../context.ts";
+import { requireCurrentDevice } from "../context.ts";
 import type { Named, RewrapContext } from "../context.ts";
 import type { HandKeys, NameKey } from "../events.ts";
 import { keyNamed, nameOfKey } from "../member-keys.ts";
 
-/** Names the key of the present members: the one that there is, or a new one, which the keeper keeps first. */
+/**
+ * Publishes the id of the current constitution's data key, after generating and storing one if
+ * there is none.
+ */
 export async function name(context: RewrapContext): Promise<NameKey> {
   const { params, device, entropy } = context;
-  requirePresent(context);
+  requireCurrentDevice(context);
   const keys = await device.ring.keys();
   if (keys?.constitution === params.constitution) return { name: nameOfKey(keys.present) };
   const present = entropy("key")(32);
@@ -17,12 +20,13 @@ export async function name(context: RewrapContext): Promise<NameKey> {
   return { name: nameOfKey(present) };
 }
 
-/** Hands a member all keys that the keeper has. */
+/** Returns all of the keeper's data keys, which are sent encrypted to one member. */
 export async function hand(context: Named & Addressee): Promise<HandKeys> {
   const { self, device, Name, to } = context;
-  requirePresent(context, to);
+  requireCurrentDevice(context, to);
   const keys = await device.ring.keys();
-  // Another may have come since, and have the lower name.
+  // Look up the announced key by id, because a concurrent session may since have made another key
+  // current.
   const present = keyNamed(keys, Name.name);
   if (keys === undefined || present === undefined) {
     throw new ProtocolError({

@@ -1,14 +1,15 @@
-/** What each member keeps. */
+/** The action of the `member` role in rewrap: a device that receives the data keys. */
 import type { NoPayload } from "../../../dsl/model/event.ts";
-import { requirePresent } from "../context.ts";
+import { requireCurrentDevice } from "../context.ts";
 import type { Handed } from "../context.ts";
 
-/** Keeps them, beside those that this device has. */
+/** Adds the received keys to this device's keyring. */
 export async function keep(context: Handed): Promise<NoPayload> {
   const { params, participants, device, Hand } = context;
-  requirePresent(context);
-  // A guardian could hand out a key of its own, and read what is wrapped from then on.
-  requirePresent(context, participants.keeper);
+  requireCurrentDevice(context);
+  // The keeper must be a device. A guardian could distribute a key of its own, and read everything
+  // encrypted afterwards.
+  requireCurrentDevice(context, participants.keeper);
   await device.ring.add({ ...params, ...Hand });
   return {};
 }

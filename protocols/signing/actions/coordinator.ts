@@ -1,12 +1,15 @@
-/** What the coordinator says and decides. It has no secret that a signer lacks. */
+/**
+ * Actions of the `coordinator` role in threshold signing. The coordinator knows no secret that a
+ * signer lacks.
+ */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { frostAggregate } from "../../../runtime/crypto/frost.ts";
-import { commitmentsOf, leftOut, signingOf } from "../attempt.ts";
+import { commitmentsOf, excludedSigners, signingOf } from "../attempt.ts";
 import type { Attempted, Attempting, Committed, Shared } from "../context.ts";
 import type { FinalizeSignature, PinSigners, RetrySigning } from "../events.ts";
 import { maskShare, maskSignature } from "../sealed-statement.ts";
 
-/** Pins as many as it takes, of those who committed in time. */
+/** Selects the first `threshold` signers that committed, sorted by share number. */
 export function pin(context: Committed): PinSigners {
   const { params, Commit } = context;
   const { numberOf } = signingOf(context);
@@ -19,7 +22,7 @@ export function pin(context: Committed): PinSigners {
   return { signers: signers.slice(0, params.threshold).toSorted(inOrder) };
 }
 
-/** Joins the shares, where all who are pinned gave theirs. */
+/** Aggregates the signature shares, or lists the selected signers whose shares are missing. */
 export function aggregate(context: Shared): Attempted {
   const { Attempt, Share } = context;
   const signing = signingOf(context);
@@ -41,12 +44,14 @@ interface Ended extends Attempting {
   readonly Aggregate: Attempted;
 }
 
-/** Whether there is a signature. */
+/**
+ * Chooses the branch after an attempt: `Finalize` if it produced a signature, otherwise `Retry`.
+ */
 export function isSigned({ Aggregate }: Ended): "Finalize" | "Retry" {
   return "signature" in Aggregate ? "Finalize" : "Retry";
 }
 
-/** Shows the signature. */
+/** Publishes the aggregated signature. */
 export function finalize({ Aggregate }: Ended): FinalizeSignature {
   if ("signature" in Aggregate) return { signature: Aggregate.signature };
   throw new ProtocolError({
@@ -56,8 +61,8 @@ export function finalize({ Aggregate }: Ended): FinalizeSignature {
   });
 }
 
-/** Says whom the next attempt is made without. */
+/** Lists the signers that the next attempt excludes. */
 export function retry(context: Ended): RetrySigning {
   const failed = "failed" in context.Aggregate ? context.Aggregate.failed : [];
-  return { without: [...new Set([...leftOut(context), ...failed])].toSorted() };
+  return { without: [...new Set([...excludedSigners(context), ...failed])].toSorted() };
 }

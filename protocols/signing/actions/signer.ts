@@ -1,4 +1,4 @@
-/** What a signer says and computes. */
+/** Actions of the `signer` role in threshold signing. */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError, rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
@@ -6,12 +6,15 @@ import { frostShare } from "../../../runtime/crypto/frost.ts";
 import type { FrostSecret } from "../../../runtime/crypto/frost-keys.ts";
 import { askingIn, requireApproval } from "../../approval.ts";
 import { heldKey } from "../../shared-key.ts";
-import { askedIn, commitmentsOf, leftOut, signingOf } from "../attempt.ts";
+import { subjectOf, commitmentsOf, excludedSigners, signingOf } from "../attempt.ts";
 import type { Attempting, SigningContext, Pinned } from "../context.ts";
 import type { CommitNonces, ShareSignature } from "../events.ts";
 import { maskShare } from "../sealed-statement.ts";
 
-/** Shows this device what it is to sign. One that does not approve leaves, and the others go on. */
+/**
+ * Asks this device's policy to approve the statement or event. If it declines, the device leaves
+ * and the others continue.
+ */
 export async function approve(context: SigningContext): Promise<true> {
   requireApproval(await verdictOf(context), context.self, "what is to be signed");
   return true;
@@ -19,7 +22,7 @@ export async function approve(context: SigningContext): Promise<true> {
 
 function verdictOf(context: SigningContext): Awaitable<Verdict> {
   const { device, participants } = context;
-  const asked = askedIn(context, heldKey(context).publicPackage.account);
+  const asked = subjectOf(context, heldKey(context).publicPackage.account);
   if ("event" in asked) {
     const never = rejected("NoEvents", "this device signs no events");
     return device.approveEvent?.(asked.event, context.signal) ?? never;
@@ -33,10 +36,10 @@ function verdictOf(context: SigningContext): Awaitable<Verdict> {
   );
 }
 
-/** Commits to nonces of this attempt. */
+/** Commits to fresh nonces for this attempt, or leaves the session if this signer is excluded. */
 export function commit(context: Attempting): CommitNonces {
   const { self, device, session, turn } = context;
-  if (leftOut(context).includes(self)) {
+  if (excludedSigners(context).includes(self)) {
     throw new ProtocolError({
       code: "Aborted",
       reason: "Failed",
@@ -49,8 +52,8 @@ export function commit(context: Attempting): CommitNonces {
 }
 
 /**
- * This device's share, where it is pinned. The nonces are those of the very commitment that is
- * pinned: after a restart they are gone, whatever the ledger says, and there is no share.
+ * Computes this device's signature share, if the coordinator selected it. The share is empty if the
+ * nonces of the pinned commitment are no longer in memory, as after a restart.
  */
 export async function share(context: Pinned): Promise<ShareSignature> {
   const { self, device, session, turn, Attempt } = context;
@@ -58,7 +61,8 @@ export async function share(context: Pinned): Promise<ShareSignature> {
   const none = { share: new Uint8Array(0) };
   if (own === undefined) {
     device.nonces.forget(session);
-    // It owes nothing, so nobody hears from it: what is said too late is not written.
+    // An unselected signer sends nothing. It waits until the step is over, after which its return
+    // value is discarded.
     const { signal } = context;
     await new Promise((resolve) => signal.addEventListener("abort", resolve));
     return none;

@@ -3,7 +3,7 @@ import { ProtocolError } from "../../../../dsl/index.ts";
 import { byMajority, byQuorum } from "../../../../protocols/ballot/shown-vote.ts";
 import { takeLockProtocol } from "../../../../protocols/index.ts";
 import type { LockParams } from "../../../../protocols/index.ts";
-import { MOST_LEASE } from "../../../../protocols/locking/context.ts";
+import { MAX_LEASE } from "../../../../protocols/locking/context.ts";
 import { epochsOf } from "../../../../runtime/time/durations.ts";
 import { Call, devicesIn, voterIds } from "../calls.ts";
 import { respondTo } from "../context.ts";
@@ -56,7 +56,7 @@ export class Locks {
     const context = this.#context;
     const call = new Call(context, `the lock "${operation}"`, options);
     const { lease: given = LEASE } = options;
-    const lease = epochsOf("lease", given, context.time, { min: MIN_LEASE, max: MOST_LEASE });
+    const lease = epochsOf("lease", given, context.time, { min: MIN_LEASE, max: MAX_LEASE });
     const devices = devicesIn(options);
     return call.retryIfStale(async () => {
       call.requireVoter();

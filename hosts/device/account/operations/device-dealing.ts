@@ -3,7 +3,7 @@ import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { aboutKey, protectedResharingProtocol } from "../../../../protocols/index.ts";
 import type { KeyShare, ProtectedParams } from "../../../../protocols/index.ts";
-import { MOST_LEASE } from "../../../../protocols/locking/context.ts";
+import { MAX_LEASE } from "../../../../protocols/locking/context.ts";
 import { mayReadComputed } from "../../../../runtime/ledger/format-support.ts";
 import { ROUND_TRIP, isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
@@ -84,7 +84,7 @@ export class DeviceDealing {
    */
   #lockTerms(pace: number): ProtectedParams["lock"] {
     const { ledger, plans, lockedResharings, device, time } = this.#context;
-    const terms = lockTerms(this.#context, Math.min(600 * pace, MOST_LEASE));
+    const terms = lockTerms(this.#context, Math.min(600 * pace, MAX_LEASE));
     const open = [plans, lockedResharings].flatMap((log) => [...log.open(time.epoch())]);
     const hasRival = open.some(({ leader }) => leader !== device.id);
     // A member that reads `SessionComputed` records also accepts `uncontended`, since both came in
