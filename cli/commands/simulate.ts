@@ -18,7 +18,12 @@ import { trialSource } from "../loading/load.ts";
 import { mayNeedTrial } from "../loading/needs-trial.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { ProgressLine } from "../terminal/progress.ts";
-import { expectSteps, readScenario, scenarioOfWord, wordOf } from "../loading/scenario-text.ts";
+import {
+  expectSteps,
+  readScenario,
+  decodeScenario,
+  encodeScenario,
+} from "../loading/scenario-text.ts";
 import { serverOption } from "../flags/server.ts";
 import { lanesOf } from "../terminal/table.ts";
 import { addTrialFlags, trialWords } from "../flags/trial.ts";
@@ -79,13 +84,15 @@ export const addSimulate: AddCommand = (program, host, exit) => {
       const flags =
         trialWords(options) + (options.server ? ` --server ${options.server.join()}` : "");
       const again = (report: Report) =>
-        `aura simulate ${protocol}${flags} --replay ${wordOf(report.scenario)}`;
+        `aura simulate ${protocol}${flags} --replay ${encodeScenario(report.scenario)}`;
       const source = choreographyFile(resolve(host.cwd, place));
       // `aura explore` has no `--server` flag and would show a different run, so it is suggested
       // only without that flag.
       const isShown = source !== undefined && options.server === undefined;
       const see = ({ scenario }: Report): readonly string[] =>
-        isShown ? [`Explore: aura explore ${place}${flags} --replay ${wordOf(scenario)}`] : [];
+        isShown
+          ? [`Explore: aura explore ${place}${flags} --replay ${encodeScenario(scenario)}`]
+          : [];
       const lines =
         options.json === true
           ? [asJson(series, findings, again)]
@@ -116,7 +123,7 @@ function setupOf(protocol: string, options: SimulateOptions, cwd: string): Serie
     check,
     server,
     file,
-    replay: replay === undefined ? undefined : scenarioOfWord(replay),
+    replay: replay === undefined ? undefined : decodeScenario(replay),
     random: { runs, seed, limits },
   };
 }

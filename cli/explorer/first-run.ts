@@ -7,7 +7,7 @@ import { familiesIn } from "../../runtime/simulator/trial.ts";
 import type { Trial } from "../../runtime/simulator/trial.ts";
 import { deviceNames } from "../../runtime/simulator/world/device.ts";
 import type { Lane, PlayedWorld, ShownRun } from "./model.ts";
-import { calmWorld, play } from "./play.ts";
+import { faultFreeWorld, play } from "./play.ts";
 
 /**
  * Simulates the trial twice: once to learn which device plays which role, and again with devices
@@ -40,7 +40,7 @@ export async function firstRun(trial: Trial, isContract: boolean): Promise<Shown
 function worldFor({ scripts, server }: Trial): PlayedWorld {
   const families = familiesIn(scripts).size;
   const count = Math.max(3, Object.keys(scripts).length - families + Math.min(families, 1));
-  const world = calmWorld(count);
+  const world = faultFreeWorld(count);
   const simulated = deviceNames(count);
   const isShort = world.scenario.devices.length < count;
   return isShort || simulated.includes(server ?? "") ? withDevices(world, simulated) : world;

@@ -1,6 +1,8 @@
 /**
- * Whose events each device lacked, in a run of which only the writes are known: a ledger, or a counterexample. It
- * ignores deadlines, treats parallel blocks as sequential, and stops at calls and at branches without events.
+ * Infers which messages each device was waiting for, in a run where only the sends are known, such
+ * as a ledger or a counterexample.
+ * The inference ignores deadlines, treats parallel blocks as sequential, and stops at calls and at
+ * branches without events.
  */
 import { waitStatus } from "../../runtime/interpreter/wait-rule.ts";
 import type { Quorum } from "../../runtime/interpreter/wait-rule.ts";
@@ -9,10 +11,10 @@ import type { ShownRun, ShownStep, ShownWait } from "./model.ts";
 
 type Written = Pick<ShownRun, "lanes" | "moments">;
 
-/** The moment at which each lane wrote. */
+/** Maps each lane to the index of the moment at which it sent a step's message. */
 type Writes = ReadonlyMap<number, number>;
 
-/** One turn of a step. */
+/** One iteration of a step, with the messages sent in it. */
 interface Visit extends ShownStep {
   readonly writes: Writes;
 }
@@ -39,7 +41,8 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
     } of path) {
       if (from.includes(role)) now = Math.max(now, writes.get(lane) ?? end);
       if (!to.includes(role) || kind !== "tells") continue;
-      // Only its event shows which member was selected.
+      // With `toOnly`, only the selected member waits, and only the event itself shows which member
+      // that is.
       if (
         hasOneReceiver === true &&
         ![...writes.values()].some((at) => run.moments[at]?.addressee === self)
@@ -62,19 +65,20 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
 }
 
 /**
- * A step is over when the wait rule says so, or when a role that waits for it has continued, for example after a
- * timeout.
+ * Adds to each visit the moment at which it ended: when the wait rule was satisfied, or when a
+ * waiting role moved on, for example after a timeout.
  */
 function withEnds(path: readonly Visit[], { lanes, moments }: Written) {
-  const wentOn = new Map<string, number>();
+  const movedOnAt = new Map<string, number>();
   const first = (roles: readonly string[]): number =>
-    Math.min(...roles.map((role) => wentOn.get(role) ?? Infinity));
+    Math.min(...roles.map((role) => movedOnAt.get(role) ?? Infinity));
   const leftAt = (lane: number): number => {
     const at = moments.findIndex((moment) => moment.lane === lane && moment.kind === "gave up");
     return at < 0 ? Infinity : at;
   };
   const backwards = path.toReversed().map((visit) => {
-    // Whether an abort ends the wait cannot be told without the size of the quorum.
+    // If the quorum size is unknown, ignore aborts, because nothing shows whether one ends the
+    // wait.
     const authors = lanes.flatMap(({ device, role }, lane) =>
       visit.from.includes(role)
         ? [
@@ -94,20 +98,24 @@ function withEnds(path: readonly Visit[], { lanes, moments }: Written) {
       { authors: authors.map(({ device }) => device), need, isOptional },
       authors,
     );
-    // The members that are not selected continue at once.
+    // With `toOnly`, unselected members move on immediately, so their progress does not end the
+    // step.
     const continued =
       visit.hasOneReceiver === true
         ? Infinity
         : first(visit.kind === "tells" ? visit.to : visit.from);
     const end = Math.min(over.at, continued);
     const fails = over.isShort && !isOptional && continued === Infinity;
-    for (const { role, at } of authors) wentOn.set(role, Math.min(at, first([role])));
+    for (const { role, at } of authors) movedOnAt.set(role, Math.min(at, first([role])));
     return { ...visit, authors, need, end, fails };
   });
   return backwards.toReversed();
 }
 
-/** The first moment at which the wait can be over, given when each author wrote or aborted. */
+/**
+ * Returns the first moment at which a wait can end, given when each author sent or aborted.
+ * `isShort` means that the quorum became unreachable.
+ */
 function earliestEnd(
   quorum: Quorum,
   authors: readonly { readonly at: number; readonly leftAt: number }[],
@@ -124,16 +132,22 @@ function earliestEnd(
   return { at: Infinity, isShort: false };
 }
 
-/** The steps that take time, along the branches and turns that were taken, up to the first choice that is still open. */
+/**
+ * Lists the steps that take time, following the branches and iterations that the run took, up to
+ * the first undecided choice.
+ */
 function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit[] {
   const slots = writesBySlot(moments);
   const turns = new Map<string, number>();
   const writesOf = ({ label }: ShownStep): Writes =>
     slots.get(`${label} ${turns.get(label) ?? 0}`) ?? new Map();
   const begun = (steps: readonly ShownStep[]): number =>
-    Math.min(...told(steps).flatMap((step) => [...writesOf(step).values()]));
+    Math.min(...messageSteps(steps).flatMap((step) => [...writesOf(step).values()]));
   const path: Visit[] = [];
-  /** @returns the step that keeps it from going on: an `again`, an abort, or an open choice */
+  /**
+   * Visits the steps in order.
+   * @returns the step that stopped the walk, if any: an `again`, an abort or an undecided choice
+   */
   const walk = (steps: readonly ShownStep[]): ShownStep | undefined =>
     steps.reduce<ShownStep | undefined>((exit, step) => exit ?? visit(step), undefined);
   const choose = (step: ShownStep): ShownStep | undefined => {
@@ -141,8 +155,9 @@ function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit
     const earliest = Math.min(...branches.map(begun));
     const taken = branches.find((steps) => begun(steps) === earliest);
     if (taken !== undefined && earliest < Infinity) return walk(taken);
-    const firsts = branches.flatMap((steps) => told(steps).slice(0, 1));
-    // Nothing tells whether a branch without events was taken.
+    const firsts = branches.flatMap((steps) => messageSteps(steps).slice(0, 1));
+    // Show the choice as pending only if every branch has a message. A branch without one may have
+    // been taken unnoticed.
     if (firsts.length === branches.length) path.push(openChoice(step, firsts));
     return step;
   };
@@ -194,7 +209,10 @@ function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit
   return path;
 }
 
-/** An undecided choice, shown as one unsent message between the roles of its branches' first steps. */
+/**
+ * Represents an undecided choice as one unsent message between the roles of its branches' first
+ * steps.
+ */
 function openChoice(step: ShownStep, firsts: readonly ShownStep[]): Visit {
   const from = firsts.flatMap((each) => each.from);
   const to = firsts.flatMap((each) => each.to);
@@ -211,6 +229,6 @@ function writesBySlot(moments: Written["moments"]): ReadonlyMap<string, Writes> 
   return slots;
 }
 
-function told(steps: readonly ShownStep[]): readonly ShownStep[] {
+function messageSteps(steps: readonly ShownStep[]): readonly ShownStep[] {
   return flatSteps(steps).filter(({ kind }) => kind === "tells");
 }

@@ -1,10 +1,16 @@
-/** Follows the ledger of a device that is on. It only reads: the device knows nothing of it. */
+/**
+ * Follows the ledger folder of a running device for `aura explore --run`. It only reads, so the
+ * device is unaffected.
+ */
 import { ProtocolError } from "../../dsl/index.ts";
 import { followSources } from "../terminal/watch-folder.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { ledgerFolder, signedRunIn } from "./receipt-in.ts";
 
-/** Shows the protocol's last session now and whenever events were stored, until Ctrl+C. A receipt never changes. */
+/**
+ * Shows the protocol's latest session in a ledger, and updates it whenever events are stored, until
+ * Ctrl+C. Returns at once for a receipt, which never changes.
+ */
 export async function followLedger(
   path: string,
   shown: Pick<Explored, "name" | "steps">,
@@ -16,11 +22,11 @@ export async function followLedger(
   const read = (): void => {
     try {
       const run = signedRunIn(folder, shown);
-      // A session stays on the page when the account closes it and drops its events.
+      // Keep showing a session after the account has closed it and deleted its events.
       if (last === undefined || run.moments.length > 0) last = run;
       show(last);
     } catch (error) {
-      // The device may just be replacing a file: the next change brings another try.
+      // A read can fail while the device replaces a file. The next change triggers another attempt.
       if (!(error instanceof ProtocolError)) throw error;
       if (last !== undefined) show({ ...last, broken: [error.what] });
     }

@@ -1,31 +1,34 @@
-/** What the explorer's page shows: plain data, made by `aura explore` and by the simulator in the page. */
+/**
+ * The data model of the explorer page. It is plain data, produced by `aura explore` and by the
+ * simulator in the page.
+ */
 
 import type { Scenario } from "../../runtime/simulator/runs/scenario.ts";
 import { durationText } from "../output/duration.ts";
 
-/** One choreography, and runs of it. */
+/** Everything that the page shows: one choreography and its runs. */
 export interface Explored {
   readonly name: string;
-  /** What its author says of it; empty where nothing is said. */
+  /** The author's description of the choreography, or "". */
   readonly about: string;
   readonly roles: readonly ShownRole[];
   readonly steps: readonly ShownStep[];
-  /** The most epochs that it takes. */
+  /** The choreography's maximum duration, in epochs. */
   readonly endsWithin: string;
-  /** What is wrong and belongs to no step. */
+  /** The problems that belong to no particular step. */
   readonly findings: readonly Finding[];
   readonly runs: readonly ShownRun[];
-  /** Why there is no run, or none that can be changed. */
+  /** Warnings that explain why the page has no run, or cannot simulate new ones. */
   readonly doubts: readonly string[];
 }
 
 export interface ShownRole {
   readonly name: string;
-  /** Several devices play it. */
+  /** True if several devices play the role. */
   readonly isFamily: boolean;
 }
 
-/** What `aura check` says of a step. */
+/** A problem that `aura check` reports. */
 export interface Finding {
   readonly code: string;
   readonly what: string;
@@ -33,9 +36,9 @@ export interface Finding {
 }
 
 export interface ShownStep {
-  /** Of a race: how many iterations the steps of a block skip when it loses. */
+  /** For a race: the number of iterations that a losing block's steps skip. */
   readonly stride?: number;
-  /** Its place among all steps, from 0. */
+  /** The step's index among all steps, from 0. */
   readonly id: number;
   readonly label: string;
   readonly kind:
@@ -49,20 +52,23 @@ export interface ShownStep {
     | "side by side"
     | "runs"
     | "gives up";
-  /** Who does it, and who is told. */
+  /** The roles that perform the step. `to` lists the roles that receive its message. */
   readonly from: readonly string[];
   readonly to: readonly string[];
-  /** How many events its receivers need. Absent if that depends on the params. */
+  /** The number of events that the receivers need. Absent if it depends on the params. */
   readonly need?: number | "all";
-  /** Its receivers can continue without those events. */
+  /** True if the receivers can continue without the step's events. */
   readonly isOptional?: boolean;
-  /** Only one member of the receiving family waits. */
+  /** True if the message goes to only one selected member of the receiving family. */
   readonly hasOneReceiver?: boolean;
-  /** What happens, in a sentence without its full stop. */
+  /** A description of the step, as a sentence without its full stop. */
   readonly says: string;
-  /** What for, in the words of its author. */
+  /** The step's purpose, taken from the author's doc comment. */
   readonly about: string;
-  /** What each role does here, in a sentence without its full stop; roles that do nothing are not named. */
+  /**
+   * A description of each role's part in the step, without a full stop. Roles that do nothing are
+   * omitted.
+   */
   readonly does: Readonly<Record<string, string>>;
   readonly details: readonly Detail[];
   readonly parts: readonly ShownPart[];
@@ -70,11 +76,11 @@ export interface ShownStep {
   readonly called?: ShownCall;
 }
 
-/** The inside of a call. */
+/** The role mapping and steps of a called choreography. */
 export interface ShownCall {
-  /** Role of the callee → role of the choreography that is shown. */
+  /** Maps each role of the callee to the top-level role that plays it. */
   readonly roles: Readonly<Record<string, string>>;
-  /** Named like `Stay.Dispute`. A lock's are left out. */
+  /** The callee's steps, labelled like `Stay.Dispute`. Empty for acquiring or releasing a lock. */
   readonly steps: readonly ShownStep[];
 }
 
@@ -86,94 +92,112 @@ export interface Detail {
 /** A branch, a block, or the body of a loop. */
 interface ShownPart {
   readonly label: string;
-  /** What a role sees of it that cannot tell it from another: sentences without their full stops. */
+  /**
+   * If a role cannot tell this branch from another, descriptions of what it does here, without full
+   * stops.
+   */
   readonly wrong: readonly string[];
   readonly steps: readonly ShownStep[];
 }
 
-/** What happened, moment by moment. */
+/** One run of the choreography, as a sequence of moments. */
 export interface ShownRun {
   readonly title: string;
-  /** The present state of a stored session, without a full stop. Such a run opens at its end. */
+  /**
+   * The current state of a stored session, without a full stop. A run with a status opens at its
+   * last moment.
+   */
   readonly status?: string;
   readonly lanes: readonly Lane[];
   readonly moments: readonly Moment[];
   readonly arrows: readonly Arrow[];
   readonly waits: readonly ShownWait[];
-  /** What ought to hold, and does not: sentences without their full stops. */
+  /** The properties that the run violates, as sentences without full stops. */
   readonly broken: readonly string[];
-  /** The length of an epoch, unless that is a second. */
+  /** The length of an epoch in milliseconds. The default is one second. */
   readonly epochMs?: number;
-  /** The simulated world that it happened in. */
+  /** The scenario that produced the run, if it was simulated. */
   readonly world?: PlayedWorld;
 }
 
-/** A simulated world, and what was decided in it: the branch, by the label of the choice. */
+/** A scenario to simulate, and the branch to force at each choice, keyed by the choice's label. */
 export interface PlayedWorld {
   readonly scenario: Scenario;
   readonly branches: Readonly<Record<string, string>>;
-  /** Whether what devices say is made up. Where missing, it is if the protocol cannot run otherwise. */
+  /**
+   * True to send placeholder payloads instead of running the actions. By default, placeholders are
+   * used only if the protocol cannot run otherwise.
+   */
   readonly isMadeUp?: boolean;
 }
 
-/** What the simulator in the page answers. */
+/** The reply of the page's simulator worker. */
 export type SimulatorAnswer = { readonly run: ShownRun } | { readonly failed: string };
 
-/** A device in one of its roles. */
+/** A column of the sequence diagram: one device in one of its roles. */
 export interface Lane {
   readonly device: string;
   readonly role: string;
-  /** A user or a role, where the device's id tells a reader nothing. */
+  /** A user or role name to display instead of a meaningless device id. */
   readonly name?: string;
-  /** A server plays the role, and signs for it. */
+  /** True if a server plays the role and signs for it. */
   readonly isOnServer?: boolean;
 }
 
 export interface Moment {
-  /** The block that this record of an arbiter names as the winner. */
+  /** For an arbiter's record: the block that won the race. */
   readonly winner?: string;
-  /** Missing where there is no time, but only an order. */
+  /** The moment's time. Absent if the run has only an order, as a counterexample does. */
   readonly epoch?: number;
-  /** Number of its lane. */
+  /** The index of the moment's lane. */
   readonly lane: number;
   readonly kind: "wrote" | "heard" | "did" | "fault" | "blamed" | "returned" | "gave up";
-  /** Label of its step. Inside a call, it begins with the call's. */
+  /** The step's label, prefixed with the call path inside a call. */
   readonly step: string;
-  /** What the lane's device does: the rest of a sentence that begins with its name. */
+  /** The action, as a phrase that follows the device's name. */
   readonly text: string;
-  /** What it says, or why; empty where there is nothing more. */
+  /** Further detail, such as a payload or a reason, or "". */
   readonly more: string;
-  /** Of a write: its label, in a simulated run without the path of its call, and the turn of its loop, from 0. */
+  /**
+   * For a send: the step's label and its loop iteration, from 0. In a simulated run, the label has
+   * no call path.
+   */
   readonly slot?: { readonly label: string; readonly turn: number };
-  /** Of a write on a ledger: the one device that it is for. */
+  /** For a send read from a ledger: the device that it is addressed to, if only one. */
   readonly addressee?: string;
-  /** Of a blame: numbers of the moments in which its evidence was signed. */
+  /** For a blame: the indexes of the moments at which its evidence was signed. */
   readonly evidence?: readonly number[];
 }
 
-/** What the one wrote, the other has seen: numbers of moments. */
+/**
+ * An arrow from the moment at which a message was sent to a moment at which it had been seen, as
+ * indexes.
+ */
 export interface Arrow {
   readonly from: number;
   readonly to: number;
 }
 
-/** Somebody waits, from after one moment until before another. */
+/** A period in which a lane waits, from just after moment `from` until just before moment `to`. */
 export interface ShownWait {
   readonly lane: number;
   readonly from: number;
-  /** Missing where nobody knows of its end. */
+  /** The index of the moment that ends the wait. Absent if no end is known. */
   readonly to?: number;
-  /** What for; empty where it is for the others to have come to the same end. */
+  /** The name of the awaited message, or "" if the lane waits for its peers to confirm the end. */
   readonly step: string;
-  /** Label of its step, as that of a moment. */
+  /** The label of the step at which the lane waits, in the same form as `Moment.step`. */
   readonly at: string;
-  /** The names of those that are not heard yet. */
+  /** The names of the senders whose messages have not arrived yet. */
   readonly missing: readonly string[];
   readonly have: number;
   readonly need: number;
-  /** Its deadline. Missing if it has none, or if the wait was not observed, but inferred from what was written. */
+  /**
+   * The wait's deadline. Absent if it has none, or if the wait was inferred from the sends instead
+   * of observed.
+   */
   readonly until?: number | undefined;
-  /** The lane's own step is an open prompt. */
+  /** True if the lane waits for a person to answer its own prompt. */
   readonly isPrompt?: boolean;
 }
 
@@ -181,22 +205,25 @@ export function nameOf(lane: Lane | undefined): string {
   return lane?.name ?? lane?.device ?? "";
 }
 
-/** So many epochs of a run, as a duration. */
+/** Formats a number of a run's epochs as a duration. */
 export function timeText({ epochMs = 1000 }: Pick<ShownRun, "epochMs">, epochs: number): string {
   return durationText((epochs * epochMs) / 1000);
 }
 
-/** Each step, and after it those inside it. */
+/**
+ * Flattens steps in pre-order: each step is followed by the steps in its branches, blocks or loop
+ * body.
+ */
 export function flatSteps(steps: readonly ShownStep[]): readonly ShownStep[] {
   return steps.flatMap((step) => [step, ...flatSteps(step.parts.flatMap((part) => part.steps))]);
 }
 
-/** As {@link flatSteps}, with the steps inside calls. */
+/** Flattens steps like {@link flatSteps}, also including the steps inside calls. */
 export function withCalledSteps(steps: readonly ShownStep[]): readonly ShownStep[] {
   return flatSteps(steps).flatMap((step) => [step, ...withCalledSteps(step.called?.steps ?? [])]);
 }
 
-/** The step with this label, or else the innermost call that the label is in. */
+/** Returns the step with this label, or else the innermost call that contains the label. */
 export function stepAt(all: readonly ShownStep[], label: string): ShownStep | undefined {
   return (
     all.find((step) => step.label === label) ??

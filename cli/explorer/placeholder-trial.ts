@@ -1,4 +1,7 @@
-/** A protocol that nobody has told how it begins yet: who speaks to whom, with nothing in what they say. */
+/**
+ * Lets the explorer run a protocol that has no trial or actions yet. The messages follow the
+ * protocol, but their payloads are empty.
+ */
 import { accepted } from "../../dsl/model/action.ts";
 import type { AnyAmount } from "../../dsl/model/amount.ts";
 import { allNodes, changedBody, isEventWait } from "../../dsl/projection/script.ts";
@@ -6,8 +9,11 @@ import type { Script, ScriptBranches, ScriptNode } from "../../dsl/projection/sc
 import { unchecked } from "../../runtime/simulator/edit.ts";
 import { secondsOf } from "../../dsl/model/duration.ts";
 
-/** The script without its author's functions: they would need parameters and inputs. */
-export function madeUp(written: Script): Script {
+/**
+ * Returns the script with the author's functions replaced by placeholders, since those would need
+ * params and inputs.
+ */
+export function withPlaceholders(written: Script): Script {
   const { params: _, dates: _dates, ...script } = written;
   return {
     ...script,
@@ -15,7 +21,7 @@ export function madeUp(written: Script): Script {
   };
 }
 
-/** A length in the place of a date. */
+/** Replaces a step's `until` date with a short fixed duration. */
 function undated(node: ScriptNode): ScriptNode {
   if (!("until" in node)) return node;
   const { until: _, ...step } = node;
@@ -37,7 +43,9 @@ function emptied(node: ScriptNode): ScriptNode {
     case "Compute":
       return { ...node, action: () => ({}) };
     case "Branch":
-      return node.decide === undefined ? node : { ...node, decide: () => wayOut(node.branches) };
+      return node.decide === undefined
+        ? node
+        : { ...node, decide: () => exitBranch(node.branches) };
     case "WaitEpochs":
       return { ...node, epochs: fixed(node.epochs, 5) };
     case "Loop":
@@ -46,7 +54,7 @@ function emptied(node: ScriptNode): ScriptNode {
       const { inputs: _, atLeast, within = 10, ...call } = node;
       const quorum =
         atLeast === undefined ? {} : { atLeast: fixed(atLeast, 2), within: fixed(within, 10) };
-      return { ...call, ...quorum, script: madeUp(node.script), params: () => ({}) };
+      return { ...call, ...quorum, script: withPlaceholders(node.script), params: () => ({}) };
     }
     default:
       return node;
@@ -57,13 +65,13 @@ function withEmptyUndo(node: ScriptNode): ScriptNode {
   return "undo" in node ? { ...node, undo: () => undefined } : node;
 }
 
-/** A number, in the place of one that depends on parameters. */
+/** Returns the amount if it is a constant, or `usual` if it depends on the params. */
 function fixed(amount: AnyAmount, usual: number): AnyAmount {
   return typeof amount === "number" || amount === "all" ? amount : (secondsOf(amount) ?? usual);
 }
 
-/** The first branch that does not go round again. */
-function wayOut(branches: ScriptBranches): string {
+/** Returns the first branch that does not repeat a loop, so that the placeholder run terminates. */
+function exitBranch(branches: ScriptBranches): string {
   const names = Object.keys(branches);
   const isOut = (name: string): boolean =>
     allNodes(branches[name] ?? []).every(({ instruction }) => instruction !== "Again");

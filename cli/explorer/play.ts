@@ -1,4 +1,7 @@
-/** Runs a protocol in a simulated world, for the explorer: on the command line, and in the page. */
+/**
+ * Simulates a protocol in one scenario for the explorer. This code runs both in the CLI and in the
+ * page's worker.
+ */
 import type { Script } from "../../dsl/projection/script.ts";
 import { deciding } from "../../runtime/simulator/edit.ts";
 import { runScenario } from "../../runtime/simulator/index.ts";
@@ -6,12 +9,15 @@ import type { Scenario, Trial } from "../../runtime/simulator/index.ts";
 import { durationText } from "../output/duration.ts";
 import { missingParams, openRoles, requirePassed } from "../loading/contract-actions.ts";
 import { Cast } from "./cast.ts";
-import { madeUp } from "./placeholder-trial.ts";
+import { withPlaceholders } from "./placeholder-trial.ts";
 import type { ShownRun, PlayedWorld } from "./model.ts";
 import { Recorder } from "./recorder.ts";
 import { withDurations } from "./reworded.ts";
 
-/** Where the protocol has no trial and needs one, what devices say is made up. */
+/**
+ * Simulates the trial and records the run. Falls back to placeholder payloads if the protocol lacks
+ * the actions, params or trial that it needs.
+ */
 export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> {
   const { scenario, branches, isMadeUp } = world;
   const lacksActions = openRoles(trial.scripts).length > 0;
@@ -26,7 +32,7 @@ export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> 
   const { streamIterations } = trial;
   const played = isMadeUp
     ? {
-        scripts: changed(trial, madeUp),
+        scripts: changed(trial, withPlaceholders),
         ...(streamIterations !== undefined && { streamIterations }),
       }
     : trial;
@@ -40,7 +46,10 @@ export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> 
   return { ...run, title, broken: broken.map(({ what }) => withDurations(what)), world };
 }
 
-/** What "threshold" comes to in this run, by its first wait for fewer than all. */
+/**
+ * Describes the run's quorum for its title, based on the first wait that needs fewer than all
+ * senders.
+ */
 function quorumIn(waits: ShownRun["waits"]): readonly string[] {
   const wait = waits.find(
     ({ step, need, have, missing }) => step !== "" && need < have + missing.length,
@@ -60,8 +69,8 @@ function titleOf({ network: { latency = [0, 0] } }: Scenario, lanes: ShownRun["l
   return `simulated: ${size} participants; a message takes ${span}`;
 }
 
-/** A calm world in which one sees who waits for whom. */
-export function calmWorld(devices: number): PlayedWorld {
+/** Returns a fault-free scenario with enough latency to make the waits visible. */
+export function faultFreeWorld(devices: number): PlayedWorld {
   const scenario: Scenario = {
     seed: 1,
     devices: deviceNames.slice(0, devices),

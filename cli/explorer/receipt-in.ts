@@ -1,4 +1,7 @@
-/** What devices signed in a session: read from a device's ledger, or from a receipt. */
+/**
+ * Reads a session's signed events from a device's ledger or from a receipt file, for
+ * `aura explore --run`.
+ */
 import { join } from "node:path";
 import { lookUp, requireText } from "../../codegen/files/text-file.ts";
 import { ProtocolError } from "../../dsl/index.ts";
@@ -10,16 +13,20 @@ import type { Explored, ShownRun } from "./model.ts";
 import { runOfReceipt } from "./signed-run.ts";
 import { accessToLedger } from "../loading/ledger-keys.ts";
 
-/** The folder of the ledger, where `path` is that or its device's. */
+/**
+ * Returns the ledger folder if `path` is a ledger's or a device's folder, and `undefined` if it is
+ * not a folder.
+ */
 export function ledgerFolder(path: string): string | undefined {
   const isFolder = (place: string) => lookUp(place, ".") === "folder";
   return isFolder(path) ? [join(path, "ledger"), path].find(isFolder) : undefined;
 }
 
 /**
- * The run of the receipt in a file, or of the protocol's last session in a ledger: an empty one until there is a session.
- *
- * @throws ProtocolError `InvalidInput` for a receipt of another protocol; `NotAdmitted` for one that does not hold
+ * Returns the run in a receipt file, or the protocol's latest session in a ledger. The run is empty
+ * if the ledger has no such session.
+ * @throws ProtocolError `InvalidInput` for a receipt of another protocol; `NotAdmitted` for a
+ * receipt that fails verification
  */
 export function signedRunIn(
   path: string,
@@ -39,7 +46,10 @@ export function signedRunIn(
   });
 }
 
-/** The protocol of the receipt in a file; nothing for a ledger, which holds sessions of any. */
+/**
+ * Returns the protocol name in a receipt file, or `undefined` for a ledger, which can hold sessions
+ * of many protocols.
+ */
 export function protocolOfRun(path: string): string | undefined {
   return ledgerFolder(path) === undefined ? receiptIn(path).protocol : undefined;
 }

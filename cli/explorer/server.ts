@@ -1,4 +1,7 @@
-/** Shows the explorer's page in a browser of this machine, and again after each change of the protocol. */
+/**
+ * A local HTTP server for the explorer page. It pushes reloads and live runs to the browser as
+ * server-sent events.
+ */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -17,11 +20,11 @@ import type { ShownRun } from "./model.ts";
 
 export interface ExplorerServer {
   readonly url: string;
-  /** Makes the page again, and has the browser show it. */
+  /** Rebuilds the page and makes the browser reload it. */
   readonly update: () => Promise<void>;
-  /** Why no page could be made, where that is so. */
+  /** Resolves with the error message if the page could not be built. */
   readonly failure: () => Promise<string | undefined>;
-  /** Has the browser show this in the place of the run with that number. */
+  /** Makes the browser replace the run at index `at`. */
   readonly show: (at: number, run: ShownRun) => void;
   readonly close: () => void;
 }
@@ -38,11 +41,12 @@ export async function startExplorer(
 ): Promise<ExplorerServer> {
   const server = createServer();
   const bound = await listen(server, port);
-  // Other users of this machine reach the port, and so do web sites, by DNS rebinding. Neither can guess the path.
+  // The secret path keeps out other local users and web sites that use DNS rebinding, both of which
+  // can reach the port.
   const path = `/${toHex(random(16))}/`;
   const listeners = new Set<ServerResponse>();
   const runs = new Map<number, string>();
-  // Whoever asks before it is there waits for it.
+  // Requests that arrive before the page is built wait for this promise.
   let made = makePage();
   server.on("request", (request, response) => {
     response.setHeader("cache-control", "no-store");
@@ -53,7 +57,7 @@ export async function startExplorer(
       response.on("close", () => listeners.delete(response));
     } else if (request.url === path) {
       response.writeHead(200, { "content-type": "text/html; charset=utf-8" });
-      void made.then(({ page }) => response.end(following(page)));
+      void made.then(({ page }) => response.end(withLiveUpdates(page)));
     } else response.writeHead(404).end("Open the whole address that aura explore printed.");
   });
   return {
@@ -76,7 +80,10 @@ export async function startExplorer(
   };
 }
 
-/** @returns the port that it has got */
+/**
+ * Listens on the loopback interface.
+ * @returns the bound port
+ */
 async function listen(server: Server, port: number): Promise<number> {
   try {
     await once(server.listen(port, "127.0.0.1"), "listening");
@@ -93,9 +100,9 @@ async function listen(server: Server, port: number): Promise<number> {
 }
 
 /**
- * The page, made in a process of its own: this one would see modules as they were first.
- *
- * @param args what `aura explore` is given, without where to write
+ * Builds the page in a child process, because this process would reuse its cached copies of the
+ * user's modules.
+ * @param args the arguments of `aura explore`, without `--out`
  */
 export function pageFor(args: readonly string[]): Promise<MadePage> {
   const main = fileURLToPath(new URL("../main.js", import.meta.url));
@@ -114,8 +121,11 @@ export function pageFor(args: readonly string[]): Promise<MadePage> {
   });
 }
 
-/** Passes on to the page what the server says: see `browser/hooks.tsx`. */
-const follower = `<script>{
+/**
+ * A script that forwards the server's events to the page as window events, which
+ * `browser/hooks.tsx` handles.
+ */
+const liveUpdateScript = `<script>{
 const changes = new EventSource("changes");
 const tell = (name, detail) => dispatchEvent(new CustomEvent(name, { detail }));
 changes.onmessage = () => { tell("aura:reload"); location.reload(); };
@@ -123,9 +133,14 @@ changes.onerror = () => tell("aura:offline");
 changes.addEventListener("run", ({ data }) => tell("aura:runs", JSON.parse(data)));
 }</script>`;
 
-/** The page, which may hear of changes from this server, and from nobody else. */
-function following(page: string): string {
-  return page.replace("default-src 'none'", "default-src 'none'; connect-src 'self'") + follower;
+/**
+ * Adds the live-update script to a page, and relaxes its Content Security Policy to allow
+ * connections to this server only.
+ */
+function withLiveUpdates(page: string): string {
+  return (
+    page.replace("default-src 'none'", "default-src 'none'; connect-src 'self'") + liveUpdateScript
+  );
 }
 
 function errorPage(text: string): string {
@@ -133,7 +148,9 @@ function errorPage(text: string): string {
   return `<!doctype html><meta charset="utf-8"><title>aura explore</title><pre style="white-space: pre-wrap">${plain}</pre>`;
 }
 
-/** Asks the machine to show it; whoever has no browser here has the address. */
+/**
+ * Opens the URL in the default browser. Failure is ignored, because the URL has also been printed.
+ */
 export function openInBrowser(url: string): void {
   const [command, ...args] =
     process.platform === "darwin"

@@ -1,15 +1,21 @@
-/** The lanes of a signed session. Ids that a host has made up give way to users and roles. */
+/**
+ * Builds the explorer's lanes for a signed session, replacing generated party ids with user or role
+ * names.
+ */
 import type { Participants } from "../../dsl/model/role.ts";
 import { isServed, isServerParty } from "../output/served-parties.ts";
 import type { Lane } from "./model.ts";
 
-/** The name of the user for whom a party plays a role. */
+/** Returns the name of the user on whose behalf a party plays a role. */
 export type UserNames = (party: string, role: string) => string | undefined;
 
-/** Of a client or a contact. */
+/** Matches the generated id of a client or a contact. */
 const GENERATED_ID = /\b[a-z\d-]{1,15}-[\da-f]{16,24}\b/g;
 
-/** @param order the choreography's roles */
+/**
+ * Returns one lane for each player of each role.
+ * @param order the choreography's roles, in the order of their lanes
+ */
 export function signedLanes(
   participants: Participants,
   order: readonly string[],
@@ -28,12 +34,14 @@ export function signedLanes(
     );
 }
 
-/** The text with names for the ids that cannot be taken for words. */
+/** Replaces the generated party ids in a text with display names. */
 export function withNames(text: string, lanes: readonly Lane[]): string {
   return text.replaceAll(GENERATED_ID, (id) => partyName(id, lanes));
 }
 
-/** The reason of a timeout, with names for the server's parties in these roles. */
+/**
+ * Replaces the server's party ids in a timeout's "not heard from" list with the names of its roles.
+ */
 export function withLateNames(
   reason: string,
   lanes: readonly Lane[],
@@ -44,7 +52,10 @@ export function withLateNames(
   );
 }
 
-/** @param roles narrow down a party that plays several */
+/**
+ * Returns a party's display name.
+ * @param roles selects among the roles of a party that plays several
+ */
 export function partyName(id: string, lanes: readonly Lane[], roles?: readonly string[]): string {
   const own = lanes.filter(({ device, role }) => device === id && (roles?.includes(role) ?? true));
   if (own.length > 1 && own[0]?.isOnServer === true) return "the server";

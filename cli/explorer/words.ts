@@ -1,4 +1,4 @@
-/** The steps of a choreography in plain words, for whoever sees one for the first time. */
+/** Describes a choreography's steps in plain English, for readers who do not know the notation. */
 import { amountText } from "../../dsl/model/code.ts";
 import { isEventStep } from "../../dsl/model/global.ts";
 import type { GlobalStep, GlobalType, Send } from "../../dsl/model/global.ts";
@@ -9,7 +9,7 @@ import { durationText } from "../output/duration.ts";
 
 type Kinds = GlobalType<unknown>["roles"];
 
-/** What happens in `step`: a sentence without its full stop. */
+/** Describes a step in one sentence, without its full stop. */
 export function sentenceOf(step: GlobalStep<unknown>, kinds: Kinds): string {
   const sentence = actionOf(step, kinds);
   if (!isEventStep(step)) return sentence;
@@ -62,7 +62,7 @@ function actionOf(step: GlobalStep<unknown>, kinds: Kinds): string {
   }
 }
 
-/** A role as a sentence names it. */
+/** Returns a role's name for use in a sentence, with "each" before a family. */
 function named(role: string, kinds: Kinds): string {
   return kinds[role] === "many" ? `each ${role}` : role;
 }
@@ -84,14 +84,17 @@ function enough(atLeast: unknown): string {
   return atLeast === "all" ? "receivers wait for all" : `the quorum is ${amountText(atLeast)}`;
 }
 
-/** A duration, or what it depends on. An epoch counts as a second. */
+/** Formats a duration, or the expression that it depends on. An epoch counts as a second. */
 export function timeSpan(amount: unknown): string {
   const text = amountText(amount);
   if (secondsOf(amount) !== undefined) return text;
   return /^\d+$/.test(text) ? durationText(Number(text)) : `${text} seconds`;
 }
 
-/** A date by the expression that its function returns, as in `until params.checkIn`. */
+/**
+ * Formats an `until` date by the expression that its function returns, as in
+ * `until params.checkIn`.
+ */
 export function untilText(until: unknown): string {
   return `until ${amountText(until).replace(/^\([^()]*\) => (?!\{)/, "")}`;
 }

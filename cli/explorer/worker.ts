@@ -1,23 +1,26 @@
-/** What the worker of the page does: it runs whatever world the page asks for. */
+/** The explorer page's web worker, which simulates each scenario that the page sends it. */
 import { byRole, outermost, scriptsIn, trialIn } from "../loading/module-exports.ts";
 import type { Exports } from "../loading/module-exports.ts";
-import { completed } from "../loading/contract-actions.ts";
+import { withAdditions } from "../loading/contract-actions.ts";
 import type { Additions } from "../loading/contract-actions.ts";
 import type { SimulatorAnswer, PlayedWorld } from "./model.ts";
 import { play } from "./play.ts";
 
-/** The other side of a worker. */
+/** The worker's message channel to the page. */
 interface Port {
   addEventListener(kind: "message", hear: (message: { readonly data: PlayedWorld }) => void): void;
   postMessage(played: SimulatorAnswer): void;
 }
 
-/** @param modules with the trial of a protocol, or its scripts */
+/**
+ * Answers the page's simulation requests.
+ * @param modules the modules that export the protocol's trial or scripts
+ */
 export function serve(modules: readonly Exports[], additions: Additions, port: Port): void {
   const [found = { scripts: byRole(outermost(scriptsIn(modules))) }] = modules.flatMap(
     (exported) => trialIn(exported) ?? [],
   );
-  const trial = completed(found, additions);
+  const trial = withAdditions(found, additions);
   const failed = (error: unknown): SimulatorAnswer => ({ failed: String(error) });
   port.addEventListener("message", ({ data }) => {
     void play(trial, data)

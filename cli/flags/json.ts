@@ -7,11 +7,12 @@ import { printable } from "../../runtime/event/show.ts";
 import { FLATTEN } from "../../runtime/value/plain.ts";
 import { invalid } from "../run/seats.ts";
 
-/** In valid JSON: a string, which is a key if a colon follows it, or a number. */
+/** Matches a string or a number in valid JSON. A string followed by a colon is a key. */
 const TOKEN = /(?<string>"[^"\\]*(?:\\.[^"\\]*)*")(?<colon>\s*:)?|(?<number>\d[\d.eE+-]*)/g;
 
 /**
- * @param given JSON, or `@file`
+ * Parses the JSON value of a flag.
+ * @param given JSON text, or `@file`
  * @throws ProtocolError `InvalidInput` for malformed JSON, and for a number that would lose digits
  */
 export function readJson(flag: string, given: string | undefined, cwd: string): unknown {
@@ -38,7 +39,10 @@ export function readJson(flag: string, given: string | undefined, cwd: string): 
   return value;
 }
 
-/** Terminals and workers exchange and compare params as given, with functions that recurse. */
+/**
+ * Checks that params are shallow enough to be copied and compared between terminals and workers
+ * without a stack overflow.
+ */
 function survivesCopy(value: unknown): boolean {
   try {
     isDeepStrictEqual(value, JSON.parse(JSON.stringify(value)));
@@ -60,7 +64,7 @@ function requireExactNumbers(json: string, source: string): void {
   }
 }
 
-/** Whether the nearest double gives back the digits of an unsigned JSON number. */
+/** Checks that an unsigned JSON number converts to a double and back without losing digits. */
 function isExact(literal: string): boolean {
   const value = Number(literal);
   if (!Number.isFinite(value)) return false;
@@ -69,7 +73,8 @@ function isExact(literal: string): boolean {
   // An integer must survive both printing and a conversion to bigint.
   if (/^\d+(?:\.0+)?$/.test(literal))
     return isShortest && digits === significantDigits(String(BigInt(value)));
-  // Other languages print 0.1 as 0.10000000000000001.
+  // Also accept the double's longer decimal expansions, because other languages print 0.1 as
+  // 0.10000000000000001.
   const precision = Math.min(Math.max(digits.length, 1), 100);
   return isShortest || digits === significantDigits(value.toPrecision(precision));
 }

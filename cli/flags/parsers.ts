@@ -1,4 +1,4 @@
-/** What the options of several commands take. */
+/** Parsers for option values that several commands share. */
 import { InvalidArgumentError } from "commander";
 import { secondsOf } from "../../dsl/model/duration.ts";
 
@@ -20,7 +20,7 @@ export function between(min: number, max: number): NumberParser {
   };
 }
 
-/** Parses a duration such as `10m`, or a bare number of seconds. */
+/** Returns a parser for a duration such as `10m`, or a bare number of seconds. */
 export function secondsUpTo(maxDays: number): NumberParser {
   return (text) => {
     const seconds = secondsOf(text.trim().replace(/^\d+$/, "$&s")) ?? 0;
@@ -34,7 +34,7 @@ export function secondsUpTo(maxDays: number): NumberParser {
 export const deviceCount: NumberParser = between(1, MAX_DEVICES);
 export const portNumber: NumberParser = between(0, 65_535);
 
-/** A replay code without the quotes, line breaks and full stop that pasting adds. */
+/** Cleans up a pasted replay code by removing quotes, line breaks and a trailing full stop. */
 export function replayCode(pasted: string): string {
   return pasted.replaceAll(/[^\w.-]/g, "").replace(/\.+$/, "");
 }

@@ -1,4 +1,7 @@
-/** The option `--server`, which selects the outcome rule of `serve`. */
+/**
+ * The `--server` option, which simulates a session with the outcome rule of `serve`: the server's
+ * end decides what is undone.
+ */
 import { Option } from "commander";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -14,7 +17,9 @@ export function serverOption(): Option {
   ).argParser((text) => text.split(",").map((role) => role.trim()));
 }
 
-/** The trial with its first device as a server that plays exactly these roles. */
+/**
+ * Returns the trial with its first device acting as a server that plays exactly the given roles.
+ */
 export function served(trial: Trial, roles: readonly string[]): Trial {
   const [server = ""] = deviceNames(1);
   const begin: Trial["begin"] = async (setting) => {
@@ -30,7 +35,10 @@ export function served(trial: Trial, roles: readonly string[]): Trial {
   return { ...trial, server, begin };
 }
 
-/** The server's other roles go to a client, if possible one that has given a role to the server. */
+/**
+ * Gives `roles` to the server, and moves its other roles to a client, preferably one that lost a
+ * role to the server.
+ */
 function recast(
   cast: Participants,
   roles: readonly string[],

@@ -1,10 +1,10 @@
-/** The options `--actions` and `--params`, with which a contract runs without a trial of its own. */
+/** The options `--actions` and `--params`, which let a contract run without a trial file. */
 import { Option } from "commander";
 import type { Command } from "commander";
 
 export interface TrialFlags {
   readonly actions?: readonly string[] | undefined;
-  /** JSON, or `@file`. */
+  /** The session's params, as JSON text or `@file`. */
   readonly params?: string | undefined;
 }
 
@@ -21,7 +21,7 @@ export function addTrialFlags(command: Command): Command {
     .option("--params <json>", "the session's params, or @file, instead of the trial's");
 }
 
-/** The arguments that give another command the same flags. */
+/** Converts the flags back to arguments, for passing to another command. */
 export function trialArguments({ actions = [], params }: TrialFlags): readonly string[] {
   return [
     ...actions.flatMap((file) => ["--actions", file]),
@@ -29,7 +29,10 @@ export function trialArguments({ actions = [], params }: TrialFlags): readonly s
   ];
 }
 
-/** The same for a command that the user pastes into a shell, each after a space. */
+/**
+ * Formats the flags for a command that the user will paste into a shell. Each word is quoted if
+ * necessary and preceded by a space.
+ */
 export function trialWords(flags: TrialFlags): string {
   return trialArguments(flags)
     .map((word) => (/^[\w@./-]+$/.test(word) ? ` ${word}` : ` '${word.replaceAll("'", "'\\''")}'`))

@@ -1,4 +1,4 @@
-/** The attacks of `aura attack`, as a batch. */
+/** Runs the attacks of `aura attack` as a batch that worker threads can share. */
 import { prepareAttacks } from "../../runtime/simulator/attack/attack.ts";
 import type { AttackOptions, AttackReport } from "../../runtime/simulator/attack/attack.ts";
 import { loadTrial } from "../loading/load.ts";
@@ -13,7 +13,7 @@ interface AttackSetup {
   readonly options: AttackOptions;
 }
 
-/** Workers import it by name. @public */
+/** Prepares the batch of attacks. Worker threads import this function by name. @public */
 export async function batchOf({ trial, options }: AttackSetup): Promise<Batch<AttackReport>> {
   return prepareAttacks(runnable(await loadTrial(trial.path, trial.cwd, trial)), options);
 }

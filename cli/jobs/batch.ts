@@ -1,13 +1,18 @@
-/** What the main thread and its workers share. */
+/**
+ * The types and shared counters with which the main thread and the `--jobs` workers divide a batch.
+ */
 import { MessagePort } from "node:worker_threads";
 
-/** Numbered items of work. Each result depends only on the index, and survives a structured clone. */
+/**
+ * A list of numbered work items. Each result must depend only on its index, and must survive a
+ * structured clone.
+ */
 export interface Batch<Result> {
   readonly count: number;
   run(index: number): Promise<Result>;
 }
 
-/** How a worker makes the same batch: it calls `batchOf(setup)` of the module at this URL. */
+/** Tells a worker how to rebuild the batch: import `module`, and call its `batchOf(setup)`. */
 export interface BatchSource {
   readonly module: string;
   readonly setup: unknown;
@@ -19,7 +24,7 @@ export interface WorkerData extends BatchSource {
   readonly port: MessagePort;
 }
 
-/** A write to stdout or stderr. */
+/** A captured write to stdout or stderr. */
 export type Output = readonly [stream: "stdout" | "stderr", chunk: string | Uint8Array];
 
 export interface Finished<Result> {
@@ -34,15 +39,24 @@ export function isWorkerData(data: unknown): data is WorkerData {
   return data instanceof Object && "port" in data && data.port instanceof MessagePort;
 }
 
-/** The result is that of the same batch, and is not checked. */
+/**
+ * Checks a worker message's shape. Its result is not validated, because the worker ran the same
+ * batch.
+ */
 export function isWorkerMessage<Result>(message: unknown): message is WorkerMessage<Result> {
   return message instanceof Object && ("index" in message || "cannotLoad" in message);
 }
 
-/** The counters: how many items the main thread has begun, and how many claims workers have made. */
+/**
+ * Indexes into the shared counters: the number of items that the main thread has begun, and the
+ * number of claims by workers.
+ */
 const BEGUN = 0;
 const CLAIMS = 1;
-/** Small enough that few results wait for the main thread, large enough that it seldom meets the workers. */
+/**
+ * The number of items per block: small enough that few results queue up for the main thread, and
+ * large enough that it seldom collides with the workers.
+ */
 const BLOCK = 512;
 
 export function newCounters(): Int32Array {
@@ -53,7 +67,10 @@ export function markBegun(counters: Int32Array, index: number): void {
   Atomics.store(counters, BEGUN, index + 1);
 }
 
-/** A worker's next item. Workers go backwards through each block, until they meet the main thread. */
+/**
+ * Claims a worker's next item, or returns `undefined` if none is left. Workers go backwards through
+ * each block until they meet the main thread, which goes forwards.
+ */
 export function claim(counters: Int32Array, count: number): number | undefined {
   for (;;) {
     const ticket = Atomics.add(counters, CLAIMS, 1);

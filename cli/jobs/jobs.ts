@@ -1,7 +1,8 @@
 /**
- * Runs a batch on several threads, with the outcome of one. The main thread goes through all items in order, and skips
- * those that a worker has finished. It never waits for a worker: if one throws, hangs or crashes, the main thread
- * reaches that item and runs it itself. Workers are threads, so they end with the process, also at Ctrl+C.
+ * Runs a batch on several threads, with the same outcome as on one.
+ * The main thread goes through all items in order, skipping those that a worker has finished. It
+ * never waits for a worker: if one throws, hangs or crashes, the main thread runs that item itself.
+ * Workers are threads, so they end with the process, even on Ctrl+C.
  */
 import { availableParallelism } from "node:os";
 import { MessageChannel, Worker, receiveMessageOnPort } from "node:worker_threads";
@@ -13,15 +14,21 @@ import { between } from "../flags/parsers.ts";
 import { isWorkerMessage, markBegun, newCounters } from "./batch.ts";
 import type { Batch, BatchSource, Finished, WorkerData } from "./batch.ts";
 
-/** Gives a worker the stack of the main thread, so that the same recursions overflow. Node reserves 192 kB of it. */
+/**
+ * Gives a worker the same stack size as the main thread, so that the same recursions overflow. Node
+ * reserves 192 kB of a worker's stack.
+ */
 const resourceLimits = { stackSizeMb: (984 + 192) / 1024 };
 const MAX_JOBS = 256;
 const MAX_DEFAULT_JOBS = 8;
-/** Each worker loads the compiler and the protocol. */
+/** The memory to allow for each worker, which loads the TypeScript compiler and the protocol. */
 const WORKER_BYTES = 500e6;
-/** The first items are slow, until the code is compiled, and say little about the rest. */
+/**
+ * The minimum time to measure before estimating a batch's duration. The first items are
+ * unrepresentative, because the JIT has not warmed up.
+ */
 const SAMPLE_MS = 1500;
-/** A job needs about this much work to repay its start. */
+/** The amount of work that justifies the cost of starting another thread. */
 const WORTH_A_JOB_MS = 5000;
 
 export function jobsOption(): Option {
@@ -31,7 +38,10 @@ export function jobsOption(): Option {
   ).argParser(between(1, MAX_JOBS));
 }
 
-/** The default number of jobs, after `done` of `count` items took `elapsedMs` in one. */
+/**
+ * Returns the default number of threads, given that one thread took `elapsedMs` for `done` of
+ * `count` items.
+ */
 export function defaultJobs(done: number, count: number, elapsedMs: number, cores: number): number {
   if (done === 0 || elapsedMs < SAMPLE_MS) return 1;
   const worthwhile = Math.floor((elapsedMs * (count - done)) / done / WORTH_A_JOB_MS);
@@ -44,18 +54,24 @@ function usableCores(): number {
 
 interface JobOptions<Result> {
   readonly source: BatchSource;
-  /** Threads, including the main one. By default, it depends on how long the batch takes. */
+  /**
+   * The number of threads, including the main one. The default depends on the batch's estimated
+   * duration.
+   */
   readonly jobs?: number | undefined;
-  /** Whether the main thread must run an item again, though a worker has finished it. */
+  /** Returns true if the main thread must rerun an item that a worker has finished. */
   readonly mustRepeat?: (result: Result) => boolean;
   /** Receives the number of finished items. */
   readonly done?: (count: number) => void;
   readonly warn?: (text: string) => void;
-  /** Counts milliseconds. */
+  /** A clock whose epochs are milliseconds. */
   readonly time?: TimeSource;
 }
 
-/** Passes every result to `take`, in order. Throws what the first failing item throws. */
+/**
+ * Runs the batch and passes every result to `take`, in index order. Throws the error of the first
+ * item that fails.
+ */
 export async function runJobs<Result>(
   batch: Batch<Result>,
   take: (result: Result) => void,
@@ -101,7 +117,7 @@ class WorkerPool<Result> {
     return this.#workers.size;
   }
 
-  /** How many later items are finished. */
+  /** The number of items that workers have finished ahead of the main thread. */
   get ahead(): number {
     return this.#finished.size;
   }
@@ -112,13 +128,16 @@ class WorkerPool<Result> {
       const workerData: WorkerData = { ...this.#data, port: port2 };
       const entry = new URL("worker.js", import.meta.url);
       const worker = new Worker(entry, { workerData, transferList: [port2], resourceLimits });
-      // If the item was the cause, the main thread meets the same error.
+      // Ignore a worker's error. If an item caused it, the main thread will hit the same error.
       worker.on("error", () => undefined).unref();
       this.#workers.set(worker, port1);
     }
   }
 
-  /** Keeps workers from taking this item. Returns it if one has finished it. */
+  /**
+   * Reserves an item for the main thread, and returns its result if a worker has already finished
+   * it.
+   */
   begin(index: number): Finished<Result> | undefined {
     markBegun(this.#data.counters, index);
     for (const port of this.#workers.values()) {

@@ -1,4 +1,4 @@
-/** The runs of `aura simulate`, as a batch. */
+/** Runs the scenarios of `aura simulate` as a batch that worker threads can share. */
 import { runScenario, runTwice, swarm } from "../../runtime/simulator/index.ts";
 import type { Report, RunScenario, Scenario, Series } from "../../runtime/simulator/index.ts";
 import type { SwarmLimits, Trial } from "../../runtime/simulator/index.ts";
@@ -16,14 +16,14 @@ import { runJobs } from "./jobs.ts";
 
 export interface SeriesSetup {
   readonly trial: TrialSource;
-  /** Runs each scenario twice. */
+  /** True to run each scenario twice and report nondeterminism. */
   readonly check: boolean;
-  /** The roles of `--server`. */
+  /** The roles that a server plays, from `--server`. */
   readonly server?: readonly string[] | undefined;
   readonly file: ScenarioFile | undefined;
-  /** The only scenario to run. */
+  /** The scenario from `--replay`. If given, no other scenario runs. */
   readonly replay: Scenario | undefined;
-  /** Used without a file or a replay. */
+  /** The settings for random scenarios, used if there is no scenario file or replay. */
   readonly random: { readonly runs: number; readonly seed: number; readonly limits: SwarmLimits };
 }
 
@@ -61,7 +61,8 @@ export async function runScenarios(
   await runJobs({ count, run }, (result) => tally.add(result, result.report), {
     source: { module: import.meta.url, setup },
     jobs,
-    // A report holds errors and the user's results, which cannot leave a worker.
+    // Rerun on the main thread if the full report is needed. It holds errors and user results,
+    // which a worker cannot send.
     mustRepeat: (summary) => tally.needsReport(summary),
     done: (done) => progress.count(done, count, "runs"),
     warn: (text) => progress.warn(text),

@@ -1,4 +1,7 @@
-/** A worker thread of `--jobs`. It reports only items that end normally: the main thread repeats the others. */
+/**
+ * A worker thread of `--jobs`. It reports only the items that end normally, and the main thread
+ * reruns the others.
+ */
 import { workerData } from "node:worker_threads";
 import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { soon } from "../../runtime/time/wall-clock.ts";
@@ -32,7 +35,8 @@ for (const stream of ["stdout", "stderr"] as const) {
   };
 }
 
-// Only the main thread can do these. Exiting ends the worker alone, and the main thread then runs the item.
+// These functions work only on the main thread. Calling one exits this worker instead, and the main
+// thread then runs the item.
 for (const name of ["chdir", "abort", "setuid", "setgid"])
   Reflect.set(process, name, () => process.exit());
 

@@ -10,7 +10,10 @@ export function isBuiltIn(protocol: string): boolean {
   return protocol.startsWith(PREFIX);
 }
 
-/** @throws ProtocolError `InvalidInput` unless the package has a trial of that name */
+/**
+ * Returns the folder of a built-in protocol.
+ * @throws ProtocolError `InvalidInput` unless the package has a trial of that name
+ */
 export function builtInFolder(protocol: string): string {
   const root = fileURLToPath(new URL("../../protocols", import.meta.url));
   const trial = `trial${extname(import.meta.url)}`;

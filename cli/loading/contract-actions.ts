@@ -1,4 +1,7 @@
-/** Gives a contract the actions that modules export. It also runs in the explorer's page. */
+/**
+ * Binds the actions that modules export to a contract's roles. This code also runs in the explorer
+ * page.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { withActions } from "../../runtime/simulator/trial.ts";
 import { hasPassedSteps } from "../../runtime/monitor/local-types.ts";
@@ -8,16 +11,19 @@ import type { Exports } from "./module-exports.ts";
 
 export type ActionsByRole = Readonly<Record<string, unknown>>;
 
-/** What the command line adds to a trial. */
+/** The actions and params that command-line flags add to a trial. */
 export interface Additions {
-  /** The modules of `--actions`. */
+  /** The modules loaded from `--actions`. */
   readonly modules: readonly Exports[];
   readonly params?: unknown;
 }
 
-/** The actions of `roles` in a module: under `actions`, in its default export, or one export per role. */
+/**
+ * Finds the actions of `roles` in a module: in an `actions` export, in the default export, or in
+ * one export per role.
+ */
 export function actionsIn(exported: Exports, roles: readonly string[]): ActionsByRole {
-  // Of a CommonJS module, the default export holds all the others.
+  // A CommonJS module's default export contains all its exports, including its own default.
   const fallback = own(exported, "default");
   const holders = [exported, fallback, own(fallback, "default")].flatMap((each) => [
     own(each, "actions"),
@@ -31,22 +37,23 @@ export function actionsIn(exported: Exports, roles: readonly string[]): ActionsB
   );
 }
 
-/** For each role, the last module that has its actions counts. */
+/**
+ * Merges the actions of several modules. For each role, the last module that has its actions wins.
+ */
 export function actionsInAll(modules: readonly Exports[], roles: readonly string[]): ActionsByRole {
   return Object.fromEntries(modules.flatMap((each) => Object.entries(actionsIn(each, roles))));
 }
 
-/** The actions that a trial passes for `roles`. */
+/** Returns the actions that a trial passes for `roles`. */
 export function actionsOfTrial({ contract }: Trial, roles: readonly string[]): ActionsByRole {
   return actionsIn({ actions: contract?.actions }, roles);
 }
 
 /**
- * The trial with these additions, which replace what it has itself.
- *
+ * Returns the trial with the command line's actions and params, which override its own.
  * @throws ProtocolError `InvalidInput` if the modules leave a step without an action
  */
-export function completed(trial: Trial, { modules, params }: Additions): Trial {
+export function withAdditions(trial: Trial, { modules, params }: Additions): Trial {
   const begin: Trial["begin"] = async (setting) => ({ ...(await trial.begin?.(setting)), params });
   const begun = params === undefined ? trial : { ...trial, begin };
   if (modules.length === 0) return begun;
@@ -57,12 +64,15 @@ export function completed(trial: Trial, { modules, params }: Additions): Trial {
   return { ...begun, scripts: withActions(scripts, actions) };
 }
 
-/** Those of `roles` that have a step without its function. */
+/** Returns the roles that have a step whose action must still be passed. */
 export function openRoles(scripts: Trial["scripts"], roles = Object.keys(scripts)): string[] {
   return roles.filter((role) => scripts[role] !== undefined && hasPassedSteps([scripts[role]]));
 }
 
-/** @throws ProtocolError `InvalidInput` if one of `roles` needs actions and has none */
+/**
+ * Checks that actions are given for every role that needs them.
+ * @throws ProtocolError `InvalidInput` if one of `roles` needs actions and has none
+ */
 export function requirePassed(
   scripts: Trial["scripts"],
   roles: string[],
@@ -78,7 +88,7 @@ export function requirePassed(
   });
 }
 
-/** Why a trial that gives no params cannot begin; nothing if it can. */
+/** Returns an error if the protocol needs params and the trial gives none. */
 export function missingParams({ scripts, begin }: Trial): ProtocolError | undefined {
   const [script] = Object.values(scripts);
   if (begin !== undefined || script?.params === undefined) return undefined;
@@ -91,7 +101,10 @@ export function missingParams({ scripts, begin }: Trial): ProtocolError | undefi
   });
 }
 
-/** @throws ProtocolError `InvalidInput` if actions or params are missing */
+/**
+ * Returns the trial after checking that it has the actions and params that it needs.
+ * @throws ProtocolError `InvalidInput` if actions or params are missing
+ */
 export function runnable(trial: Trial): Trial {
   requirePassed(trial.scripts, Object.keys(trial.scripts));
   const error = missingParams(trial);

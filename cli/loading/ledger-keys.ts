@@ -1,4 +1,6 @@
-/** Gives the commands that read a ledger its keys, and the roster in the key store beside it. */
+/**
+ * Loads the keys and roster that a command needs to read a ledger, from the key store beside it.
+ */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { KeyStore } from "../../hosts/device/disk/key-store.ts";
@@ -14,10 +16,14 @@ export function accessToLedger(ledger: string): LedgerAccess {
   return { keys, roster: savedRoster(store, keysFolder(ledger)) };
 }
 
-/** A locked or damaged key store must not prevent an inspection. */
+/**
+ * Returns the saved roster, or `undefined` if the key store is locked or damaged, which must not
+ * prevent an inspection.
+ */
 function savedRoster(store: KeyStore, folder: string): AccountRoster | undefined {
   try {
-    // Reading the store would finish an interrupted change of passphrase, which writes.
+    // Skip a key store with an interrupted passphrase change. Reading it would complete the change,
+    // and this command must not write.
     if (!existsSync(folder) || isKeyChangeCommitted(nodeFiles, folder)) return undefined;
     return readAccount(store, join(folder, "..")).roster;
   } catch {

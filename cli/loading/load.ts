@@ -1,4 +1,6 @@
-/** Finds what to run of a user's protocol: its trial, or its generated scripts alone. */
+/**
+ * Loads a user's protocol for the CLI: its trial if there is one, or else its generated scripts.
+ */
 import { existsSync, readdirSync } from "node:fs";
 import loader from "node:module";
 import { basename, dirname, join, relative, resolve } from "node:path";
@@ -16,24 +18,24 @@ import type { Trial } from "../../runtime/simulator/trial.ts";
 import { builtInFolder, isBuiltIn } from "./built-in.ts";
 import { byRole, isProtocol, outermost, scriptsIn, trialIn } from "./module-exports.ts";
 import type { Exports } from "./module-exports.ts";
-import { actionsIn, completed } from "./contract-actions.ts";
+import { actionsIn, withAdditions } from "./contract-actions.ts";
 import { readJson } from "../flags/json.ts";
 import type { TrialFlags } from "../flags/trial.ts";
 import * as hooks from "./typescript-hooks.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 
-/** A trial, and the modules that it is in. */
+/** A trial, and the paths of the modules that it was loaded from. */
 export interface FoundTrial {
   readonly trial: Trial;
   readonly modules: readonly string[];
 }
 
-/** Where a trial comes from, as data that a worker thread can receive. */
+/** The location and flags of a trial, as plain data that can be sent to a worker thread. */
 export interface TrialSource {
   readonly path: string;
   readonly cwd: string;
   readonly actions: readonly string[];
-  /** Already read, since the file can be a pipe. */
+  /** The parsed `--params`. They are read only once, because their file may be a pipe. */
   readonly params: unknown;
 }
 
@@ -49,16 +51,19 @@ export async function loadTrial(
 ): Promise<Trial> {
   const { trial } = await findTrial(path, cwd);
   const modules = await loadActions(actions, Object.keys(trial.scripts), cwd);
-  return completed(trial, { modules, params });
+  return withAdditions(trial, { modules, params });
 }
 
 export async function withFlags(trial: Trial, flags: TrialFlags, cwd: string): Promise<Trial> {
   const params = readJson("--params", flags.params, cwd);
   const modules = await loadActions(flags.actions ?? [], Object.keys(trial.scripts), cwd);
-  return completed(trial, { modules, params });
+  return withAdditions(trial, { modules, params });
 }
 
-/** @throws ProtocolError `InvalidInput` unless each file exports the actions of one of `roles` */
+/**
+ * Imports the modules given with `--actions`.
+ * @throws ProtocolError `InvalidInput` unless each file exports the actions of one of `roles`
+ */
 export async function loadActions(
   files: readonly string[],
   roles: readonly string[],
@@ -86,7 +91,9 @@ export async function loadActions(
   return modules;
 }
 
-/** The trial in the folder of a choreography or of its generated protocol, if there is one. */
+/**
+ * Loads the trial in the folder of a choreography or of its generated protocol, if there is one.
+ */
 export async function trialBeside(path: string, cwd: string): Promise<FoundTrial | undefined> {
   const place = resolve(cwd, path);
   const folder = lookUp(path, cwd) === "folder" ? place : dirname(place);
@@ -102,12 +109,11 @@ async function trialInFolder(folder: string, cwd: string): Promise<FoundTrial | 
 }
 
 /**
- * The trial of a protocol.
- *
- * @param path a module that exports a `trial`, or a folder: its `trial.ts`, or where there is none, the
- *   scripts that were generated there. A file with a choreography stands for its folder, and so does `builtin:NAME`
- * @param cwd what `path` is relative to
- * @throws ProtocolError `InvalidInput` where there is nothing to run, or where it cannot be loaded
+ * Finds and loads a protocol's trial.
+ * @param path a module that exports a `trial`, or a folder. A folder's `trial.ts` is used, or else
+ * its generated scripts. A choreography file or `builtin:NAME` stands for its folder
+ * @param cwd the folder that `path` is relative to
+ * @throws ProtocolError `InvalidInput` if there is nothing to run, or if it cannot be loaded
  */
 export async function findTrial(path: string, cwd: string): Promise<FoundTrial> {
   if (isBuiltIn(path)) return findTrial(builtInFolder(path), cwd);
@@ -124,14 +130,18 @@ export async function findTrial(path: string, cwd: string): Promise<FoundTrial> 
     const exported = await importFile(place, cwd);
     const named = trialIn(exported);
     if (named !== undefined) return { trial: named, modules: [place] };
-    // Whoever forgot the export would else see another trial run, or none.
+    // Fail here, or a user who forgot to export `trial` would silently run the folder's trial
+    // instead.
     if (!Object.values(exported).some(isChoreography)) throw noTrial(relative(cwd, place));
   }
   const folder = isFolder ? place : dirname(place);
   return (await trialInFolder(folder, cwd)) ?? generatedScripts(folder, cwd);
 }
 
-/** The protocol that a module exports, or that was generated from a choreography or in a folder. */
+/**
+ * Loads the protocol that a module exports, or that was generated from a choreography file or in a
+ * folder.
+ */
 export async function loadProtocol(
   path: string,
   name: string | undefined,
@@ -184,19 +194,19 @@ const choreographyShape = v.looseObject({
   steps: v.array(v.looseObject({ verb: v.string() })),
 });
 
-/** What a module exports, by name. */
+/** The schema of a module namespace: an object of exports by name. */
 const exportsShape = byName(v.unknown());
 
 function isChoreography(value: unknown): boolean {
   return v.is(choreographyShape, value);
 }
 
-/** The scripts in `generated/`, by role. */
+/** Builds a trial from the scripts in a folder's `generated/`. */
 async function generatedScripts(folder: string, cwd: string): Promise<FoundTrial> {
   const place = join(folder, "generated");
   const all = existsSync(place) ? readdirSync(place).filter((name) => !isRoleModule(name)) : [];
   const sources = all.filter(isTypeScript);
-  // What they were compiled to, beside them, can be older.
+  // Prefer TypeScript sources, because compiled JavaScript beside them may be stale.
   const files = sources.length > 0 ? sources : all.filter((name) => name.endsWith(".js"));
   const modules = files.map((name) => join(place, name));
   const loaded = await Promise.all(modules.map((file) => importFile(file, cwd)));
@@ -215,7 +225,7 @@ async function generatedScripts(folder: string, cwd: string): Promise<FoundTrial
   return { trial: { scripts: byRole(scripts) }, modules };
 }
 
-/** Newer versions of Node deprecate `register` in favour of this. */
+/** The `registerHooks` API of newer Node versions, which deprecate `register`. */
 interface SyncHooks {
   readonly registerHooks?: (given: typeof hooks) => void;
 }
@@ -223,7 +233,7 @@ interface SyncHooks {
 let readsTypeScript = false;
 
 async function importFile(path: string, cwd: string): Promise<Exports> {
-  // Whoever runs this file from its source reads TypeScript already.
+  // If the CLI itself is running from TypeScript source, a TypeScript loader is already installed.
   if (!readsTypeScript && import.meta.url.endsWith(".js")) {
     const { registerHooks }: typeof loader & SyncHooks = loader;
     if (registerHooks === undefined) loader.register("./typescript-hooks.js", import.meta.url);

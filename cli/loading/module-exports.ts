@@ -1,4 +1,4 @@
-/** What modules export that the simulator can run: a trial, or scripts. */
+/** Recognizes trials, scripts and protocols among a module's exports. */
 import * as v from "valibot";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Trial } from "../../runtime/simulator/trial.ts";
@@ -17,7 +17,7 @@ const trialShape = v.looseObject({
   holds: v.optional(v.function()),
 });
 
-/** What a module exports, by name. */
+/** A module's exports, by name. */
 export type Exports = Readonly<Record<string, unknown>>;
 type Scripts = Trial["scripts"];
 
@@ -33,12 +33,12 @@ export function trialIn({ trial }: Exports): Trial | undefined {
   return isTrial(trial) ? trial : undefined;
 }
 
-/** All scripts of these modules, of whatever protocol. */
+/** Returns all scripts that the modules export, of any protocol. */
 export function scriptsIn(modules: readonly Exports[]): readonly Scripts[string][] {
   return modules.flatMap((exported) => Object.values(exported).filter(isScript));
 }
 
-/** The scripts of the protocols that none of the others calls. */
+/** Filters out the scripts of protocols that another of these scripts calls. */
 export function outermost(scripts: readonly Scripts[string][]): readonly Scripts[string][] {
   const called = new Set(
     scripts

@@ -1,21 +1,27 @@
-/** Whether a protocol takes params or inputs. Only its source says so: scripts omit what is declared by a type. */
+/**
+ * Detects whether a protocol takes params or inputs. This needs the source, because scripts omit
+ * declarations that are only types.
+ */
 import { ts } from "ts-morph";
 import { keyOf, nodesIn } from "../../codegen/reach/syntax.ts";
 import { readSource } from "../../codegen/files/text-file.ts";
 import type { Trial } from "../../runtime/simulator/trial.ts";
 
-/** False only if `file` has the protocol's head, and that declares neither `params` nor `device`. */
+/**
+ * Returns false only if `file` contains the protocol's header, and that header declares neither
+ * `params` nor `device`.
+ */
 export function mayNeedTrial({ scripts }: Trial, file: string | undefined): boolean {
   if (file === undefined) return true;
   const [script] = Object.values(scripts);
   const source = ts.createSourceFile(file, readSource(file), ts.ScriptTarget.Latest, true);
   return !nodesIn(source).some((node) => {
-    const [name, head] = ts.isCallExpression(node) ? node.arguments : [];
+    const [name, header] = ts.isCallExpression(node) ? node.arguments : [];
     if (name === undefined || !ts.isStringLiteralLike(name) || name.text !== script?.protocol)
       return false;
-    if (head === undefined || !ts.isObjectLiteralExpression(head)) return false;
-    const keys = new Set(head.properties.map((each) => keyOf(each.name)));
-    // A spread has no key, and can declare either.
+    if (header === undefined || !ts.isObjectLiteralExpression(header)) return false;
+    const keys = new Set(header.properties.map((each) => keyOf(each.name)));
+    // A spread has the key `undefined`, and may declare `params` or `device`.
     return keys.has("session") && !["params", "device", undefined].some((key) => keys.has(key));
   });
 }

@@ -1,4 +1,4 @@
-/** Finds the actions of the roles that a terminal plays. */
+/** Loads the actions for the roles that a terminal plays in `aura run`. */
 import { relative } from "node:path";
 import type { CommandHost } from "../../codegen/command.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
@@ -9,13 +9,17 @@ import { actionsInAll, actionsOfTrial, requirePassed } from "./contract-actions.
 import type { ActionsByRole } from "./contract-actions.ts";
 
 interface Sources {
-  /** Where the protocol is. */
+  /** The path of the protocol's file or folder. */
   readonly file: string;
-  /** The files of `--actions`. Only without them are the trial's actions used. */
+  /** The files given with `--actions`. The trial's actions are used only if this is absent. */
   readonly modules: readonly string[] | undefined;
 }
 
-/** @throws ProtocolError `InvalidInput` for a missing or unknown action, before any other terminal is kept waiting */
+/**
+ * Loads and validates the roles' actions up front, so that no other terminal is kept waiting for a
+ * session that cannot start.
+ * @throws ProtocolError `InvalidInput` for a missing or unknown action
+ */
 export async function actionsToPlay(
   protocol: AnyProtocol,
   roles: string[],
@@ -31,7 +35,8 @@ export async function actionsToPlay(
       : actionsInAll(await loadActions(modules, Object.keys(scripts), host.cwd), roles);
   requirePassed(scripts, roles, actions);
   unattended(bindRoles(scripts, roles, actions));
-  // A handler declines a role that its actions do not list.
+  // List every played role, even without actions, because a handler declines a role that its
+  // `actions` omit.
   return { ...Object.fromEntries(roles.map((role) => [role, {}])), ...actions };
 }
 

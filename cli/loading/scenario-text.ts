@@ -1,4 +1,7 @@
-/** Scenarios as text: files in TOML for people, and one word for a command line. */
+/**
+ * The two text forms of a simulator scenario: TOML files that people write, and compact replay
+ * codes for the command line.
+ */
 import { dirname, isAbsolute, join } from "node:path";
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import { TomlError, parse } from "smol-toml";
@@ -30,7 +33,7 @@ const devices = v.pipe(
   v.check((names) => new Set(names).size === names.length, "a device is listed twice"),
 );
 
-/** Epochs from the first to the last, both possible. */
+/** An inclusive range of epochs. */
 const range = v.pipe(
   v.tuple([epoch, epoch]),
   v.check(([least, most]) => least <= most, "the minimum must not exceed the maximum"),
@@ -76,7 +79,7 @@ const fault = v.pipe(
   ),
 );
 
-/** The fields of a scenario, those with a usual value optional. */
+/** The schemas of a scenario's fields. Fields that have a default are optional. */
 const fields = {
   seed: v.optional(v.union([v.string(), v.number()]), 1),
   devices,
@@ -88,27 +91,27 @@ const fields = {
   schedule: v.exactOptional(v.array(epoch)),
 };
 
-const world = v.strictObject(fields);
+const scenarioShape = v.strictObject(fields);
 
 const file = v.strictObject({
   ...fields,
   name: v.string(),
-  /** A path as `loadTrial` takes it, from the folder of the file. */
+  /** The protocol's path as `loadTrial` takes it, relative to the scenario file's folder. */
   protocol: v.string(),
-  /** How many runs, each with a seed of its own. */
+  /** The number of runs, each with a different seed. */
   runs: v.optional(v.pipe(count, v.maxValue(MAX_RUNS)), 1),
   expect: v.strictObject({
-    /** All devices that are well return, or all of them give up. */
+    /** The expected outcome of every non-faulty device. */
     end: v.picklist(["result", "abort"]),
-    /** Exactly those whom somebody blames. */
+    /** The exact set of devices that are expected to be blamed. */
     blamed: v.optional(v.array(v.string()), []),
   }),
 });
 
 export type ScenarioFile = v.InferOutput<typeof file>;
 
-/** Why the parts of a scenario do not fit; empty where they do. */
-function misfitIn(scenario: Scenario, blamed: readonly string[] = []): string {
+/** Describes an inconsistency between a scenario's fields, or returns "" if there is none. */
+function inconsistencyIn(scenario: Scenario, blamed: readonly string[] = []): string {
   const { devices: all, threshold, faults } = scenario;
   if (threshold > all.length) return "threshold: exceeds the number of devices";
   const named = [...faults.flatMap((each) => each.devices), ...blamed];
@@ -117,16 +120,15 @@ function misfitIn(scenario: Scenario, blamed: readonly string[] = []): string {
 }
 
 /**
- * The scenario in a file.
- *
- * @param path relative to `cwd`, as the scenario's `protocol` is then
- * @throws ProtocolError `InvalidInput` with the line, or the field, that is wrong
+ * Reads and validates a TOML scenario file.
+ * @param path relative to `cwd`. The returned `protocol` path is also relative to `cwd`
+ * @throws ProtocolError `InvalidInput` naming the line or field that is wrong
  */
 export function readScenario(path: string, cwd: string): ScenarioFile {
   if (lookUp(path, cwd) === undefined) throw malformed(`${path} does not exist`, "Name a scenario");
   const text = requireText(path, cwd);
   const read = parsed(file, parseToml(text, path), path);
-  const misfit = misfitIn(read, read.expect.blamed);
+  const misfit = inconsistencyIn(read, read.expect.blamed);
   if (misfit !== "") throw malformed(`${path}: ${misfit}`);
   const protocol = read.protocol.replaceAll("\\", "/");
   const isRelative = !isAbsolute(protocol) && !isBuiltIn(protocol);
@@ -134,9 +136,9 @@ export function readScenario(path: string, cwd: string): ScenarioFile {
 }
 
 /**
- * A fault that begins with a step that nobody writes would never begin.
- *
- * @throws ProtocolError `InvalidInput` where the scripts of `trial` write no such step
+ * Checks that each fault names a step that some role sends. Otherwise the fault would never be
+ * injected.
+ * @throws ProtocolError `InvalidInput` if the scripts of `trial` send no such step
  */
 export function expectSteps({ faults }: ScenarioFile, { scripts }: Trial, path: string): void {
   const labels = writtenSteps(scripts);
@@ -147,19 +149,22 @@ export function expectSteps({ faults }: ScenarioFile, { scripts }: Trial, path: 
   throw malformed(`${path}: step: nobody writes '${strange}'`, `Name one of ${labels.join(", ")}`);
 }
 
-/** The scenario of one run of the file: the same world, with another seed. */
+/** Returns the scenario for one of the file's runs. The runs differ only in their seeds. */
 export function scenarioAt(read: ScenarioFile, run: number): Scenario {
   const { name: _name, protocol: _protocol, runs: _runs, expect: _expect, seed, ...rest } = read;
   return { ...rest, seed: run === 0 ? seed : `${seed}.${run}` };
 }
 
-/** Runs as `run` does, and says where it does not end as it is expected to. */
+/**
+ * Wraps `run` so that an unexpected outcome or blame is reported as a violation of the property
+ * "expectation".
+ */
 export function expecting({ end, blamed }: ScenarioFile["expect"], run: RunScenario): RunScenario {
   return async (scenario) => {
     const report = await run(scenario);
-    const well = healthyIn(scenario);
+    const healthy = healthyIn(scenario);
     const others = report.ends
-      .filter(({ device }) => well.includes(device))
+      .filter(({ device }) => healthy.includes(device))
       .filter(({ error }) => (error === undefined) !== (end === "result"));
     const unexpected = [
       ...others.map(
@@ -176,24 +181,30 @@ export function expecting({ end, blamed }: ScenarioFile["expect"], run: RunScena
   };
 }
 
-/** What most scenarios say, so that their words are short. To change it makes all older words unreadable. */
+/**
+ * A preset DEFLATE dictionary of common scenario text, which keeps replay codes short. Changing it
+ * would make all existing codes unreadable.
+ */
 const dictionary = Buffer.from(
   `"kind":"partition""kind":"pause""kind":"mute""kind":"corrupt","devices":["alice"],"at":0,"until":` +
     `,"devices":["alice","bob","carol"],"threshold":2,"healed":0,"strategy":"in-order",` +
     `"network":{},"faults":[],"schedule":[0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0,0`,
 );
 
-/** The scenario in one word, which {@link scenarioOfWord} reads. */
-export function wordOf(scenario: Scenario): string {
-  // Parsed, its fields are in one order.
-  const text = JSON.stringify(v.parse(world, scenario));
+/** Encodes a scenario as a replay code, which {@link decodeScenario} reads. */
+export function encodeScenario(scenario: Scenario): string {
+  // Parsing puts the fields in a fixed order, so that equal scenarios get equal codes.
+  const text = JSON.stringify(v.parse(scenarioShape, scenario));
   return deflateRawSync(text, { dictionary, level: 9 }).toString("base64url");
 }
 
-/** @throws ProtocolError `InvalidInput` for a word that `wordOf` did not make */
-export function scenarioOfWord(word: string): Scenario {
-  const scenario = parsed(world, jsonIn(word), "--replay");
-  const misfit = misfitIn(scenario);
+/**
+ * Decodes a scenario from its replay code.
+ * @throws ProtocolError `InvalidInput` if {@link encodeScenario} did not produce the code
+ */
+export function decodeScenario(word: string): Scenario {
+  const scenario = parsed(scenarioShape, jsonIn(word), "--replay");
+  const misfit = inconsistencyIn(scenario);
   if (misfit !== "") throw malformed(`--replay: ${misfit}`);
   return scenario;
 }
@@ -221,7 +232,8 @@ function parsed<const Schema extends v.GenericSchema>(
 ): v.InferOutput<Schema> {
   const result = v.safeParse(schema, input);
   if (result.success) return result.output;
-  // A misspelt field is also missing: what is too much says more.
+  // A misspelt field is reported as both unknown and missing. Prefer the unknown-field issue, which
+  // shows the typo.
   const issue = result.issues.find(({ expected }) => expected === "never") ?? result.issues[0];
   const field = v.getDotPath(issue);
   throw malformed(`${source}: ${field === null ? "" : `${field}: `}${wordsOf(issue)}`);

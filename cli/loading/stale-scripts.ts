@@ -1,4 +1,7 @@
-/** Scripts of an earlier choreography: a run of them would say nothing of the one that is there. */
+/**
+ * Refuses stale generated scripts, because running them would test an earlier version of the
+ * choreography.
+ */
 import { existsSync, statSync } from "node:fs";
 import { dirname, relative, resolve } from "node:path";
 import { openProject } from "../../codegen/compile.ts";
@@ -10,10 +13,10 @@ import { requireReadableImports } from "../../codegen/check/warnings.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 
 /**
- * Compares the generated scripts beside `path` with their choreographies.
- *
+ * Checks that the generated scripts beside `path` match their choreographies.
+ * @throws ProtocolError `InvalidInput` if a script is out of date, or a choreography's own error if
+ * it is invalid
  * @param path a folder, or a file in it, relative to `cwd`
- * @throws ProtocolError `InvalidInput` where a script is not current, and what is wrong with a choreography
  */
 export function expectCurrent(path: string, cwd: string): void {
   const place = resolve(cwd, path);

@@ -1,4 +1,7 @@
-/** Scripts as data straight from a choreography's source: to be looked at, not to be run. Time has no length there, so they have no delays. */
+/**
+ * Builds symbolic scripts directly from a choreography's source, for the model checker. Their
+ * actions cannot be called, and they have no delays, because the model has no durations.
+ */
 import { posix } from "node:path";
 import type { Project } from "ts-morph";
 import { compile } from "../../codegen/compile.ts";
@@ -16,7 +19,7 @@ import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script
 import { abortPayload, anything } from "../../runtime/schema.ts";
 import type { StepMeaning } from "../../runtime/verify/world.ts";
 
-/** A choreography as the explorer takes it. */
+/** A choreography in the form that the model checker takes. */
 export interface SymbolicProtocol {
   readonly name: string;
   readonly families: readonly string[];
@@ -31,7 +34,10 @@ export class SymbolicScripts {
     this.#project = project;
   }
 
-  /** The roles of `choreography`, which are among `locals`. */
+  /**
+   * Builds the symbolic scripts of all roles of `choreography`, whose projections are among
+   * `locals`.
+   */
   protocolOf(
     choreography: SourceChoreography,
     locals: readonly ProjectedRole<SourceChoreography>[],
@@ -47,7 +53,7 @@ export class SymbolicScripts {
     };
   }
 
-  /** What the choreography `protocol` says of its step `label`, and its scripts do not. */
+  /** Returns the facts about a step that the choreography states but its projected scripts omit. */
   readonly meaning = (protocol: string, label: string): StepMeaning | undefined =>
     this.#meanings.get(protocol)?.get(label);
 
@@ -131,7 +137,9 @@ export class SymbolicScripts {
     }
   }
 
-  /** The script of a nested choreography's role, from that choreography's source. */
+  /**
+   * Builds the script of a role in a nested choreography, by compiling that choreography's source.
+   */
   #called(
     { scripts, text, place }: ProjectedCall<SourceCode>["choreography"],
     role: string,
@@ -154,12 +162,18 @@ export class SymbolicScripts {
   }
 }
 
-/** No action runs here: a value is known by where it comes from. */
+/**
+ * A placeholder for every user function. The model checker never calls one, and identifies a value
+ * by the step that produced it.
+ */
 function notRun(): never {
   throw new TypeError("an action ran in a script that is only looked at");
 }
 
-/** Any member can be selected. */
+/**
+ * Replaces the `only` and `toOnly` selectors with placeholders. The model checker lets any member
+ * be selected.
+ */
 function naming(only: SourceCode | undefined, toOnly?: SourceCode) {
   return { ...(only && { only: notRun }), ...(toOnly && { toOnly: notRun }) };
 }
@@ -192,12 +206,18 @@ function symbolicWait({
   return vetoedBy === undefined ? sleep : { ...sleep, vetoedBy, atLeast: amountIn(atLeast) };
 }
 
-/** An amount; the world knows what to take where the source does not spell it out. */
+/**
+ * Returns a literal amount unchanged. A computed one becomes a placeholder, for which the model
+ * supplies a value.
+ */
 function amountIn(amount: AmountCode<SourceCode>): AnyAmount {
   return typeof amount === "object" ? notRun : amount;
 }
 
-/** What the steps of `global` say beside what is projected. */
+/**
+ * Collects the facts that projection drops, by step label: selectors, the inputs of shared
+ * computations, and the locks taken or released.
+ */
 function meaningsIn(global: GlobalType<SourceCode>): ReadonlyMap<string, StepMeaning> {
   const { before } = knowledgeIn(global);
   const agreed = (step: GlobalStep<SourceCode>) =>

@@ -9,16 +9,20 @@ import { ts } from "ts-morph";
 import { Resolver } from "../../codegen/reach/resolve.ts";
 import { readSource } from "../../codegen/files/text-file.ts";
 
-/** The folder of the package, with its slash. */
-const home = new URL("../../../", import.meta.url).href;
+/** The URL of the package's root folder, with a trailing slash. */
+const packageRoot = new URL("../../../", import.meta.url).href;
 
-/** Marks JSON that a source imports. As in CommonJS and bundlers, it needs no import attribute. */
+/**
+ * A URL suffix that marks JSON imported by a TypeScript source. As in CommonJS and bundlers, such
+ * an import needs no attribute.
+ */
 const asModule = "?as-module";
 const resolver = new Resolver();
 
 /**
- * Finds modules as the compiler does: `./x.js` and `./x` can be `x.ts`. The language and the runtime are
- * always those of the running command, since two copies would not recognise each other's errors.
+ * Resolves modules as the compiler does: `./x.js` and `./x` can mean `x.ts`. The DSL and the
+ * runtime always resolve to the running CLI's copy, since two copies would not recognise each
+ * other's errors.
  */
 export function resolve<Found>(
   specifier: string,
@@ -28,11 +32,12 @@ export function resolve<Found>(
   if (/^aura-choreography(?:\/|$)/.test(specifier)) {
     return next(specifier, { ...context, parentURL: import.meta.url });
   }
-  const source = sourceOf(specifier, context.parentURL ?? home) ?? configured(specifier, context);
+  const source =
+    sourceOf(specifier, context.parentURL ?? packageRoot) ?? configured(specifier, context);
   if (source === undefined) return next(specifier, context);
-  const inPackage = source.startsWith(home) ? source.slice(home.length) : "";
+  const inPackage = source.startsWith(packageRoot) ? source.slice(packageRoot.length) : "";
   const [, own] = /^((?:dsl|runtime)\/.*)\.ts$/.exec(inPackage) ?? [];
-  return next(own === undefined ? source : `${home}dist/${own}.js`, context);
+  return next(own === undefined ? source : `${packageRoot}dist/${own}.js`, context);
 }
 
 export function load<Loaded>(
@@ -52,7 +57,10 @@ function isSource(url: string): boolean {
   return /\.(?:[cm]?ts|tsx)$/.test(url);
 }
 
-/** The URL of the TypeScript file that is meant. A source prefers it to compiled output, which can be stale. */
+/**
+ * Returns the URL of the TypeScript file that a relative import refers to. TypeScript importers
+ * prefer it to compiled output, which may be stale.
+ */
 function sourceOf(specifier: string, parent: string): string | undefined {
   if (!/^(?:\.|file:)/.test(specifier) || !parent.startsWith("file:")) return undefined;
   const { href } = new URL(specifier, parent);
@@ -66,10 +74,13 @@ function sourceOf(specifier: string, parent: string): string | undefined {
   return spellings.find(isFile);
 }
 
-/** The URL of the user's file that a source imports, going by its tsconfig.json: path aliases, for example. */
+/**
+ * Resolves an import to one of the user's files according to their tsconfig.json, for example
+ * through a path alias.
+ */
 function configured(
   specifier: string,
-  { parentURL = home, conditions }: ResolveHookContext,
+  { parentURL = packageRoot, conditions }: ResolveHookContext,
 ): string | undefined {
   if (!isSource(parentURL) || new Set(conditions).has("require")) return undefined;
   const found = resolver.resolve(specifier, fileURLToPath(parentURL).replaceAll("\\", "/"));
@@ -93,14 +104,14 @@ function jsonModule(path: string): string {
 
 function transpile(path: string, text: string): string {
   const { outputText, diagnostics = [] } = ts.transpileModule(text, {
-    // Every source is loaded as an ES module.
+    // Rename `.cts`, so that every source is compiled as an ES module.
     fileName: path.replace(/\.cts$/, ".ts"),
     reportDiagnostics: true,
     compilerOptions: {
       module: ts.ModuleKind.ESNext,
       jsx: ts.JsxEmit.ReactJSX,
       target: ts.ScriptTarget.ES2022,
-      // So that the stack of an error has the lines that its author wrote.
+      // Source maps make stack traces point at the user's original lines.
       inlineSourceMap: true,
     },
   });

@@ -1,4 +1,4 @@
-/** Lengths of time for a reader. It also runs in the explorer's page. */
+/** Formats durations for display. This code also runs in the explorer page. */
 
 const UNITS = [
   ["d", 86_400, Infinity],
@@ -8,9 +8,8 @@ const UNITS = [
 ] as const;
 
 /**
- * Such as `7d` or `1h 30m`.
- *
- * @param precision how many units count, from the largest
+ * Formats a number of seconds like `7d` or `1h 30m`.
+ * @param precision the number of units to show, starting from the largest
  */
 export function durationText(seconds: number, precision: number = UNITS.length): string {
   if (seconds < 60) return `${Number(Math.max(seconds, 0).toFixed(3))}s`;

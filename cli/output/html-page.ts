@@ -1,13 +1,17 @@
-/** Pages that the package brings: each one file, which needs no network and has no way to one. */
+/**
+ * Assembles the package's self-contained HTML pages. Each is a single file that cannot access the
+ * network.
+ */
 import { readFileSync } from "node:fs";
 
-/** What browsers are told to keep the page to. */
+/** The pages' Content Security Policy, which blocks all network access. */
 const policy =
   "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; worker-src blob:";
 
 /**
- * @param name of its script and its styles, as the build makes them
- * @param scripts run before its own
+ * Returns a page's HTML with its script and styles inlined.
+ * @param name the path of the built script and stylesheet, without an extension
+ * @param scripts code to run before the page's own script
  */
 export function pageOf(
   name: "explorer/browser/main" | "pages/receipt",
@@ -26,7 +30,10 @@ export function pageOf(
 `;
 }
 
-/** No text of the code ends the element that it stands in: the other spelling means the same. */
+/**
+ * Wraps code in a script element, escaping `</script` and `<!--` so that the code cannot close the
+ * element.
+ */
 function scriptOf(code: string): string {
   return `<script>${code.replaceAll(/<(?=\/script|!--)/gi, String.raw`\x3c`)}</script>`;
 }

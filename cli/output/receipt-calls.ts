@@ -1,4 +1,4 @@
-/** The calls of a receipt, for `aura receipt` and the pages. */
+/** Helpers that display a receipt's nested calls, for `aura receipt` and the HTML pages. */
 import type { Receipt, ReceiptEvent } from "../../runtime/receipt/receipt.ts";
 
 export type ReceiptCall = NonNullable<Receipt["calls"]>[number];
@@ -10,7 +10,7 @@ export function callOf(
   return call === undefined ? undefined : calls?.[call - 1];
 }
 
-/** The event's step in its own session, without the path of its call. */
+/** Returns an event's step name without its call path. */
 export function ownStep({ step }: ReceiptEvent, call: ReceiptCall | undefined): string {
   return call === undefined ? step : step.slice(call.step.length + 1);
 }

@@ -1,4 +1,7 @@
-/** Writes the file that a flag names, without destroying the user's work. */
+/**
+ * Writes a command's output file, refusing to overwrite unrelated content unless `--force` is
+ * given.
+ */
 import { statSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { makeFolder, onDisk, readSource } from "../../codegen/files/text-file.ts";
@@ -9,11 +12,17 @@ export const forceFlag = ["--force", "overwrite the output file whatever it cont
 interface OutputOptions {
   readonly cwd: string;
   readonly force: boolean | undefined;
-  /** Matches earlier output of this command, which can be replaced. */
+  /**
+   * Matches the content of this command's earlier output, which may be overwritten without
+   * `--force`.
+   */
   readonly replaces?: RegExp;
 }
 
-/** @throws ProtocolError `InvalidInput` if the file has other content, or cannot be written */
+/**
+ * Writes `text` to `file`, creating its folder if necessary.
+ * @throws ProtocolError `InvalidInput` if the file has other content, or cannot be written
+ */
 export function writeOutput(
   file: string,
   text: string,

@@ -1,15 +1,21 @@
-/** Elements of a page. What is said in them is text, whoever said it: never markup, nor what turns text around. */
+/**
+ * Creates DOM elements for the receipt page. Strings are untrusted, so they are inserted as text,
+ * with control characters such as bidirectional overrides replaced.
+ */
 
 type Child = Node | string;
 
-/** @param look its classes */
+/**
+ * Creates an element with the given class names and children.
+ * @param className space-separated class names
+ */
 export function element<Tag extends keyof HTMLElementTagNameMap>(
   tag: Tag,
-  look: string,
+  className: string,
   ...children: readonly Child[]
 ): HTMLElementTagNameMap[Tag] {
   const made = document.createElement(tag);
-  made.className = look;
+  made.className = className;
   const control = /[^\P{C}]/gu;
   const shown = (child: Child): Child =>
     typeof child === "string" ? child.replaceAll(control, "\u{fffd}") : child;

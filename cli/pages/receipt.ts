@@ -1,4 +1,7 @@
-/** A page that checks receipts of sessions, by itself: nothing that is dropped on it leaves it. */
+/**
+ * The script of the offline page that verifies receipts. Files dropped on the page never leave the
+ * browser.
+ */
 import { decodeText } from "../../codegen/files/decode-text.ts";
 import { ProtocolError } from "aura-choreography/dsl";
 import { checkReceipt } from "aura-choreography/runtime";
@@ -28,18 +31,18 @@ document.body.append(
   result,
 );
 
-picker.addEventListener("change", () => void look(picker.files));
+picker.addEventListener("change", () => void verifyFile(picker.files));
 document.addEventListener("dragover", (event) => event.preventDefault());
 document.addEventListener("drop", (event) => {
   event.preventDefault();
-  void look(event.dataTransfer?.files);
+  void verifyFile(event.dataTransfer?.files);
 });
 
-async function look(files: FileList | null | undefined): Promise<void> {
+async function verifyFile(files: FileList | null | undefined): Promise<void> {
   const file = files?.[0];
   if (file === undefined) return;
   const text = decodeText(new Uint8Array(await file.arrayBuffer()));
-  // The same file can be chosen again once it was changed.
+  // Reset the input, so that choosing the same file again fires another change event.
   picker.value = "";
   result.replaceChildren(...verdictOn(text));
 }

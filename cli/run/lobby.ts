@@ -1,4 +1,7 @@
-/** Where the terminals of `aura run` exchange cards: a channel at a temporary relay, which the first of them hosts. */
+/**
+ * The lobby in which the terminals of `aura run` exchange contact cards. It is a channel on a
+ * temporary relay, which the first terminal hosts.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
@@ -15,7 +18,9 @@ import type { Entry, Seat } from "./seats.ts";
 
 const TOKEN = "aura-run";
 const CHANNEL = "lobby";
-/** How long the host keeps the relay up for terminals that have not finished. */
+/**
+ * The longest time that the hosting terminal keeps the relay running for other terminals to finish.
+ */
 const LINGER_MS = 60_000;
 const entry = v.union([
   v.string(),
@@ -69,7 +74,7 @@ export class Lobby {
   static async enter(port: number, folder: string, signal: AbortSignal): Promise<Lobby> {
     writeFileSync(join(folder, "token"), TOKEN);
     const relay = await startRelay({ port, folder }).catch((error: unknown) => {
-      // The port is in use.
+      // The port is in use, presumably by the first terminal's relay.
       if (error instanceof ProtocolError && error.code === "InvalidInput") return undefined;
       throw error;
     });

@@ -1,4 +1,7 @@
-/** Decides who plays what. Every terminal reads the same log, so they all decide alike. */
+/**
+ * Assigns roles to the terminals of `aura run`. Every terminal reads the same lobby log, so all
+ * reach the same assignment.
+ */
 import { isDeepStrictEqual } from "node:util";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -12,7 +15,10 @@ export interface Seat {
   readonly terminals: number;
 }
 
-/** A terminal arrives, or the one with this card leaves. */
+/**
+ * An entry in the lobby log: a `Seat` when a terminal arrives, or its contact card alone when it
+ * leaves.
+ */
 export type Entry = Seat | string;
 
 interface Cast {
@@ -22,9 +28,10 @@ interface Cast {
 }
 
 /**
- * Returns nothing while a terminal is missing.
- *
- * @throws ProtocolError `InvalidInput` if there is no place for `own`
+ * Returns the session's participants, params and starter, or `undefined` while more terminals are
+ * needed.
+ * @throws ProtocolError `InvalidInput` if `own` conflicts with another terminal, or the session is
+ * already full
  */
 export function castOf(
   protocol: AnyProtocol,

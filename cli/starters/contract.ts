@@ -1,9 +1,12 @@
-/** The files of `aura new`: a contract, and each role's actions in a file of their own. */
+/** The templates for `aura new`: a contract, with each role's actions in a separate file. */
 
-/** Templates, in which `NAME` and `CONSTANT` stand for the protocol's name and its constant. */
+/**
+ * A set of file templates, in which `NAME` and `CONSTANT` stand for the protocol's name and its
+ * exported constant.
+ */
 export interface Starter {
   readonly protocol: string;
-  /** The other files, by path. */
+  /** The templates of the files other than the choreography, by path. */
   readonly files: Readonly<Record<string, string>>;
 }
 

@@ -1,4 +1,4 @@
-/** The files of `aura new --inline`: a choreography that has every role's code. */
+/** The templates for `aura new --inline`: a choreography that contains every role's code. */
 import type { Starter } from "./contract.ts";
 
 const protocol = `/** NAME: the host asks, every guest answers, and all devices count the same. */

@@ -15,7 +15,10 @@ type Manifest = v.InferOutput<typeof manifestShape>;
 
 const generateAndCompile = "aura generate && tsc";
 
-/** @throws ProtocolError `InvalidInput` if there is a `package.json` that cannot be read */
+/**
+ * Reads the project's `package.json`, if it has one.
+ * @throws ProtocolError `InvalidInput` if there is a `package.json` that cannot be read
+ */
 export function readManifest(cwd: string): Manifest | undefined {
   if (!existsSync(join(cwd, "package.json"))) return undefined;
   const text = requireText("package.json", cwd);
@@ -31,8 +34,7 @@ export function readManifest(cwd: string): Manifest | undefined {
 
 /**
  * Adds missing configuration. Existing settings are never changed.
- *
- * @returns what the user has to do next, one line each
+ * @returns lines that tell the user what to do next
  */
 export function setUpProject(
   folder: string,
@@ -105,7 +107,10 @@ function nextStep(
   return `Next: ${compile}, then node ${output}/test.js and node ${output}/main.js`;
 }
 
-/** With these options, a CommonJS file cannot import this package. `tsc --init` sets the first. */
+/**
+ * Returns true if a CommonJS file cannot import this package under these compiler options.
+ * `tsc --init` sets one of them, `verbatimModuleSyntax`.
+ */
 function needsEsm({ verbatimModuleSyntax, module, noEmit }: ts.CompilerOptions): boolean {
   const isOldNode = module === ts.ModuleKind.Node16 || module === ts.ModuleKind.Node18;
   return isOldNode || (verbatimModuleSyntax === true && noEmit !== true);
@@ -117,7 +122,8 @@ function readConfig(cwd: string): ts.ParsedCommandLine | undefined {
   const read = (path: string): ts.ParsedCommandLine | undefined =>
     ts.getParsedCommandLineOfConfigFile(path, {}, host);
   const config = file === undefined ? undefined : read(file);
-  // Vite's tsconfig.json has no sources of its own, and refers to the application's first.
+  // Vite's tsconfig.json has no sources of its own. Its first project reference is the
+  // application's configuration.
   const [reference] = config?.fileNames.length === 0 ? (config.projectReferences ?? []) : [];
   return (reference && read(ts.resolveProjectReferencePath(reference))) ?? config;
 }

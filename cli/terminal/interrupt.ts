@@ -1,6 +1,6 @@
-/** A command that stays until it is told to go. */
+/** Lets a long-running command wait until the user stops it. */
 
-/** Resolves at Ctrl+C, or when the process is asked to end. */
+/** Resolves on SIGINT (Ctrl+C) or SIGTERM. */
 export function untilInterrupted(): Promise<void> {
   return new Promise((resolve) => {
     process.once("SIGINT", () => resolve());

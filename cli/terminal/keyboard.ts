@@ -1,4 +1,4 @@
-/** Lines from a terminal or a pipe. */
+/** Reads lines and passphrases from a terminal or a pipe. */
 import { createInterface } from "node:readline";
 import { ReadStream } from "node:tty";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -18,7 +18,7 @@ export class Keyboard {
     this.#print = print;
   }
 
-  /** Returns nothing at the end of the input. */
+  /** Reads the next line, or returns `undefined` at the end of the input. */
   async line(): Promise<string | undefined> {
     this.#lines ??= createInterface({ input: this.#input })[Symbol.asyncIterator]();
     const next = await this.#lines.next();
@@ -28,7 +28,8 @@ export class Keyboard {
   /** Reads a line without echoing it. */
   async secret(prompt: string): Promise<string> {
     const terminal = this.#input instanceof ReadStream ? this.#input : undefined;
-    // Raw mode also turns off the terminal's Ctrl-C and line editing.
+    // Raw mode disables the terminal's Ctrl+C and line editing along with echo, so both are
+    // reimplemented here.
     const interrupt = (typed: Buffer): void => {
       if (typed.includes(CTRL_C)) process.kill(process.pid, "SIGINT");
     };

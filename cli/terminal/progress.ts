@@ -1,4 +1,7 @@
-/** Shows on a terminal how far a long command has come. A short one shows nothing. */
+/**
+ * Shows a long command's progress on one terminal line. Commands that finish within a second show
+ * nothing.
+ */
 import type { CommandHost, StatusStream } from "../../codegen/command.ts";
 import type { OnFile } from "../../codegen/generate.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
@@ -9,14 +12,17 @@ const UPDATE_MS = 100;
 const BAR = 20;
 const ERASE_LINE = "\r\u001B[K";
 
-/** It uses no timer, since the work that it reports does not yield to the event loop. */
+/**
+ * A progress line that is redrawn only when it is updated. A timer would not fire, because the work
+ * does not yield to the event loop.
+ */
 export class ProgressLine {
   readonly #stream: StatusStream | undefined;
   readonly #time: TimeSource;
   #due: number;
   #isDrawn = false;
 
-  /** @param time counts milliseconds */
+  /** @param time a clock whose epochs are milliseconds */
   constructor(stream: StatusStream | undefined, time: TimeSource = wallClock({ epochMs: 1 })) {
     this.#stream = stream;
     this.#time = time;
@@ -24,7 +30,7 @@ export class ProgressLine {
     this.#due = isTerminal ? time.epoch() + FIRST_UPDATE_MS : Infinity;
   }
 
-  /** Reports `done` of `all` things, such as runs. */
+  /** Shows a progress bar with a count, such as "3 of 100 runs". */
   count(done: number, all: number, things: string): void {
     const full = Math.floor((BAR * done) / all);
     this.show(`${"█".repeat(full)}${"░".repeat(BAR - full)} ${done} of ${all} ${things}`);
@@ -35,13 +41,13 @@ export class ProgressLine {
     if (now < this.#due) return;
     this.#due = now + UPDATE_MS;
     this.#isDrawn = true;
-    // A line that wraps cannot be erased.
+    // Truncate to the terminal's width, because a wrapped line cannot be erased.
     const columns = this.#stream?.columns ?? 0;
     const width = (columns > 0 ? columns : 80) - 1;
     this.#stream?.write(ERASE_LINE + text.slice(0, width));
   }
 
-  /** Prints a line that stays. */
+  /** Prints a permanent warning line in place of the progress line. */
   warn(text: string): void {
     this.erase();
     this.#stream?.write(`warning: ${text}\n`);
@@ -53,7 +59,7 @@ export class ProgressLine {
   }
 }
 
-/** Erases the progress line when `work` ends, also if it throws. */
+/** Runs `work` with a progress line, and erases the line afterwards, even if `work` throws. */
 export async function withProgress<T>(
   stream: StatusStream | undefined,
   work: (progress: ProgressLine) => T | Promise<T>,
@@ -70,7 +76,10 @@ export async function withProgress<T>(
   }
 }
 
-/** Keeps what the user's actions print off the progress line. Returns how to stop. */
+/**
+ * Patches a stream to erase the progress line before other output, such as logging by the user's
+ * actions. Returns a function that removes the patch.
+ */
 export function eraseBeforeWrites(stream: StatusStream, progress: ProgressLine): () => void {
   const write = Reflect.get(stream, "write");
   Reflect.set(stream, "write", (...parts: unknown[]): unknown => {
@@ -80,7 +89,10 @@ export function eraseBeforeWrites(stream: StatusStream, progress: ProgressLine):
   return () => void Reflect.set(stream, "write", write);
 }
 
-/** Synchronous, as the deprecated `runCli` is. */
+/**
+ * Shows progress over files. Unlike `withProgress` it is synchronous, because the deprecated
+ * `runCli` is.
+ */
 export function withFileProgress<T>(host: CommandHost, work: (onFile: OnFile) => T): T {
   const progress = new ProgressLine(host.status);
   try {

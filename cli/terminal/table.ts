@@ -1,8 +1,8 @@
-/** Columns for a terminal. */
+/** Formats tables for a terminal. */
 import type { Report } from "../../runtime/simulator/index.ts";
 import { displayed } from "../../runtime/simulator/runs/trace.ts";
 
-/** One line a row; each column is as wide as it must be. */
+/** Formats rows as lines, padding each column to its widest cell. */
 export function aligned(rows: readonly (readonly string[])[]): readonly string[] {
   const widths = (rows[0] ?? []).map((_, column) =>
     Math.max(...rows.map((cells) => cells[column]?.length ?? 0)),
@@ -15,7 +15,7 @@ export function aligned(rows: readonly (readonly string[])[]): readonly string[]
   );
 }
 
-/** A run, one line a step: the epoch, and what was done under the device that did it. */
+/** Formats a simulated run's trace as a table, with a row per step and a column per device. */
 export function lanesOf({ scenario: { devices }, trace }: Report): readonly string[] {
   const steps = trace.map((step, index) => {
     const { epoch, device } = step;

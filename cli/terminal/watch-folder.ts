@@ -1,4 +1,4 @@
-/** Follows a folder while somebody edits it, or a device writes to it. */
+/** Watches a folder for changes, such as edits to sources or a device's writes to its ledger. */
 import { readdirSync, statSync, watch } from "node:fs";
 import { join } from "node:path";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
@@ -8,9 +8,8 @@ import { untilInterrupted } from "./interrupt.ts";
 const skipped = /(?:^|[\\/])(?:node_modules|dist|\.git)(?:[\\/]|$)/;
 
 /**
- * Acts after each change of a source in `folder`, until somebody presses Ctrl+C.
- *
- * @param names of the files that count
+ * Calls `act` after each change to a matching file in `folder`, until the user presses Ctrl+C.
+ * @param names matches the names of the files to watch
  */
 export async function followSources(
   folder: string,
@@ -24,14 +23,15 @@ export async function followSources(
   const look = (): void => {
     inTurn(async () => {
       const now = stateOf(folder, names);
-      // An editor touches a file more than once.
+      // Skip duplicate notifications, since an editor touches a file several times per save.
       if (now === before) return;
       before = now;
       await act();
     }).catch(fail);
   };
   const watcher = watch(folder, { recursive: true }, look).on("error", fail);
-  // The system takes a moment until it tells of changes in all folders: what was saved meanwhile is found here.
+  // A recursive watcher takes a moment to cover all subfolders. Check again after two seconds to
+  // catch changes made meanwhile.
   const seconds = wallClock({ epochMs: 1000 });
   const cancel = seconds.at(seconds.epoch() + 2, look);
   try {
@@ -42,7 +42,7 @@ export async function followSources(
   }
 }
 
-/** When each source was written last. */
+/** Returns a snapshot of the matching files' names, modification times and sizes. */
 function stateOf(folder: string, names: RegExp): string {
   return readdirSync(folder, { recursive: true, encoding: "utf8" })
     .filter((name) => names.test(name) && !skipped.test(name))

@@ -1,4 +1,7 @@
-/** What a client has before the server admits it: its keys and its hello, new or from its folder. */
+/**
+ * Prepares the keys and `hello` frame with which a client asks the server for admission. They are
+ * new, or restored from the client's folder.
+ */
 import { present } from "../../dsl/support/defined-fields.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
 import { systemEntropy as random } from "../../runtime/crypto/system-entropy.ts";
@@ -15,11 +18,14 @@ import { encodeParams } from "../wire/opening.ts";
 import type { Frame } from "../wire/web-frames.ts";
 
 export interface Applicant {
-  /** The version with the hello's digest. If the client lacks that one, the current version. */
+  /**
+   * The protocol version that matches the hello's digest, or the current version if the client does
+   * not have that one.
+   */
   readonly version: AnyProtocol;
-  /** Each connection adds its credential. */
+  /** The hello frame without a credential, which each connection attempt adds. */
   readonly hello: Frame<"hello">;
-  /** The server chooses its id. */
+  /** The client's keys. The device id is missing, because the server assigns it. */
   readonly device: Omit<Device, "id">;
 }
 
@@ -30,7 +36,8 @@ export async function applicantFor(
   sealingKeyOf: (secret: Uint8Array) => Promise<Uint8Array | undefined>,
   wanted?: string,
 ): Promise<Applicant> {
-  // A room may have seated the stored identity, although its welcome was lost.
+  // Keep the stored identity's version in a room, which may have seated the client even though the
+  // welcome was lost.
   const seated = room === undefined ? undefined : versionOf(protocol, stored?.identity?.digest);
   const { token, seed, sealingSecret, digest } = await identityFor(
     wanted ?? (seated ?? protocol).digest,
@@ -60,7 +67,7 @@ export async function applicantFor(
   };
 }
 
-/** Whether the client lacks the version of its stored session. */
+/** Returns true if the client does not have the protocol version that its stored session runs. */
 export function isOutdated({ hello, version }: Applicant): boolean {
   return hello.digest !== version.digest;
 }
@@ -72,7 +79,10 @@ export function versionOf(
   return [protocol, ...(protocol.earlier ?? [])].find((each) => each.digest === digest);
 }
 
-/** New secrets are durable before the server hears of them. A client that was never admitted is bound to no version. */
+/**
+ * Reuses the stored identity, or creates one and stores it before the server sees it. A client that
+ * was never admitted gets a new identity if its version has changed.
+ */
 async function identityFor(digest: string, stored: StoredSession | undefined): Promise<Identity> {
   const earlier = stored?.identity;
   if (earlier !== undefined && (stored?.welcome !== undefined || earlier.digest === digest))

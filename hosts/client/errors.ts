@@ -7,16 +7,20 @@ import { CHECK_FIRST, CONNECT_AGAIN } from "../wire/advice.ts";
 import type { Frame } from "../wire/web-frames.ts";
 
 const RESUME = "Call connect again with the same folder and params to resume the session";
-/** The client has not seen how the session ended on the server. */
+/** The error reasons which mean that the client did not see how the session ended on the server. */
 const LOST: ReadonlySet<unknown> = new Set(["Disconnected", "ServerRestarted", "ServerClosing"]);
-/** The codes with which a session ends. */
+/** The error codes that report the end of a session. */
 const ENDINGS: ReadonlySet<string> = new Set(["Aborted", "Timeout", "Rejected"]);
 
 export function invalid(what: string, todo: string, cause?: unknown): ProtocolError {
   return new ProtocolError({ code: "InvalidInput", what, todo, cause });
 }
 
-/** @param mayHaveActed whether a `once` action or the server's `save` may have begun */
+/**
+ * Converts a failure to the error that the run rejects with. If side effects are possible, the
+ * error advises checking the outcome before retrying.
+ * @param mayHaveActed true if a `once` action or the server's `save` may have begun
+ */
 export function finalError(error: unknown, mayHaveActed: boolean): ProtocolError {
   if (!(error instanceof ProtocolError))
     return invalid(
@@ -75,7 +79,10 @@ export function noRooms(): ProtocolError {
   });
 }
 
-/** @param hasBegun whether the stored session may have had a side effect */
+/**
+ * The error for a stored session whose protocol version the client does not have.
+ * @param hasBegun true if the stored session may have had a side effect
+ */
 export function otherVersion(protocol: string, hasBegun: boolean): ProtocolError {
   return new ProtocolError({
     code: "Outdated",
@@ -93,7 +100,10 @@ export function paused(): ProtocolError {
   });
 }
 
-/** For a client without a folder whose login has failed. The server's side of the session goes on unseen. */
+/**
+ * The error for a client without a folder whose login fails in mid-session. The session continues
+ * on the server, and the client cannot learn its outcome.
+ */
 export function lockedOut({ code, what, todo, cause }: ProtocolError): ProtocolError {
   const reason = "OutcomeUnknown";
   return new ProtocolError({ code, reason, what, todo: `${todo}. ${CHECK_FIRST}`, cause });
@@ -107,7 +117,7 @@ export function noStore(): ProtocolError {
   });
 }
 
-/** For a failure that leaves the session in its folder. */
+/** Adds advice on resuming to an error after which the session is still stored in its folder. */
 export function resumable({ code, reason, what, todo, cause }: ProtocolError): ProtocolError {
   const advice = [CONNECT_AGAIN, CHECK_FIRST].includes(todo) ? RESUME : `${todo}. ${RESUME}`;
   return new ProtocolError({ code, reason, what, todo: advice, cause });

@@ -4,8 +4,8 @@ import { loadTrial } from "../../cli/loading/load.ts";
 import {
   readScenario,
   scenarioAt,
-  scenarioOfWord,
-  wordOf,
+  decodeScenario,
+  encodeScenario,
 } from "../../cli/loading/scenario-text.ts";
 import type { ScenarioFile } from "../../cli/loading/scenario-text.ts";
 import { swarm } from "../../runtime/simulator/index.ts";
@@ -89,11 +89,11 @@ describe("a scenario", () => {
   it("is one word for a command line, and the same again", () => {
     const { 0: scenario = swarm(1) } = scenariosOf(read(short));
     for (const each of [scenario, swarm(7), { ...swarm(8), schedule: [0, 0, 3] }]) {
-      expect(wordOf(each)).toMatch(/^[\w-]+$/);
-      expect(scenarioOfWord(wordOf(each))).toEqual(each);
+      expect(encodeScenario(each)).toMatch(/^[\w-]+$/);
+      expect(decodeScenario(encodeScenario(each))).toEqual(each);
     }
-    for (const wrong of ["", "nonsense", wordOf({ ...scenario, threshold: 4 })]) {
-      expect(() => scenarioOfWord(wrong)).toThrow(/^--replay: /);
+    for (const wrong of ["", "nonsense", encodeScenario({ ...scenario, threshold: 4 })]) {
+      expect(() => decodeScenario(wrong)).toThrow(/^--replay: /);
     }
   });
 });

@@ -2,7 +2,7 @@
 import { readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
-import { wordOf } from "../../cli/loading/scenario-text.ts";
+import { encodeScenario } from "../../cli/loading/scenario-text.ts";
 import { swarm } from "../../runtime/simulator/index.ts";
 import { edited, rightSource, workbench } from "../codegen/workbench.ts";
 import { root } from "../tidy/source.ts";
@@ -31,7 +31,7 @@ describe("a protocol that breaks", () => {
   });
 
   it("is one object in JSON", async () => {
-    const word = wordOf({
+    const word = encodeScenario({
       ...swarm(1, { devices: 2, threshold: 2, faults: [] }),
       faults: [{ kind: "mute", devices: ["bob"], at: 0 }],
     });

@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { runInNewContext } from "node:vm";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import type { Explored } from "../../cli/explorer/model.ts";
-import { calmWorld } from "../../cli/explorer/play.ts";
+import { faultFreeWorld } from "../../cli/explorer/play.ts";
 import { written } from "../codegen/scribble/corpus.ts";
 import { workbench } from "../codegen/workbench.ts";
 import { root } from "../tidy/source.ts";
@@ -98,7 +98,7 @@ it("explore makes up payloads and params, and says who passes an action", async 
 
 it("explore reruns a contract in its page, with the modules and params that it was given", async () => {
   const { simulator } = await explored("--actions", "shop/actions.ts", "--params", '{"item":"t"}');
-  const worker = `globalThis.addEventListener = (_, hear) => hear({ data: ${JSON.stringify(calmWorld(3))} });
+  const worker = `globalThis.addEventListener = (_, hear) => hear({ data: ${JSON.stringify(faultFreeWorld(3))} });
     globalThis.postMessage = (answer) => console.log(JSON.stringify(answer));`;
   bench.write("worker.cjs", `${worker}\n${simulator}`);
   const { stdout } = run(bench.folder, "worker.cjs");

@@ -1,6 +1,8 @@
 /**
- * Chooses the stored session that a call of `connect` asks the server for. Users who share a folder can each have one of the same
- * name. Its key is `session-NAME`, then `-NUMBER` for all but the first, then `.NAME` without params if it brought some to a room.
+ * Chooses which stored session a call of `connect` tries to resume.
+ * A session's key is `session-NAME`, where NAME is a hash of the protocol, room, roles and params.
+ * Users who share a folder can have sessions with the same name, so all but the first add
+ * `-NUMBER`. A session that passed params to a room also adds `.NAME`, hashed without the params.
  */
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";
@@ -13,7 +15,9 @@ import type { StoredSession, StoredSessionOptions } from "./session.ts";
 export interface FolderOptions
   extends StoredSessionOptions, Pick<ClientOptions, "room" | "roles" | "params" | "credential"> {
   readonly protocol: string;
-  /** The keys of the sessions that the server has called another user's. */
+  /**
+   * The keys of stored sessions that the server has refused because they belong to another user.
+   */
   readonly foreign: ReadonlySet<string>;
 }
 
@@ -46,7 +50,7 @@ export async function chooseStored(
     await worse?.close(worse.identity === undefined);
     if (rankOf(best) === RANKS.sameCredential) break;
   }
-  // One that is locked or damaged may be this user's.
+  // A locked or damaged session may be this user's, so fail instead of starting a duplicate.
   if (failures.length > 0 && rankOf(best) < RANKS.admitted) {
     await best?.close(false);
     throw failures[0];

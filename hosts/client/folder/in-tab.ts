@@ -1,4 +1,7 @@
-/** A client session in a browser: its records in the folder's database, under a Web Lock of its own. */
+/**
+ * Stores client sessions in a browser. The records are in the folder's IndexedDB database, and each
+ * session is guarded by its own Web Lock.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { fileFault, remedyOf } from "../../../dsl/errors/file-error.ts";
 import type { LossListener } from "../../../runtime/platform/files.ts";
@@ -10,7 +13,10 @@ import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { UNUSED_MS, alreadyOpen } from "./log.ts";
 import type { SessionLog, Storage } from "./log.ts";
 
-/** A page that is reloaded can start before the browser has released the previous page's locks. */
+/**
+ * The time to wait for a session's lock. A reloaded page can start before the browser has released
+ * the previous page's locks.
+ */
 const RELOAD_SECONDS = 2;
 
 export const inTab: Storage = {
@@ -44,7 +50,7 @@ async function openTabLog(
     );
     const parts = await database.read();
     const own = parts.filter(({ path }) => path === key);
-    // A record's number is the time of its writing, or the next free number.
+    // A record's number is its write time in milliseconds, increased if necessary to stay unique.
     let number = own.at(-1)?.number ?? 0;
     const put = (bytes: Uint8Array): FileChange => {
       const part: FilePart = {
@@ -81,7 +87,10 @@ async function openTabLog(
   }
 }
 
-/** Another tab may have resumed the session since its last record was read. */
+/**
+ * Deletes a session's records unless one was added after number `last`, which means that another
+ * tab has resumed the session.
+ */
 function removalIfUnused(path: string, last: number): FileChange {
   return (store) => {
     const later = store.getKey(IDBKeyRange.bound([path, last], [path, []], true));

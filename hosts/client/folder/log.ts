@@ -1,13 +1,17 @@
-/** Where a platform keeps the records of one client session. */
+/** The storage interface for a client session's records, implemented on disk and in the browser. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { LossListener } from "../../../runtime/platform/files.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 
-/** It is locked until it is closed. */
+/** The append-only record log of one client session. It is locked until it is closed. */
 export interface SessionLog {
-  /** As they were when the log was opened. */
+  /** The records that the log held when it was opened. */
   readonly records: readonly Uint8Array[];
-  /** Durable when it resolves. A crash leaves a prefix of appended records, and the old or the new ones of a replacement. */
+  /**
+   * Appends records or replaces the whole log, and resolves once the write is durable. After a
+   * crash, an append leaves a prefix of its records, and a replacement leaves either the old or the
+   * new log.
+   */
   write(records: readonly Uint8Array[], isReplacement: boolean): Promise<void>;
   close(isRemoved: boolean): Promise<void>;
 }
@@ -26,7 +30,7 @@ export type OpenLog = (
 
 export interface Storage {
   readonly open: OpenLog;
-  /** The keys of a folder's logs. */
+  /** Lists the keys of a folder's logs. */
   readonly keys: (folder: string) => Promise<readonly string[]>;
 }
 

@@ -1,4 +1,7 @@
-/** A client session in Node: a subfolder with a lock, and one file of checksummed records. */
+/**
+ * Stores client sessions in Node. Each has a subfolder with a lock and one file of checksummed
+ * records.
+ */
 import { fileError } from "../../../dsl/errors/file-error.ts";
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { RecordFile } from "../../../runtime/ledger/store/record-file.ts";
@@ -68,7 +71,8 @@ function remove(own: string, unlock: () => void): void {
   try {
     fs().rmSync(`${own}/${LOG}`, { force: true });
     files.syncFolder(own);
-    // Windows cannot remove an open file. Elsewhere the lock must last, or it could remove the next run's files.
+    // Windows cannot remove an open file, so unlock first there. Elsewhere keep the lock, or this
+    // call could delete the next run's files.
     if (process.platform === "win32") unlock();
     fs().rmSync(own, { recursive: true });
   } finally {
@@ -76,7 +80,10 @@ function remove(own: string, unlock: () => void): void {
   }
 }
 
-/** Taking the lock writes to its file, so the times all come from the file system's clock. */
+/**
+ * Returns the latest modification time in a session's folder. Taking the lock writes a file, so for
+ * an open session this is the file system's current time.
+ */
 function lastUse(own: string): number {
   return Math.max(0, ...files.list(own).map((name) => fs().statSync(`${own}/${name}`).mtimeMs));
 }
@@ -88,7 +95,7 @@ function removeUnused(folder: string, now: number): void {
       if ((lastUse(other) || fs().statSync(other).mtimeMs) < now - UNUSED_MS)
         remove(other, lockFolder(other));
     } catch {
-      // It is in use or gone, or the next run tries again.
+      // The session is locked or already gone. Any other failure is retried by the next run.
     }
   }
 }

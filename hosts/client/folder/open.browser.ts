@@ -1,4 +1,4 @@
-/** Replaces `open.ts` in browser bundles (see package.json). A page has no file system. */
+/** Replaces `open.ts` in browser bundles (see package.json), because a page has no file system. */
 import { inTab } from "./in-tab.ts";
 import { chooseStored } from "./choice.ts";
 import type { FolderOptions } from "./choice.ts";

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { explored } from "../../../cli/explorer/choreography.ts";
 import { stepAt, withCalledSteps } from "../../../cli/explorer/model.ts";
 import type { ShownRun } from "../../../cli/explorer/model.ts";
-import { calmWorld, play } from "../../../cli/explorer/play.ts";
+import { faultFreeWorld, play } from "../../../cli/explorer/play.ts";
 import { runOfReceipt } from "../../../cli/explorer/signed-run.ts";
 import { runOfCounterexample } from "../../../cli/explorer/counterexample.ts";
 import { compile, openProject } from "../../../codegen/compile.ts";
@@ -56,7 +56,7 @@ it("shows a served session's in the lanes of their roles, and only the session's
 });
 
 it("tells apart two calls of one choreography in a simulated run", async () => {
-  const run = await play({ scripts: lodging.scripts }, calmWorld(4));
+  const run = await play({ scripts: lodging.scripts }, faultFreeWorld(4));
   expect(said(run)).toEqual(
     expect.arrayContaining([
       "guest sends Stay.Dispute",

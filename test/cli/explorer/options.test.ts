@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { outcomeInWords, whyItWaits } from "../../../cli/explorer/browser/status.ts";
 import type { ShownRun } from "../../../cli/explorer/model.ts";
-import { calmWorld, play } from "../../../cli/explorer/play.ts";
+import { faultFreeWorld, play } from "../../../cli/explorer/play.ts";
 import type { DeviceFault, Trial } from "../../../runtime/simulator/index.ts";
 import { feed } from "../../fixtures/protocols/feed/generated/feed.protocol.ts";
 import { withSegmentsOf } from "../../fixtures/protocols/feed/short.ts";
@@ -16,7 +16,7 @@ const said = ({ moments, lanes }: ShownRun) =>
 
 /** What the page does when a fault is chosen. */
 function whatIf(trial: Trial, faults: readonly DeviceFault[], isMadeUp = false) {
-  const world = calmWorld(3);
+  const world = faultFreeWorld(3);
   const scenario = { ...world.scenario, faults, awaitsFaults: true };
   return play(trial, { ...world, scenario, isMadeUp });
 }
@@ -31,7 +31,7 @@ describe("a stream", () => {
   };
 
   it("has each iteration's number, payload and arrow in every segment", async () => {
-    const { moments, arrows } = await play(trial, calmWorld(3));
+    const { moments, arrows } = await play(trial, faultFreeWorld(3));
     const placesOf = (text: string) =>
       moments.flatMap((each, at) => (each.text === text ? at : []));
     const [sent, received] = [placesOf("sends Reading"), placesOf("receives Reading")];
@@ -97,7 +97,7 @@ describe("compensation", () => {
 
 it("does not take the end of a call for that of the session", async () => {
   const aim = { step: "Total", deadlines: 1 };
-  const calm = await play(workers, calmWorld(3));
+  const calm = await play(workers, faultFreeWorld(3));
   const { epoch = 0 } = calm.moments[said(calm).indexOf("phone sends Total")] ?? {};
   const held: DeviceFault = { kind: "delay", devices: ["laptop"], at: 0, aim };
   const run = await whatIf(workers, [held, crash("laptop", epoch + 3)]);
@@ -106,7 +106,7 @@ it("does not take the end of a call for that of the session", async () => {
 });
 
 it("shows the wait for a leader, and then that for the votes", async () => {
-  const { waits, lanes } = await play(paxos, calmWorld(3));
+  const { waits, lanes } = await play(paxos, faultFreeWorld(3));
   const of = (device: string) =>
     waits
       .filter(({ at, lane }) => at === "Chosen" && lanes[lane]?.device === device)

@@ -1,7 +1,7 @@
 /** Runs as the explorer shows them: simulated, signed by devices, and found by `aura verify`. */
 import { deflateRawSync } from "node:zlib";
 import { expect, it } from "vitest";
-import { calmWorld, play } from "../../../cli/explorer/play.ts";
+import { faultFreeWorld, play } from "../../../cli/explorer/play.ts";
 import { Cast } from "../../../cli/explorer/cast.ts";
 import { Recorder } from "../../../cli/explorer/recorder.ts";
 import { runOfReceipt } from "../../../cli/explorer/signed-run.ts";
@@ -24,7 +24,7 @@ const said = ({ moments, lanes }: ShownRun) =>
   moments.map(({ lane, text }) => `${lanes[lane]?.device} ${text}`);
 
 it("has who said and heard what, from whom, and who waits for whom until when", async () => {
-  const run = await play(trial, calmWorld(3));
+  const run = await play(trial, faultFreeWorld(3));
   const texts = said(run);
   const [from, to] = [texts.indexOf("phone sends Title"), texts.indexOf("tablet receives Title")];
   expect(run.arrows).toContainEqual({ from, to });
@@ -37,19 +37,19 @@ it("has who said and heard what, from whom, and who waits for whom until when", 
 
 it("shows no deadline for a wait that lasts as long as a stream", async () => {
   const begin = () => ({ inputs: () => ({ count: 2, charge: (value: number) => value }) });
-  const { waits, lanes } = await play({ scripts: total.scripts, begin }, calmWorld(3));
+  const { waits, lanes } = await play({ scripts: total.scripts, begin }, faultFreeWorld(3));
   const wait = waits.find(({ lane }) => lanes[lane]?.role === "auditor");
   expect(wait).toMatchObject({ step: "Total", until: undefined });
 });
 
 it("keeps a trial's number of iterations in a run with placeholder payloads", async () => {
-  const world = { ...calmWorld(2), isMadeUp: true };
+  const world = { ...faultFreeWorld(2), isMadeUp: true };
   const run = await play({ scripts: ticks.scripts, streamIterations: 3 }, world);
   expect(said(run).filter((text) => text.endsWith("sends Tick"))).toHaveLength(3);
 });
 
 it("takes another branch, and shows what befalls a device", async () => {
-  const { scenario } = calmWorld(3);
+  const { scenario } = faultFreeWorld(3);
   const branches = { "Accept | Reject": "Reject" };
   const faults = [{ kind: "crash", devices: ["phone"], at: 1 }] as const;
   const texts = said(await play(trial, { scenario: { ...scenario, faults }, branches }));
@@ -60,7 +60,7 @@ it("takes another branch, and shows what befalls a device", async () => {
 
 it("makes up what devices say where nobody has said how the protocol begins", async () => {
   const { scripts } = trial;
-  const run = await play({ scripts }, calmWorld(3));
+  const run = await play({ scripts }, faultFreeWorld(3));
   expect(run.title).toContain("there is no trial.ts");
   expect(run.broken).toEqual([]);
   expect(said(run)).toContain("laptop sends Accept");
@@ -68,12 +68,12 @@ it("makes up what devices say where nobody has said how the protocol begins", as
 });
 
 it("does not hide a failure of aura simulate behind made-up payloads", async () => {
-  const run = await play({ scripts: trial.scripts }, { ...calmWorld(3), isMadeUp: false });
+  const run = await play({ scripts: trial.scripts }, { ...faultFreeWorld(3), isMadeUp: false });
   expect(run.broken).not.toEqual([]);
 });
 
 it("shows a fault at its own device, though that has done nothing yet", async () => {
-  const { scenario, branches } = calmWorld(3);
+  const { scenario, branches } = faultFreeWorld(3);
   const faults = [{ kind: "corrupt", devices: ["tablet"], at: 0 }] as const;
   const run = await play(trial, { scenario: { ...scenario, faults }, branches });
   expect(said(run)[0]).toBe("tablet starts corrupting payloads");
@@ -81,7 +81,7 @@ it("shows a fault at its own device, though that has done nothing yet", async ()
 });
 
 it("leads from a blame to the event that proves it", async () => {
-  const { scenario, branches } = calmWorld(3);
+  const { scenario, branches } = faultFreeWorld(3);
   const faults = [{ kind: "corrupt", devices: ["laptop"], at: 0, step: "Reveal" }] as const;
   const run = await play(dkd, { scenario: { ...scenario, faults }, branches });
   const blame = run.moments.find(({ kind }) => kind === "blamed");

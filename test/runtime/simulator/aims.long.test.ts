@@ -1,6 +1,6 @@
 /** Faults that are aimed at steps and held past deadlines, and the branches and timeouts that runs reach. */
 import { describe, expect, it } from "vitest";
-import { scenarioOfWord, wordOf } from "../../../cli/loading/scenario-text.ts";
+import { decodeScenario, encodeScenario } from "../../../cli/loading/scenario-text.ts";
 import { lanesOf } from "../../../cli/terminal/table.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { runScenario, runSeries, shrink, swarm } from "../../../runtime/simulator/index.ts";
@@ -236,7 +236,7 @@ describe("Paxos, with default settings", { timeout: 1e8 }, () => {
     expect(smallest.scenario.faults).toMatchObject([
       { kind: "delay", devices: [expect.any(String)] },
     ]);
-    const again = await runScenario(forgetful, scenarioOfWord(wordOf(smallest.scenario)));
+    const again = await runScenario(forgetful, decodeScenario(encodeScenario(smallest.scenario)));
     expect(again.broken).toMatchObject([{ property: "holds" }]);
     expect(again.fingerprint).toBe(smallest.fingerprint);
     expect((await runScenario(paxos, smallest.scenario)).broken).toEqual([]);

@@ -1,6 +1,6 @@
 /** The simulator finds what is wrong with a protocol, says it in a few steps, and shows it again. */
 import { describe, expect, it } from "vitest";
-import { scenarioOfWord, wordOf } from "../../../cli/loading/scenario-text.ts";
+import { decodeScenario, encodeScenario } from "../../../cli/loading/scenario-text.ts";
 import { lanesOf } from "../../../cli/terminal/table.ts";
 import { runScenario, shrink } from "../../../runtime/simulator/index.ts";
 import type { Report } from "../../../runtime/simulator/index.ts";
@@ -28,7 +28,7 @@ describe.each(Object.entries(bugs))("%s", (_, bug) => {
       20,
     );
     expect(smallest.trace.length, lanesOf(smallest).join("\n")).toBeLessThanOrEqual(25);
-    const again = await runScenario(trial, scenarioOfWord(wordOf(smallest.scenario)));
+    const again = await runScenario(trial, decodeScenario(encodeScenario(smallest.scenario)));
     expect(again.broken).toEqual(smallest.broken);
     expect(again.fingerprint).toBe(smallest.fingerprint);
     const other = await runScenario(trial, { ...smallest.scenario, seed: "other" });
