@@ -1,12 +1,15 @@
 /** Counters of relationships. */
 import { counter } from "./generated/count.counter.ts";
 import { voter } from "./generated/count.voter.ts";
+import { count as generatedCount } from "./generated/count.protocol.ts";
 
 export { count } from "./choreography.ts";
-export { count as countProtocol } from "./generated/count.protocol.ts";
 export { countParams } from "./context.ts";
 export type { CountParams, CountedValues } from "./context.ts";
 export * from "./events.ts";
 
 /** The local scripts of counting on, by role. */
 export const countScripts = Object.freeze({ counter, voter });
+
+/** The generated protocol of the choreography `count`, which a device starts or joins. */
+export const countProtocol: typeof generatedCount = generatedCount;

@@ -1,9 +1,9 @@
 /** Deterministic key derivation. */
 import { coordinator } from "./generated/dkd.coordinator.ts";
 import { participant } from "./generated/dkd.participant.ts";
+import { dkd as generatedDkd } from "./generated/dkd.protocol.ts";
 
 export { dkd } from "./choreography.ts";
-export { dkd as dkdProtocol } from "./generated/dkd.protocol.ts";
 export type { Derivation, DerivedKey, DkdDevice, DkdRequest } from "./context.ts";
 export { Deriver } from "./deriver.ts";
 export type { DeriverOptions } from "./deriver.ts";
@@ -11,3 +11,6 @@ export * from "./events.ts";
 
 /** The local scripts of DKD, by role. */
 export const dkdScripts = Object.freeze({ coordinator, participant });
+
+/** The generated protocol of the choreography `dkd`, which a device starts or joins. */
+export const dkdProtocol: typeof generatedDkd = generatedDkd;

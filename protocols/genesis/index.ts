@@ -1,10 +1,13 @@
 /** Distributed key generation. */
 import { member } from "./generated/genesis.member.ts";
+import { genesis as generatedGenesis } from "./generated/genesis.protocol.ts";
 
 export { genesis } from "./choreography.ts";
-export { genesis as genesisProtocol } from "./generated/genesis.protocol.ts";
 export type { GenesisDevice, GenesisParams } from "./context.ts";
 export * from "./events.ts";
 
 /** The local scripts of genesis, by role. */
 export const genesisScripts = Object.freeze({ member });
+
+/** The generated protocol of the choreography `genesis`, which a device starts or joins. */
+export const genesisProtocol: typeof generatedGenesis = generatedGenesis;

@@ -1,9 +1,9 @@
 /** A secret between two accounts. */
 import { coordinator } from "./generated/link.coordinator.ts";
 import { participant } from "./generated/link.participant.ts";
+import { link as generatedLink } from "./generated/link.protocol.ts";
 
 export { link } from "./choreography.ts";
-export { link as linkProtocol } from "./generated/link.protocol.ts";
 export type { LinkDevice, LinkRequest, Linking } from "./context.ts";
 export * from "./events.ts";
 export { drawEphemeral, encodeOffer, linkStatement, readOffer, sideOf } from "./offer.ts";
@@ -12,3 +12,6 @@ export type { Link } from "./secret.ts";
 
 /** The local scripts of linking, by role. */
 export const linkScripts = Object.freeze({ coordinator, participant });
+
+/** The generated protocol of the choreography `link`, which a device starts or joins. */
+export const linkProtocol: typeof generatedLink = generatedLink;

@@ -3,10 +3,10 @@ import { holder as giver } from "./generated/give-lock.holder.ts";
 import { voter as listener } from "./generated/give-lock.voter.ts";
 import { holder } from "./generated/take-lock.holder.ts";
 import { voter } from "./generated/take-lock.voter.ts";
+import { giveLock as generatedGiveLock } from "./generated/give-lock.protocol.ts";
+import { takeLock as generatedTakeLock } from "./generated/take-lock.protocol.ts";
 
 export { giveLock, takeLock } from "./choreography.ts";
-export { giveLock as giveLockProtocol } from "./generated/give-lock.protocol.ts";
-export { takeLock as takeLockProtocol } from "./generated/take-lock.protocol.ts";
 export { lockParams, lockTerms } from "./context.ts";
 export type { HeldLock, LockParams, ReturnParams } from "./context.ts";
 export * from "./events.ts";
@@ -16,3 +16,9 @@ export const takeLockScripts = Object.freeze({ holder, voter });
 
 /** The local scripts of giving it back, by role. */
 export const giveLockScripts = Object.freeze({ holder: giver, voter: listener });
+
+/** The generated protocol of the choreography `giveLock`, which a device starts or joins. */
+export const giveLockProtocol: typeof generatedGiveLock = generatedGiveLock;
+
+/** The generated protocol of the choreography `takeLock`, which a device starts or joins. */
+export const takeLockProtocol: typeof generatedTakeLock = generatedTakeLock;

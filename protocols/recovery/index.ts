@@ -3,9 +3,9 @@ import { guardian } from "./generated/recovery.guardian.ts";
 import { owner } from "./generated/recovery.owner.ts";
 import { seeker } from "./generated/recovery.seeker.ts";
 import { sponsor } from "./generated/recovery.sponsor.ts";
+import { recovery as generatedRecovery } from "./generated/recovery.protocol.ts";
 
 export { recovery } from "./choreography.ts";
-export { recovery as recoveryProtocol } from "./generated/recovery.protocol.ts";
 export { isRecovering, recoveredRoster, recoveringRoster } from "./account.ts";
 export type {
   AccountRecovery,
@@ -21,3 +21,6 @@ export { recoveryRequest } from "./request.ts";
 
 /** The local scripts of recovery, by role. */
 export const recoveryScripts = Object.freeze({ sponsor, guardian, seeker, owner });
+
+/** The generated protocol of the choreography `recovery`, which a device starts or joins. */
+export const recoveryProtocol: typeof generatedRecovery = generatedRecovery;

@@ -2,10 +2,10 @@
 import { dealer } from "./generated/resharing.dealer.ts";
 import { member } from "./generated/resharing.member.ts";
 import { proposer } from "./generated/resharing.proposer.ts";
+import { protectedResharing as generatedProtectedResharing } from "./generated/protected-resharing.protocol.ts";
+import { resharing as generatedResharing } from "./generated/resharing.protocol.ts";
 
 export { protectedResharing, resharing } from "./choreography.ts";
-export { protectedResharing as protectedResharingProtocol } from "./generated/protected-resharing.protocol.ts";
-export { resharing as resharingProtocol } from "./generated/resharing.protocol.ts";
 export type { ProtectedParams, Resharing, ResharingDevice, ResharingParams } from "./context.ts";
 export {
   AbortResharing,
@@ -21,3 +21,10 @@ export {
 
 /** The local scripts of resharing, by role. */
 export const resharingScripts = Object.freeze({ proposer, dealer, member });
+
+/** The generated protocol of the choreography `protectedResharing`, which a device starts or joins. */
+export const protectedResharingProtocol: typeof generatedProtectedResharing =
+  generatedProtectedResharing;
+
+/** The generated protocol of the choreography `resharing`, which a device starts or joins. */
+export const resharingProtocol: typeof generatedResharing = generatedResharing;

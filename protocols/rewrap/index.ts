@@ -1,9 +1,9 @@
 /** What an account's devices keep of others, through every change of its members. */
 import { keeper } from "./generated/rewrap.keeper.ts";
 import { member } from "./generated/rewrap.member.ts";
+import { rewrap as generatedRewrap } from "./generated/rewrap.protocol.ts";
 
 export { rewrap } from "./choreography.ts";
-export { rewrap as rewrapProtocol } from "./generated/rewrap.protocol.ts";
 export type { RewrapDevice, RewrapParams } from "./context.ts";
 export * from "./events.ts";
 export { Keyring } from "./keyring.ts";
@@ -12,3 +12,6 @@ export type { MemberKeys } from "./member-keys.ts";
 
 /** The local scripts of rewrapping, by role. */
 export const rewrapScripts = Object.freeze({ keeper, member });
+
+/** The generated protocol of the choreography `rewrap`, which a device starts or joins. */
+export const rewrapProtocol: typeof generatedRewrap = generatedRewrap;
