@@ -9,7 +9,7 @@ import { addGenerate, printGenerated } from "./command.ts";
 import type { CommandHost } from "./command.ts";
 import { generate } from "./generate.ts";
 
-/** @deprecated Run the `aura` program, or call `generate`. */
+/** @deprecated Run the `aura` program, or call `generate`. @tier internal */
 export type CliHost = CommandHost;
 
 /**
@@ -17,6 +17,7 @@ export type CliHost = CommandHost;
  *
  * @deprecated Run the `aura` program, or call `generate`.
  * @returns the exit code
+ * @tier internal
  */
 export function runCli(
   args: readonly string[],

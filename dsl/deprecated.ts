@@ -231,47 +231,48 @@ export type {
   SessionTree,
 } from "./session/tree.ts";
 
-/** @deprecated Use `aura generate`. */
+/** @deprecated Use `aura generate`. @tier internal */
 export type ProjectedWrite<Code> = Extract<ProjectedNode<Code>, { instruction: "WriteToLedger" }>;
-/** @deprecated Use `aura generate`. */
+/** @deprecated Use `aura generate`. @tier internal */
 export type ProjectedAwait<Code> = Extract<ProjectedNode<Code>, { instruction: "AwaitEvent" }>;
-/** @deprecated Use `aura generate`. */
+/** @deprecated Use `aura generate`. @tier internal */
 export type ProjectedThreshold<Code> = Extract<
   ProjectedNode<Code>,
   { instruction: "AwaitThreshold" }
 >;
-/** @deprecated Use `aura generate`. */
+/** @deprecated Use `aura generate`. @tier internal */
 export type ProjectedSelect<Code> = Extract<ProjectedNode<Code>, { instruction: "Branch" }>;
-/** @deprecated Use `aura generate`. */
+/** @deprecated Use `aura generate`. @tier internal */
 export type ProjectedLoop<Code> = Extract<ProjectedNode<Code>, { instruction: "Loop" }>;
-/** @deprecated Use `aura generate`. */
+/** @deprecated Use `aura generate`. @tier internal */
 export type ProjectedFork<Code> = Extract<ProjectedNode<Code>, { instruction: "Fork" }>;
-/** @deprecated Use `aura check`. */
+/** @deprecated Use `aura check`. @tier internal */
 export type SessionChoice = Extract<SessionItem, { kind: "choice" }>;
-/** @deprecated Use `aura check`. */
+/** @deprecated Use `aura check`. @tier internal */
 export type SessionParallel = Extract<SessionItem, { kind: "parallel" }>;
 
-/** @deprecated Use `Participants` from `aura-choreography/dsl/types`. */
+/** @deprecated Use `Participants` from `aura-choreography/dsl/types`. @tier internal */
 export type Cast<Ones extends string = string, Families extends string = never> = Participants<
   Ones,
   Families
 >;
-/** @deprecated Write the options in the call of `local`. */
+/** @deprecated Write the options in the call of `local`. @tier internal */
 export type LocalOptions<At, Combines, Result, Context> = Pick<
   CurrentLocalOptions<At, Combines, never, Result, Context>,
   "at" | "action" | "combines"
 >;
-/** @deprecated Write the options in the call of `wait`. */
+/** @deprecated Write the options in the call of `wait`. @tier internal */
 export type WaitOptions<At, Span> = Pick<
   CurrentWaitOptions<At, Span, never, never>,
   "at" | "epochs"
 >;
-/** @deprecated Use `number`. */
+/** @deprecated Use `number`. @tier internal */
 export type Epochs = number;
 
 /**
  * @deprecated Write the number itself: `within: 5`.
  * @throws ProtocolError `InvalidDeclaration` unless `count` is a whole number, 0 or more
+ * @tier internal
  */
 export function epochs<const Count extends number>(count: Count): Count {
   if (Number.isSafeInteger(count) && count >= 0) return count;

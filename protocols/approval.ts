@@ -5,7 +5,7 @@
 import { ProtocolError } from "../dsl/index.ts";
 import type { Verdict } from "../dsl/index.ts";
 
-/** The second argument of a policy function or handler. */
+/** The second argument of a policy function or handler. @tier advanced */
 export interface Asking {
   /** Fires when the answer is no longer needed: dismiss the prompt. */
   readonly signal: AbortSignal;

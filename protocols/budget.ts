@@ -11,6 +11,7 @@ import type { ErasableSecrets } from "../runtime/event/erasable.ts";
 import { oneByOne } from "../runtime/event/one-by-one.ts";
 import { integer, list, record, text } from "../runtime/schema.ts";
 
+/** @tier advanced */
 export interface BudgetOptions {
   /** The maximum number of sessions per window. */
   readonly times: number;
@@ -25,6 +26,7 @@ export interface BudgetOptions {
 /**
  * One use of a budget: the application or account to charge (`on`), the session, and the current
  * epoch.
+ * @tier advanced
  */
 export interface Spending {
   readonly on: string;
@@ -43,6 +45,7 @@ const damaged = {
   todo: "Use the version that wrote it, or delete it from the store to reset the budget",
 };
 
+/** @tier advanced */
 export class Budget {
   readonly #options: BudgetOptions;
   /** Serialises spending, so that two concurrent sessions cannot both take the last unit. */

@@ -53,6 +53,7 @@ export interface Complaint {
 /**
  * A member's new key share. If any dealer sent an invalid share, `secret` is empty and `complaints`
  * names those dealers.
+ * @tier advanced
  */
 export interface MadeShare extends KeyShare {
   readonly complaints: readonly Complaint[];

@@ -13,18 +13,18 @@ export type {
   StatementAsked as Proposal,
 } from "./signing/context.ts";
 
-/** @deprecated Sessions name their members by device id. */
+/** @deprecated Sessions name their members by device id. @tier internal */
 export interface Member {
   readonly device: string;
   readonly sealingKey: Uint8Array;
 }
 
-/** @deprecated The runtime keeps the sealing keys: see `DeviceAgent.offerSealingKey`. */
+/** @deprecated The runtime keeps the sealing keys: see `DeviceAgent.offerSealingKey`. @tier internal */
 export interface MemberDevice {
   readonly sealing: { readonly publicKey: Uint8Array; readonly secretKey: Uint8Array };
 }
 
-/** @deprecated Use `Session`. */
+/** @deprecated Use `Session`. @tier internal */
 export interface SigningSession extends Session {
   readonly params: SigningParams;
 }
@@ -35,7 +35,7 @@ export interface ProposeSignature {
   readonly messageHash: Uint8Array;
 }
 
-/** @deprecated Only format 0 ledgers have this event. The session's parameters say what is signed. */
+/** @deprecated Only format 0 ledgers have this event. The session's parameters say what is signed. @tier internal */
 export const ProposeSignature = event(
   "ProposeSignature",
   record<ProposeSignature>({ groupKey: bytes(32), messageHash: bytes(32) }),

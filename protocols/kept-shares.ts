@@ -23,13 +23,13 @@ const damaged = {
 
 type WithKeys = Pick<Constitution, "keys" | "previous">;
 
-/** The account's current and past constitutions, which list its keys. Pass `ledger.state`. */
+/** The account's current and past constitutions, which list its keys. Pass `ledger.state`. @tier advanced */
 export interface KeyHistory {
   readonly constitution: WithKeys;
   past(hash: string): WithKeys | undefined;
 }
 
-/** The store of a device's key shares. Create one instance per device and process. */
+/** The store of a device's key shares. Create one instance per device and process. @tier advanced */
 export class KeptShares {
   readonly #secrets: ErasableSecrets;
   /** Serialises writes, so that concurrent sessions do not overwrite each other's shares. */

@@ -11,6 +11,7 @@ import { bytes, list, number, record, text } from "../runtime/schema.ts";
 /**
  * The public description of one sharing of a key: its holders, their public shares and the
  * threshold.
+ * @tier advanced
  */
 export type PublicPackage = {
   /** Hex id of the account that owns the key. */
@@ -32,6 +33,7 @@ export type PublicPackage = {
 /**
  * One member's secret share, with the public package. Both are type aliases because a key store's
  * value type does not accept interfaces.
+ * @tier advanced
  */
 export type KeyShare = {
   /** A scalar, 32 bytes little endian. */
@@ -39,7 +41,7 @@ export type KeyShare = {
   readonly publicPackage: PublicPackage;
 };
 
-/** The schema that validates a stored key share. */
+/** The schema that validates a stored key share. @tier advanced */
 export const keyShare = record<KeyShare>({
   secret: bytes(32),
   publicPackage: record<PublicPackage>({
@@ -65,7 +67,7 @@ export function publicPackageOf(
   return { account, keyset, threshold, members, groupKey, commitments, verifyingShares };
 }
 
-/** Returns the 32-byte hash that identifies a public package. It covers every field. */
+/** Returns the 32-byte hash that identifies a public package. It covers every field. @tier advanced */
 export function packageHash(shared: PublicPackage): Uint8Array {
   const { account, keyset, threshold, members, groupKey } = shared;
   const { commitments, verifyingShares } = shared;
@@ -86,7 +88,7 @@ export function verifyingShareOf(shared: PublicPackage, device: string): Uint8Ar
   return shared.verifyingShares[memberNumber(shared, device) - 1] ?? new Uint8Array();
 }
 
-/** The session parameters that identify a threshold key. */
+/** The session parameters that identify a threshold key. @tier advanced */
 export interface AboutKey {
   /** The {@link packageHash} of the key's public package. */
   readonly packageHash: Uint8Array;
@@ -94,7 +96,7 @@ export interface AboutKey {
   readonly threshold: number;
 }
 
-/** Returns the session parameters that identify a key. */
+/** Returns the session parameters that identify a key. @tier advanced */
 export function aboutKey(shared: PublicPackage): AboutKey {
   return { packageHash: packageHash(shared), threshold: shared.threshold };
 }
@@ -103,6 +105,7 @@ export function aboutKey(shared: PublicPackage): AboutKey {
  * Returns the constitution's entry for a package, to pass to `AccountKeeper.change({ keys })`.
  * @param token the fencing token of the lock under which the package was made; 0 for the first
  * package, which needs no lock
+ * @tier advanced
  */
 export function groupKeyOf(shared: PublicPackage, token: number): GroupKey {
   const { keyset, groupKey, threshold } = shared;

@@ -17,21 +17,23 @@ export type { Secret };
 /**
  * A schema that can stand in another: one that is made here, or any synchronous one of Valibot's. An
  * event takes those of other libraries, too.
+ * @tier advanced
  */
 export interface Schema<out Value> extends PayloadSchema<Value> {
   readonly async: false;
   readonly "~standard": StandardSchema<Value, "valibot">;
 }
 
-/** A schema for each field; one that may be missing is {@link optional}. */
+/** A schema for each field; one that may be missing is {@link optional}. @tier advanced */
 export type Fields<Value> = { readonly [Name in keyof Value]-?: Schema<Value[Name]> };
 
+/** @tier advanced */
 export interface Range {
   readonly min?: number;
   readonly max?: number;
 }
 
-/** Longest text, and what all of it must look like. */
+/** Longest text, and what all of it must look like. @tier advanced */
 export interface TextLimits {
   readonly max?: number;
   readonly matches?: RegExp;
@@ -40,6 +42,7 @@ export interface TextLimits {
 /**
  * These fields and no others.
  *
+ * @tier everyday
  * @example
  * ```ts run
  * import { event } from "aura-choreography/dsl";
@@ -64,7 +67,7 @@ export function record(fields: Readonly<Record<string, Schema<unknown>>>): Schem
   return v.strictObject(Object.fromEntries(entries));
 }
 
-/** At most `max` items. */
+/** At most `max` items. @tier everyday */
 export function list<Item>(
   item: Schema<Item>,
   { max = Infinity }: Pick<Range, "max"> = {},
@@ -72,7 +75,7 @@ export function list<Item>(
   return v.pipe(v.array(valibot(item)), v.maxLength(max));
 }
 
-/** Fields of any name. */
+/** Fields of any name. @tier everyday */
 export function table<Value>(value: Schema<Value>): Schema<Readonly<Record<string, Value>>> {
   const item = valibot(value);
   // Valibot's `record` drops the keys `constructor`, `prototype` and `__proto__`.
@@ -85,15 +88,17 @@ export function table<Value>(value: Schema<Value>): Schema<Readonly<Record<strin
   return pure(schema, value);
 }
 
+/** @tier everyday */
 export function optional<Value>(value: Schema<Value>): Schema<Value | undefined> {
   return v.optional(valibot(value));
 }
 
+/** @tier everyday */
 export function nullable<Value>(value: Schema<Value>): Schema<Value | null> {
   return v.nullable(valibot(value));
 }
 
-/** Those values of a schema that hold; `otherwise` says what is wrong with the others. */
+/** Those values of a schema that hold; `otherwise` says what is wrong with the others. @tier everyday */
 export function where<Value>(
   value: Schema<Value>,
   holds: (value: Value) => boolean,
@@ -102,6 +107,7 @@ export function where<Value>(
   return v.pipe(valibot(value), v.check(holds, otherwise));
 }
 
+/** @tier everyday */
 export function text({ max = Infinity, matches = /^/ }: TextLimits = {}): Schema<string> {
   // A search begins at the start each time: a test with the flag `g` goes on where the last one ended.
   const matching = v.rawCheck<string>(({ dataset, addIssue }) => {
@@ -111,27 +117,29 @@ export function text({ max = Infinity, matches = /^/ }: TextLimits = {}): Schema
   return pure(v.pipe(v.string(), v.maxLength(max), matching));
 }
 
+/** @tier everyday */
 export function number({ min = -Infinity, max = Infinity }: Range = {}): Schema<number> {
   return v.pipe(v.number(), v.minValue(min), v.maxValue(max));
 }
 
-/** A whole number that is exact. */
+/** A whole number that is exact. @tier everyday */
 export function integer({ min = -Infinity, max = Infinity }: Range = {}): Schema<number> {
   return v.pipe(v.number(), v.safeInteger(), v.minValue(min), v.maxValue(max));
 }
 
+/** @tier everyday */
 export function boolean(): Schema<boolean> {
   return v.boolean();
 }
 
-/** One of these values. */
+/** One of these values. @tier everyday */
 export function oneOf<const Values extends readonly (string | number)[]>(
   ...values: Values
 ): Schema<Values[number]> {
   return v.picklist(values);
 }
 
-/** Exactly so many bytes, or a number of them within a range. */
+/** Exactly so many bytes, or a number of them within a range. @tier everyday */
 export function bytes(length: number | Range = {}): Schema<Uint8Array> {
   const { min = 0, max = Infinity } =
     typeof length === "number" ? { min: length, max: length } : length;
@@ -142,7 +150,7 @@ export function bytes(length: number | Range = {}): Schema<Uint8Array> {
   );
 }
 
-/** Whatever an event can carry. */
+/** Whatever an event can carry. @tier everyday */
 export function anything(): Schema<unknown> {
   return v.unknown();
 }
@@ -162,7 +170,7 @@ type ZodField =
   | "bag"
   | "isst";
 
-/** The schema that {@link secret} returns. It can be a field of these helpers, of Valibot and of Zod 4. */
+/** The schema that {@link secret} returns. It can be a field of these helpers, of Valibot and of Zod 4. @tier advanced */
 export interface SecretSchema<out Value, out Input> extends Schema<Secret<Value>> {
   readonly "~standard": StandardSchema<Secret<Value>, "valibot", Input>;
   readonly _zod: Record<ZodField, never> & { output: Secret<Value>; input: Input };
@@ -181,6 +189,7 @@ export interface SecretSchema<out Value, out Input> extends Schema<Secret<Value>
  *
  * @param schema any Standard Schema, for the plain value
  *
+ * @tier everyday
  * @example
  * ```ts run
  * import { event } from "aura-choreography/dsl";
@@ -199,16 +208,16 @@ export function secret(schema: PayloadSchema<unknown>): PayloadSchema<unknown> {
   return secretSchema(schema);
 }
 
-/** What an event says by its name alone; a payload with anything in it is of another type. */
+/** What an event says by its name alone; a payload with anything in it is of another type. @tier everyday */
 export const nothing: Schema<NoPayload> = record<NoPayload>({});
 
-/** A device id, as in the account's roster. */
+/** A device id, as in the account's roster. @tier everyday */
 export const deviceId: Schema<string> = text({ matches: /^[a-z0-9][a-z0-9-]{0,31}$/ });
 
 const reason = text({ max: 200 });
 const hash = text({ matches: /^[0-9a-f]{64}$/ });
 
-/** What a device says when it gives a session up. */
+/** What a device says when it gives a session up. @tier everyday */
 export const abortPayload: Schema<AbortPayload> = record<AbortPayload>({
   reason,
   blamed: list(record<Blame>({ device: deviceId, reason, evidence: list(hash, { max: 64 }) }), {
@@ -216,7 +225,7 @@ export const abortPayload: Schema<AbortPayload> = record<AbortPayload>({
   }),
 });
 
-/** Whether a value from outside is of the schema. */
+/** Whether a value from outside is of the schema. @tier advanced */
 export function fits<Value>(schema: Schema<Value>, value: unknown): value is Value {
   return v.is(valibot(schema), value);
 }

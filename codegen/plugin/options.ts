@@ -1,4 +1,4 @@
-/** Options of the plugin for Vite, esbuild and webpack. */
+/** Options of the plugin for Vite, esbuild and webpack. @tier everyday */
 export interface PluginOptions {
   /**
    * The files with choreographies, relative to the bundler's root. Default: every source under the root that exports

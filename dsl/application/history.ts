@@ -23,7 +23,7 @@ export type MessageStatus =
   | "uncounted"
   | "disputed";
 
-/** One message of a session. */
+/** One message of a session. @tier everyday */
 export interface HistoryEntry<
   Step extends string = string,
   Value = unknown,
@@ -46,13 +46,13 @@ export interface HistoryEntry<
   readonly to?: string;
 }
 
-/** The entries that `Role` can get in the contract `P`, the type of a generated protocol: a union that narrows on `step`. */
+/** The entries that `Role` can get in the contract `P`, the type of a generated protocol: a union that narrows on `step`. @tier everyday */
 export type HistoryEntryOf<
   P extends ProtocolFromGeneratedFolder,
   Role extends keyof PassedTo<P> = keyof PassedTo<P>,
 > = HistoryIn<Pick<PassedTo<P>, Role>>;
 
-/** An entry for each message that a role of the option `actions` sends or receives. */
+/** An entry for each message that a role of the option `actions` sends or receives. @tier internal */
 export type HistoryIn<Actions> = unknown extends Actions
   ? HistoryEntry
   : [keyof Actions] extends [never]

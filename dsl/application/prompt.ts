@@ -3,7 +3,7 @@ import type { ProtocolFromGeneratedFolder } from "../model/hints.ts";
 import type { PassedTo } from "../model/actions-option.ts";
 import type { KnownByEntry } from "../projection/actions-type.ts";
 
-/** A question for a person: one call of an action that was passed as `ask`. */
+/** A question for a person: one call of an action that was passed as `ask`. @tier everyday */
 export interface Prompt<
   Step extends string = string,
   Context = unknown,
@@ -33,13 +33,13 @@ export interface Prompt<
   answer(this: void, value: Answer): Promise<void>;
 }
 
-/** The prompts of `Role` in the contract `P`, the type of a generated protocol: a union that narrows on `step`. */
+/** The prompts of `Role` in the contract `P`, the type of a generated protocol: a union that narrows on `step`. @tier everyday */
 export type PromptOf<
   P extends ProtocolFromGeneratedFolder,
   Role extends keyof PassedTo<P> = keyof PassedTo<P>,
 > = PromptsIn<Pick<PassedTo<P>, Role>>;
 
-/** A prompt for each action in the option `actions`. */
+/** A prompt for each action in the option `actions`. @tier internal */
 export type PromptsIn<Actions> = unknown extends Actions
   ? Prompt
   : {
@@ -92,7 +92,7 @@ type StepPrompt<
     }
   : Prompt<Step, Context, Answer, Role>;
 
-/** By label, the values that the roles of the option `actions` may come to know. */
+/** By label, the values that the roles of the option `actions` may come to know. @tier internal */
 export type ValuesIn<Actions> = unknown extends Actions
   ? Values
   : Merged<

@@ -11,6 +11,7 @@ import type { ActionsIn } from "../projection/actions-type.ts";
 import type { Script, ScriptIn } from "../projection/script.ts";
 import type { Participants } from "../model/role.ts";
 
+/** @tier advanced */
 export interface Protocol<
   Params,
   Who extends Participants,
@@ -41,7 +42,7 @@ export interface Protocol<
   };
 }
 
-/** How one application serves several versions. `withVersions` sets it, so that other programs do not load its code. */
+/** How one application serves several versions. `withVersions` sets it, so that other programs do not load its code. @tier advanced */
 export interface Versions {
   /** The actions for the version with these scripts. With `params`, they get those in place of the session's. */
   readonly actionsFor: (
@@ -53,12 +54,13 @@ export interface Versions {
   readonly paramsFor: (parsed: unknown, sent: unknown) => unknown;
 }
 
-/** The params that a session is started with: their schema's input type, if the protocol names one. */
+/** The params that a session is started with: their schema's input type, if the protocol names one. @tier internal */
 export type GivenParams<Params, Input> = unknown extends Input ? Params : Input;
 
 /**
  * The type of the protocol that `aura generate` writes for choreography `G`. Pass a protocol to `start`, `handle`,
  * `serve` or `connect`.
+ * @tier internal
  */
 export type ProtocolOf<G, Uncounted extends string = never> = ProtocolWith<
   G,
@@ -69,6 +71,7 @@ export type ProtocolOf<G, Uncounted extends string = never> = ProtocolWith<
  * What `returns` gives. A call that gets it in place of its protocol is refused, and still infers the protocol's types,
  * so that the functions in its options give no further errors. `in out` spares the compiler from comparing those types.
  * The name begins that error, long before its advice.
+ * @tier internal
  */
 export interface ChoreographyNotProtocol<
   in out H extends HeadType,
@@ -86,24 +89,24 @@ export interface ChoreographyNotProtocol<
   };
 }
 
-/** Type level: marks a protocol that has the code of one role only. */
+/** Type level: marks a protocol that has the code of one role only. @tier internal */
 export interface OnlyFor<Role> {
   readonly "~role"?: Role;
 }
 
-/** The type of the protocol that `aura generate` writes for one role of `G`. */
+/** The type of the protocol that `aura generate` writes for one role of `G`. @tier internal */
 export type RoleProtocolOf<
   G,
   Role extends string,
   Uncounted extends string = never,
 > = OnlyFor<Role> & ProtocolWith<G, OfRoles<ActionsIn<G, Uncounted>, Role>>;
 
-/** Used by generated outlines: the scripts of a protocol's roles, without their code. */
+/** Used by generated outlines: the scripts of a protocol's roles, without their code. @tier internal */
 export type Outlines<Name extends string, Roles extends string> = {
   readonly [Role in Roles]: ScriptIn<Name, Role>;
 };
 
-/** Used by generated outlines: gives the functions that compute a deadline or a count their parameter type. */
+/** Used by generated outlines: gives the functions that compute a deadline or a count their parameter type. @tier internal */
 export type AmountsOf<G> =
   G extends ChoreographyType<infer H, unknown, unknown, unknown, string>
     ? Readonly<
@@ -151,7 +154,7 @@ type WhoPlays<Context> = Context extends { readonly participants: infer Who exte
   ? Who
   : never;
 
-/** What a device brings to a session, by what its actions are given. */
+/** What a device brings to a session, by what its actions are given. @tier internal */
 export type Brought<Context> = Context extends { readonly device: infer Device } ? Device : never;
 
 /** What is known under the label `L` at the end: `undefined` of a choreography that returns nothing. */

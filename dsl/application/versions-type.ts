@@ -159,13 +159,13 @@ type NeededIn<All> = All extends unknown
 
 type At<All, K> = All extends unknown ? All[K & keyof All] : never;
 
-/** `T`. Versions have no short name, so the compiler prints the sentence in its place, as it does for `NoView`. */
+/** `T`. Versions have no short name, so the compiler prints the sentence in its place, as it does for `NoView`. @tier internal */
 export type ActionsByRole<_Sentence extends string, T> = { readonly [R in keyof T]: T[R] };
 
-/** The same for one role's actions. */
+/** The same for one role's actions. @tier internal */
 export type OneActionPerStep<_Sentence extends string, T> = { readonly [L in keyof T]: T[L] };
 
-/** The same for an action's context. */
+/** The same for an action's context. @tier internal */
 export type KnownAtStep<_Sentence extends string, T> = { readonly [K in keyof T]: T[K] };
 
 /** `HasInline`: a version has all its code, so its type does not say what a role knows at a step. */

@@ -37,7 +37,7 @@ type OnlyWithEach<Each, T> = [Each] extends [never]
   ? "this option is for a call with each: add each, or leave it out"
   : T;
 
-/** The value of a call with `each`, sorted by member. */
+/** The value of a call with `each`, sorted by member. @tier internal */
 export type MemberResults<Result> = View<
   readonly { readonly member: string; readonly result: Result }[]
 >;

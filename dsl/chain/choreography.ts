@@ -69,6 +69,7 @@ type EmptyChain<
  * @param options its roles, session type, parameters, default deadline, private inputs and abort event
  * @returns a chain that takes the steps in the order of the session type
  * @throws ProtocolError `InvalidDeclaration` for an invalid declaration that was not type-checked
+ * @tier everyday
  */
 export function choreography<
   const Name extends string,
@@ -93,6 +94,7 @@ export function choreography<
 /**
  * Declares a type without a schema, for `params`, `device`, a step's `result` or a loop's `last`: `params: type<Release>()`. Nothing is
  * validated at run time.
+ * @tier everyday
  */
 export function type<T>(): TypeWitness<T> {
   return Object.freeze({});

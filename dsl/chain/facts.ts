@@ -10,10 +10,10 @@ import type { ResultLabel } from "../model/secret.ts";
 import type { Ended, SessionRest } from "../session/expect-type.ts";
 import type { MessageVerb, OptionNames, OwnContext } from "./options.ts";
 
-/** The roles that compute a `local` step placed at `At`. */
+/** The roles that compute a `local` step placed at `At`. @tier internal */
 export type PlacedAt<H extends HeadType, At extends string> = At extends Everyone ? H["all"] : At;
 
-/** The roles `Told`, plus the key `everyone` if `Told` covers all roles. */
+/** The roles `Told`, plus the key `everyone` if `Told` covers all roles. @tier internal */
 export type Audience<H extends HeadType, Told extends string> = [H["roles"]] extends [Told]
   ? H["all"]
   : Told;
@@ -21,16 +21,19 @@ export type Audience<H extends HeadType, Told extends string> = [H["roles"]] ext
 /**
  * `L` if `At` is a family, and otherwise `never`. Each member computes its own value of a `local`
  * step, so that value is a view.
+ * @tier internal
  */
 export type OwnValueLabel<H extends HeadType, At extends string, L> = At extends H["families"]
   ? L
   : never;
 
+/** @tier internal */
 export type AgreedOrView<T, IsView> = [IsView] extends [never] ? Agreed<T> : View<T>;
 
 /**
  * The fact that the roles `To` know the payload of event `E` under label `L`. The payload's type is
  * evaluated lazily, where an action uses it.
+ * @tier internal
  */
 export type EventFact<To extends string, L extends string, E extends AnyEvent, Absence> = {
   readonly [R in To]: { readonly [K in L]: AwaitedValue<PayloadOf<E>, Absence> };
@@ -39,6 +42,7 @@ export type EventFact<To extends string, L extends string, E extends AnyEvent, A
 /**
  * The fact added by a broadcast from one family member (`only`). With `failover`, devices also
  * agree on whether the event is absent.
+ * @tier internal
  */
 export type MemberFact<
   To extends string,
@@ -53,6 +57,7 @@ export type MemberFact<
 /**
  * The labels that a broadcast with `only` adds to `Views`. `Missing` is the step's label if the
  * step is optional, and otherwise `never`.
+ * @tier internal
  */
 export type MemberViews<Missing extends string, Given> = "failover" extends Given
   ? never
@@ -69,6 +74,7 @@ type LacksFailover = "~failover";
 /**
  * `undefined` if a `send` to a family skips some members (with `toOnly`, or the sender itself), and
  * otherwise `never`.
+ * @tier internal
  */
 export type Unaddressed<By, To, Given> = "toOnly" extends Given
   ? undefined
@@ -79,6 +85,7 @@ export type Unaddressed<By, To, Given> = "toOnly" extends Given
 /**
  * The fact that the sender of a `send` with `toOnly` knows its own payload, unless the sender is a
  * family. A send to a whole family has many payloads, so it adds no fact.
+ * @tier internal
  */
 export type SenderFact<H extends HeadType, By, L extends string, T, Given> = "toOnly" extends Given
   ? Fact<Exclude<By & string, H["families"]>, L, T>
@@ -87,6 +94,7 @@ export type SenderFact<H extends HeadType, By, L extends string, T, Given> = "to
 /**
  * The event of a step that pins the collect `Of`. Its payload is typed as the contributions, which
  * actions read, although only their hashes are sent.
+ * @tier internal
  */
 export interface PinnedEvent<Name extends string, Facts extends AnyFacts, Of>
   extends EventType<Name, PinnedValue<Facts[Everyone], Of>>, OfPin<Of> {}
@@ -95,6 +103,7 @@ export interface PinnedEvent<Name extends string, Facts extends AnyFacts, Of>
  * The event implied by a step without `event`: named after the step, with the payload of schema
  * `S`, or empty. If the step has an unknown option, which may be a misspelt `schema`, the payload
  * is `unknown`.
+ * @tier internal
  */
 export type SchemaEvent<
   Rest extends SessionRest,
@@ -116,6 +125,7 @@ type PinnedValue<Shared, Of> = Of extends keyof Shared
     : unknown
   : unknown;
 
+/** @tier internal */
 export type CollectFact<To extends string, L extends string, E extends AnyEvent, IsView> = {
   readonly [R in To]: { readonly [K in L]: AgreedOrView<Collected<PayloadOf<E>>, IsView> };
 };
@@ -130,6 +140,7 @@ type AwaitedValue<T, Absence> = [Absence] extends [never] ? Agreed<T> : View<T> 
  * The context of a function whose result must be the same on every device: the common fields and
  * the values known to all of `Who`, without views. Indexing `Facts` by a union of roles leaves only
  * the labels that they share.
+ * @tier internal
  */
 export type AgreedContext<
   H extends HeadType,
@@ -146,6 +157,7 @@ export type AgreedContext<
 /**
  * A copy of `T` that carries an error message. The compiler prints `_Sentence` when code reads a
  * missing property, and its length truncates `T` out of the message.
+ * @tier internal
  */
 export type NoView<_Sentence extends string, T> = { readonly [K in keyof T]: T[K] };
 
@@ -161,6 +173,7 @@ type ViewRemedy =
 /**
  * The context of a `local` step's action. At `everyone` it holds only agreed values, plus the
  * collect named in `combines`.
+ * @tier internal
  */
 export type LocalContext<
   H extends HeadType,
@@ -178,6 +191,7 @@ export type LocalContext<
 /**
  * The label of a `collect` if devices may receive different sets (it is M-of-N or optional), and
  * otherwise `never`.
+ * @tier internal
  */
 export type IncompleteLabel<Rest extends SessionRest, Count> = Count extends "all"
   ? Rest["missing"]
@@ -186,6 +200,7 @@ export type IncompleteLabel<Rest extends SessionRest, Count> = Count extends "al
 /**
  * The labels that `check` accepts as `of`: earlier steps with an event, including those outside the
  * current branch or loop.
+ * @tier internal
  */
 export type EventLabel<Declared> =
   | ({
@@ -205,6 +220,7 @@ export type EventLabel<Declared> =
 /**
  * The value of a `check` of the step `Of`: the contributions so far for a collect, and otherwise
  * the payload or `undefined`.
+ * @tier internal
  */
 export type CheckedValue<Declared, Of extends string> = Of extends keyof Declared
   ? Declared[Of] extends infer E extends AnyEvent
@@ -220,6 +236,7 @@ export type CheckedValue<Declared, Of extends string> = Of extends keyof Declare
  * The label argument of a `local` at `everyone`: `Expected`, or an error message if the action's
  * result `T` is `void`. A `T` of `unknown` or `never` is accepted, because it is reported elsewhere
  * or is not an error.
+ * @tier internal
  */
 export type LabelOfValue<Expected extends string, L, T> =
   | (L & null)
@@ -241,6 +258,7 @@ type ValueLabels<Expected extends string> = Readonly<Record<string, Expected>> &
  * The argument of `returns`: `L` if the session type has ended and `L` is an agreed value that
  * everyone has on every path, and otherwise an error message. The tuples stop the compiler from
  * distributing over all known labels.
+ * @tier internal
  */
 export type LabelOfResult<
   Rest extends SessionRest,
@@ -262,18 +280,19 @@ export type LabelOfResult<
         : `'${L}' is not known to everyone: return the label of a step that everyone knows`
   : `the session still expects the step '${Rest["label"]}'`;
 
-/** The argument of `returns` for a choreography without a result. */
+/** The argument of `returns` for a choreography without a result. @tier internal */
 export type Nothing = "nothing";
 
-/** Labels that role `Role` knows. */
+/** Labels that role `Role` knows. @tier internal */
 export type KnownTo<Facts extends AnyFacts, Role extends string> = keyof Facts[Role] & string;
 
-/** Any string, in a form that keeps an editor's completion of the labels beside it. */
+/** Any string, in a form that keeps an editor's completion of the labels beside it. @tier internal */
 export type AnyLabel = string & Record<never, never>;
 
 /**
  * The completions that an editor offers in `returns("")`: the agreed labels that everyone knows,
  * and `"nothing"`.
+ * @tier internal
  */
 export type Offered<Facts extends AnyFacts, Views extends string> =
   | Exclude<KnownTo<Facts, Everyone>, Views>

@@ -19,6 +19,7 @@ interface HaltedParts {
 /**
  * The chain that a verb returns after a type error. It accepts any step, so later lines report no
  * further errors.
+ * @tier internal
  */
 export interface Halted {
   readonly "~halted": true;

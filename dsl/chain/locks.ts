@@ -8,10 +8,10 @@ import type { DeferredChoice } from "../projection/merge-type.ts";
 import type { ConflictOf } from "../projection/project-type.ts";
 import type { ItemsPart } from "../session/tree-type.ts";
 
-/** The entry in `Open` for a lock that is held. */
+/** The entry in `Open` for a lock that is held. @tier internal */
 export type HeldLock<Lock extends string> = `lock ${Lock}`;
 
-/** The entry in `Open` that records which role holds a lock. */
+/** The entry in `Open` that records which role holds a lock. @tier internal */
 export type LockHolder<Lock extends string, Role extends string> = `holder ${Role} of ${Lock}`;
 
 type HeldIn<Open> = Extract<Open, HeldLock<string>>;
@@ -26,21 +26,22 @@ type HeldAtLoopStart<Label extends string, Lock extends string> = `rec ${Label} 
 /**
  * `Open` at the start of the body of the loop `Label`. It records the locks held on entry, which
  * `again` compares with.
+ * @tier internal
  */
 export type OpenInTurn<Open, Label extends string> =
   | Open
   | (Open extends HeldLock<infer Lock> ? HeldAtLoopStart<Label, Lock> : never);
 
-/** `Open` after the loop `Label`, without the entries that `OpenInIteration` added. */
+/** `Open` after the loop `Label`, without the entries that `OpenInIteration` added. @tier internal */
 export type OpenAfterTurns<Open, Label extends string> = Exclude<
   Open,
   HeldAtLoopStart<Label, string>
 >;
 
-/** `Open` without its lock entries, for a branch that ends in `again` or `abort`. */
+/** `Open` without its lock entries, for a branch that ends in `again` or `abort`. @tier internal */
 export type OpenAfterEnd<Open> = Exclude<Open, HeldLock<string> | LockHolder<string, string>>;
 
-/** The label argument of `abort`: `Expected`, or an error message if a lock is still held. */
+/** The label argument of `abort`: `Expected`, or an error message if a lock is still held. @tier internal */
 export type LabelOfAbort<Expected extends string, Open extends string, L> = [HeldIn<Open>] extends [
   never,
 ]
@@ -50,6 +51,7 @@ export type LabelOfAbort<Expected extends string, Open extends string, L> = [Hel
 /**
  * The label argument of `again`: `Expected`, or an error message if the locks held differ from
  * those at the start of the iteration.
+ * @tier internal
  */
 export type LabelOfAgain<Expected extends string, Open extends string, L> = [Open] extends [never]
   ? Expected | (L & null)
@@ -65,6 +67,7 @@ type HeldAtStart<Open, Label extends string> =
 /**
  * An error message unless all branches that continue past a choice hold the same locks. `Ends` maps
  * each branch's label to its final `Open`.
+ * @tier internal
  */
 export type BranchLocksFault<Ends> = [HeldIn<Ends[keyof Ends]>] extends [never]
   ? never
@@ -79,13 +82,14 @@ type LackFault<Lacking, L extends string> = [Lacking] extends [never]
 /**
  * `Open` after parallel blocks: the union of the blocks' final `Open` (`Ends`), without the locks
  * that any block released.
+ * @tier internal
  */
 export type OpenAfterBlocks<Open, Ends> = Exclude<
   Ends[keyof Ends],
   { readonly [L in keyof Ends]: Exclude<Open, Ends[L]> }[keyof Ends]
 >;
 
-/** The key in `Declared` which records that the choreography uses a lock. */
+/** The key in `Declared` which records that the choreography uses a lock. @tier internal */
 export type UsedLock<Lock extends string> = `~lock ${Lock}`;
 
 /** The key in `Declared` which records that `Upper` is acquired while `Lower` is held. */
@@ -96,6 +100,7 @@ type LockFacts = UsedLock<string> | LockOrder<string, string>;
 /**
  * The keys that using `Lock` adds to `Declared`: the use itself, and its order after each lock held
  * in `Open`.
+ * @tier internal
  */
 export type LockUse<Open, Lock extends string> = {
   readonly [K in UsedLock<Lock> | Above<Open, Lock>]: true;
@@ -111,6 +116,7 @@ type Above<Open, Lock extends string> =
 /**
  * The keys that a call adds to `Declared`: the lock keys of the callee's `Declared` (`Called`), and
  * their order after each lock held in `Open`.
+ * @tier internal
  */
 export type LocksCalled<Open, Called> = {
   readonly [K in CalledFacts<Open, Extract<keyof Called, LockFacts>>]: true;
@@ -123,6 +129,7 @@ type CalledFacts<Open, Used> =
 /**
  * An error message if the callee acquires a lock that the caller holds, or reverses a lock order,
  * and otherwise `never`.
+ * @tier internal
  */
 export type CalledLocksFault<Open, Declared, Called, Name extends string> = [
   Extract<keyof Called, LockFacts>,
@@ -138,6 +145,7 @@ type HeldTwice<Open, Used> =
 /**
  * The `lock` option of `acquire`: `Lock`, or an error message if it is already held or would
  * reverse a lock order.
+ * @tier internal
  */
 export type LockToAcquire<Open extends string, Declared, Lock extends string> =
   HeldLock<Lock> extends Open
@@ -148,13 +156,14 @@ export type LockToAcquire<Open extends string, Declared, Lock extends string> =
         ? Lock
         : OrderFault<Declared, Above<Open, Lock>>;
 
-/** The `lock` option of `release`: `Lock`, or an error message if it is not held. */
+/** The `lock` option of `release`: `Lock`, or an error message if it is not held. @tier internal */
 export type LockToRelease<Open extends string, Lock extends string> =
   HeldLock<Lock> extends Open ? Lock : `the lock '${Lock}' is not held here: acquire it first`;
 
 /**
  * The `roles` option of `release`: `M`, or an error message if `Releaser` is not the role that
  * holds the lock.
+ * @tier internal
  */
 export type Releasers<Open, Lock extends string, Releaser extends string, M> = [
   HolderFault<Open, Lock, Releaser>,
@@ -187,6 +196,7 @@ type DeclaredKeys<Declared> =
 /**
  * An error message if two parallel blocks use the same lock. `Used` accumulates the locks of the
  * blocks already visited.
+ * @tier internal
  */
 export type BlockLocksFault<Parts, Declared, Label, Used> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
@@ -202,6 +212,7 @@ type UsedNames<Used> = Used extends UsedLock<infer Lock> ? `'${Lock}'` : never;
 /**
  * The argument of `returns`: `L`, or an error message if a lock is still held or a deferred choice
  * cannot be projected.
+ * @tier internal
  */
 export type LastLabel<Steps, H extends HeadType, Open extends string, L> = [Open] extends [never]
   ? L

@@ -34,7 +34,7 @@ interface AnyChain {
   readonly "~chain"?: AnyChainState;
 }
 
-/** The type parameters of a `Chain`, as a record that its phantom `~chain` property exposes. */
+/** The type parameters of a `Chain`, as a record that its phantom `~chain` property exposes. @tier internal */
 export interface ChainState<Rest, Facts, Views, Steps, Declared, Open> {
   readonly rest: Rest;
   readonly facts: Facts;
@@ -53,24 +53,29 @@ interface AnyChainState {
   readonly open: unknown;
 }
 
-/** The `Facts` at the end of the chain `C`. The next four types read its other parameters. */
+/** The `Facts` at the end of the chain `C`. The next four types read its other parameters. @tier internal */
 export type FactsIn<C> = StateOf<C>["facts"];
 
+/** @tier internal */
 export type ViewsIn<C> = StateOf<C>["views"] & string;
 
+/** @tier internal */
 export type StepsIn<C> = StateOf<C>["steps"];
 
+/** @tier internal */
 export type DeclaredIn<C> = StateOf<C>["declared"];
 
+/** @tier internal */
 export type OpenIn<C> = StateOf<C>["open"] & string;
 
-/** The union of the first labels of the parts that the session type expects. */
+/** The union of the first labels of the parts that the session type expects. @tier internal */
 export type PartLabels<Parts> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>> ? L | PartLabels<Init> : never;
 
 /**
  * The facts after a choice. Values defined in a branch become optional, unless every continuing
  * branch defines them or only one branch continues.
+ * @tier internal
  */
 export type ChoiceFacts<Parts, B> =
   IsSingle<ContinuingBranches<Parts, B>> extends true
@@ -147,13 +152,13 @@ type AllEndInJump<Parts> =
 
 type Optional<Facts> = { readonly [R in keyof Facts]: Partial<Facts[R]> };
 
-/** The facts after parallel blocks: the intersection of the facts of all blocks. */
+/** The facts after parallel blocks: the intersection of the facts of all blocks. @tier internal */
 export type ParallelFacts<Parts, B> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? FactsIn<B[L & keyof B]> & ParallelFacts<Init, B>
     : unknown;
 
-/** The list of each part's label and steps, in the order of the session type. */
+/** The list of each part's label and steps, in the order of the session type. @tier internal */
 export type PartSteps<Parts, B> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? PartSteps<Init, B> extends infer Before
@@ -163,6 +168,7 @@ export type PartSteps<Parts, B> =
       : never
     : Nil;
 
+/** @tier internal */
 export type PartDeclared<Parts, B, Step extends string = never> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? DeclaredIn<B[L & keyof B]> &
@@ -173,6 +179,7 @@ export type PartDeclared<Parts, B, Step extends string = never> =
 /**
  * Includes `true` if any chain in `B` is `Halted` or not inferred. Callers then skip their checks,
  * so that only the first error is shown.
+ * @tier internal
  */
 export type AnyHalted<B, Halted> = {
   readonly [K in keyof B]: unknown extends B[K] ? true : B[K] extends Halted ? true : false;
@@ -182,6 +189,7 @@ export type AnyHalted<B, Halted> = {
  * The first error message for the branches of a choice, or `never`. It checks completeness, locks,
  * shared labels and projection, in that order. Each check has its own alias, because the compiler
  * evaluates the outer conditions of nested conditional types repeatedly.
+ * @tier internal
  */
 export type BranchesFault<
   H extends HeadType,
@@ -246,12 +254,13 @@ type UnendedFault<S extends AnyChainState, Name extends string> = [S] extends [n
         : `${Name} still expects the step '${S["rest"]["label"]}'`
       : never;
 
-/** An error message if a loop's body stops before the end of its session type. */
+/** An error message if a loop's body stops before the end of its session type. @tier internal */
 export type BodyFault<C, Name extends string> = UnendedFault<StateOf<C>, `'rec ${Name}'`>;
 
 /**
  * An error message if a loop's `last` names a label that the body does not define, or gives it
  * another type.
+ * @tier internal
  */
 export type LastFault<Declared, Name extends string, Last> = {
   readonly [K in keyof Last & string]: K extends keyof Declared
@@ -277,6 +286,7 @@ type OpenEnds<Parts, B> = { readonly [L in ContinuingBranches<Parts, B> & keyof 
 /**
  * `Open` after a choice: the locks held by the continuing branches, and the deferred choices of all
  * branches.
+ * @tier internal
  */
 export type OpenAfterChoice<Parts, B> = [OpenIn<B[keyof B]>] extends [never]
   ? never
@@ -287,7 +297,7 @@ type LocksFault<Parts, B> = [OpenIn<B[keyof B]>] extends [never]
   ? never
   : BranchLocksFault<OpenEnds<Parts, B>>;
 
-/** `Open` after the parallel blocks `B`, given its value before them. */
+/** `Open` after the parallel blocks `B`, given its value before them. @tier internal */
 export type OpenAfterParallel<Open, B> = [OpenIn<B[keyof B]>] extends [never]
   ? never
   : OpenAfterBlocks<Open, { readonly [L in keyof B]: OpenIn<B[L]> }>;
@@ -295,6 +305,7 @@ export type OpenAfterParallel<Open, B> = [OpenIn<B[keyof B]>] extends [never]
 /**
  * An error message if a parallel block is missing or incomplete, or if two blocks use the same
  * lock, and otherwise `never`.
+ * @tier internal
  */
 export type BlocksFault<Parts, B, L> =
   EndFault<Parts, B, "block"> extends infer Unended

@@ -38,6 +38,7 @@ export type RaceLabel<
 /**
  * Adds a `~raced` key for each label declared in a race, so that a later `check` of that step is
  * rejected.
+ * @tier internal
  */
 export type RacedLabels<Declared> = {
   readonly [L in keyof Declared & string as `~raced ${L}`]: true;

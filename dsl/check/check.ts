@@ -28,6 +28,7 @@ import { countFaults, timeFaults } from "./time.ts";
  * follows a step out of order in its block is not judged: one mistake gives one problem.
  *
  * @param projectRole what a role does in `global`; a caller that needs it too can keep it here
+ * @tier internal
  */
 export function checkGlobal<Code>(
   global: GlobalType<Code>,

@@ -13,6 +13,7 @@ import { riskRules } from "./risks.ts";
 import { roleRules } from "./roles.ts";
 import { timeRules } from "./time.ts";
 
+/** @tier internal */
 export interface Diagnostic {
   /** The rule's number in the list of well-formedness conditions, C1 to C17, or its name. */
   readonly rule: string;
@@ -101,7 +102,7 @@ const sourceRules = Object.freeze({
   },
 } as const);
 
-/** All rules, by code. */
+/** All rules, by code. @tier internal */
 export const diagnostics = Object.freeze({
   ...orderRules,
   ...longFormRules,
@@ -119,10 +120,10 @@ export const diagnostics = Object.freeze({
   ...sourceRules,
 });
 
-/** The code of a rule: `AURA1001`. */
+/** The code of a rule: `AURA1001`. @tier internal */
 export type DiagnosticCode = keyof typeof diagnostics;
 
-/** Whether `code` is the code of a rule. */
+/** Whether `code` is the code of a rule. @tier internal */
 export function isDiagnosticCode(code: string): code is DiagnosticCode {
   return Object.hasOwn(diagnostics, code);
 }

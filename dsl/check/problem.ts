@@ -4,10 +4,10 @@ import type { Branch, GlobalStep, Steps } from "../model/global.ts";
 import { present } from "../support/defined-fields.ts";
 import type { DiagnosticCode } from "./diagnostics.ts";
 
-/** A part of a choreography: the very object of it, or a part that is no step. */
+/** A part of a choreography: the very object of it, or a part that is no step. @tier internal */
 export type Part<Code> = GlobalStep<Code> | Branch<Code> | "head" | "session" | "end";
 
-/** One broken rule. */
+/** One broken rule. @tier internal */
 export interface Problem<Code> {
   readonly code: DiagnosticCode;
   /** The part that breaks it. */

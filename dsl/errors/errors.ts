@@ -3,14 +3,14 @@ import { recogniseCopies } from "../support/across-copies.ts";
 import { reasonNamed } from "./reasons.ts";
 import type { REASONS } from "./reasons.ts";
 
-/** A position in a source file. Lines and columns start at 1. */
+/** A position in a source file. Lines and columns start at 1. @tier advanced */
 export interface SourceLocation {
   readonly file: string;
   readonly line: number;
   readonly column: number;
 }
 
-/** A device that broke the protocol, with the ledger events that prove it. */
+/** A device that broke the protocol, with the ledger events that prove it. @tier advanced */
 export interface Blame {
   /** The device's id. */
   readonly device: string;
@@ -20,7 +20,7 @@ export interface Blame {
   readonly evidence: readonly string[];
 }
 
-/** The kind of failure. Codes are stable between releases. */
+/** The kind of failure. Codes are stable between releases. @tier advanced */
 export type ProtocolErrorCode =
   /** A choreography, session type, event or roster is malformed. */
   | "InvalidDeclaration"
@@ -52,10 +52,11 @@ export type ProtocolErrorCode =
 /**
  * Why a session or call failed. A session's other participants get the same reason as the device where it failed.
  * Reasons keep their meaning between releases, and new ones may be added. `docs/reference/errors.md` says which to retry.
+ * @tier everyday
  */
 export type ProtocolErrorReason = (typeof REASONS)[number];
 
-/** Where an error occurred, as far as it is known. */
+/** Where an error occurred, as far as it is known. @tier advanced */
 export interface ErrorPlace {
   readonly protocol?: string;
   readonly step?: string;
@@ -64,7 +65,7 @@ export interface ErrorPlace {
   readonly source?: SourceLocation;
 }
 
-/** One reason why the answer to a prompt was refused. */
+/** One reason why the answer to a prompt was refused. @tier advanced */
 export interface AnswerIssue {
   /** The keys that lead to the field. Empty for the answer as a whole. */
   readonly path: readonly PropertyKey[];
@@ -72,7 +73,7 @@ export interface AnswerIssue {
   readonly message: string;
 }
 
-/** The argument of `new ProtocolError`. */
+/** The argument of `new ProtocolError`. @tier advanced */
 export interface ProtocolErrorInit {
   readonly code: ProtocolErrorCode;
   /** Defaults to `code`, if a reason has the same name. */
@@ -91,7 +92,7 @@ export interface ProtocolErrorInit {
   readonly cause?: unknown;
 }
 
-/** The error that this package throws. Branch on `code` and `reason`: the wording of messages can change. */
+/** The error that this package throws. Branch on `code` and `reason`: the wording of messages can change. @tier everyday */
 export class ProtocolError extends Error {
   /** The kind of failure. */
   readonly code: ProtocolErrorCode;

@@ -7,6 +7,7 @@ import type { ProtocolFromGeneratedFolder } from "./hints.ts";
 /**
  * A phantom property on a contract's scripts. A trial has only the scripts, and reads the type of
  * their `actions` from it.
+ * @tier internal
  */
 export interface OfContract<Actions> {
   readonly "~actions"?: Actions;
@@ -15,12 +16,14 @@ export interface OfContract<Actions> {
 /**
  * The actions that `Role` passes for the contract `P`, to write them in a file of their own. `P` is the type of the
  * generated protocol.
+ * @tier everyday
  */
 export type RoleActions<
   P extends ProtocolFromGeneratedFolder,
   Role extends keyof PassedTo<P>,
 > = NonNullable<PassedTo<P>[Role]>;
 
+/** @tier internal */
 export type PassedTo<P> = P extends { readonly "~types"?: { readonly actions?: infer Actions } }
   ? Actions
   : unknown;
@@ -28,6 +31,7 @@ export type PassedTo<P> = P extends { readonly "~types"?: { readonly actions?: i
 /**
  * The option `actions` for a caller that runs all roles. It is optional if no role needs any
  * actions.
+ * @tier internal
  */
 export type Passing<Actions> = unknown extends Actions
   ? unknown
@@ -43,6 +47,7 @@ interface WithActions<Actions> {
 /**
  * The option `actions` for a caller that runs only some roles. It is optional if at least one role
  * needs no actions.
+ * @tier internal
  */
 export type PassingSome<Actions> = unknown extends Actions
   ? unknown
@@ -52,7 +57,7 @@ export type PassingSome<Actions> = unknown extends Actions
     ? Partial<WithActions<Partial<Actions>>>
     : WithActions<Partial<Actions>>;
 
-/** `Actions`, restricted to the roles `Role`. */
+/** `Actions`, restricted to the roles `Role`. @tier internal */
 export type OfRoles<Actions, Role> = unknown extends Actions
   ? unknown
   : Pick<Actions, Role & keyof Actions>;

@@ -7,6 +7,7 @@ import type { Participants } from "./role.ts";
 /**
  * The argument of an amount function. It is the same on every device, and does not depend on any
  * event.
+ * @tier advanced
  */
 export interface AmountContext<Params, Who = Participants> {
   /** The session's public parameters. */
@@ -17,23 +18,24 @@ export interface AmountContext<Params, Who = Participants> {
   readonly turn: number;
 }
 
-/** Computes a timeout in epochs or a count, as a whole number. */
+/** Computes a timeout in epochs or a count, as a whole number. @tier internal */
 export type AmountFunction<Params, Who = Participants> = (
   context: AmountContext<Params, Who>,
 ) => number;
 
-/** Names of the numeric parameters in `Params`. */
+/** Names of the numeric parameters in `Params`. @tier internal */
 export type NumberParam<Params> = {
   [K in keyof Params]: Params[K] extends number ? K : never;
 }[keyof Params] &
   string;
 
-/** An amount with any parameter type: a number, a parameter's name or a function. */
+/** An amount with any parameter type: a number, a parameter's name or a function. @tier internal */
 export type AnyAmount = number | string | ((context: never) => number);
 
 /**
  * An expression over amounts (`Leaf`) for how much later than a receiver the author can reach a
  * step. A negative value counts as 0.
+ * @tier internal
  */
 export type Delay<Leaf> =
   | Leaf
@@ -48,6 +50,7 @@ export type Delay<Leaf> =
 /**
  * A delay relative to a date: the author can reach the step `plus` after `date`, regardless of when
  * the receiver began to wait. It is never part of a sum.
+ * @tier internal
  */
 export interface DateDelay<Leaf> {
   /** A name in the script's `dates`. */
@@ -60,6 +63,7 @@ export interface DateDelay<Leaf> {
 /**
  * Checks that `amount` can denote an integer of at least `least`. Parameter names and functions
  * pass, because their values are known only when a session starts.
+ * @tier internal
  */
 export function canBeAmount(amount: unknown, least: number): boolean {
   if (typeof amount === "number") return Number.isSafeInteger(amount) && amount >= least;

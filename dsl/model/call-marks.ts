@@ -3,6 +3,7 @@
 /**
  * The markers of a call, such as `"each signer" | "inputs app"`. `Given` is the option `inputs`,
  * and `Fed` its keys. A role whose entry is `"passed"` gets the marker `passed ROLE`.
+ * @tier internal
  */
 export type CallMarks<Each extends string, Fed extends string, Given> =
   | `each ${Each}`

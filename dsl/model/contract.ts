@@ -1,7 +1,7 @@
 /** Placeholders for the code that a contract leaves out. */
 import { ProtocolError } from "../errors/errors.ts";
 
-/** Used by generated scripts: marks a step whose function the role passes at run time, in `actions`. */
+/** Used by generated scripts: marks a step whose function the role passes at run time, in `actions`. @tier internal */
 export const passedAction: (context: unknown) => never = /* @__PURE__ */ Object.assign(
   (): never => {
     throw new ProtocolError({

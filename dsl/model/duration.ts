@@ -1,6 +1,6 @@
 /** Deadlines and pauses in time units. */
 
-/** A whole number of seconds, minutes, hours or days, such as `"30s"` or `"3d"`. */
+/** A whole number of seconds, minutes, hours or days, such as `"30s"` or `"3d"`. @tier advanced */
 export type Duration = `${bigint}${"s" | "m" | "h" | "d"}`;
 
 const SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400 };

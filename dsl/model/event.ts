@@ -12,6 +12,7 @@ import type { SenderType } from "./sendable.ts";
  * A payload codec: any validator that implements Standard Schema 1
  * (https://standardschema.dev), such as Valibot's, Zod's or ArkType's. Schemas of params and
  * aborts must be synchronous. The sender gives an `Input`, and every device reads a `Payload`.
+ * @tier advanced
  */
 export interface PayloadSchema<out Payload, out Input = unknown> {
   readonly "~standard": StandardSchema<Payload, string, Input>;
@@ -20,6 +21,7 @@ export interface PayloadSchema<out Payload, out Input = unknown> {
 /**
  * The `~standard` property of a Standard Schema validator. It is a named interface so that the
  * compiler compares schemas by their type arguments.
+ * @tier advanced
  */
 export interface StandardSchema<out Payload, out Vendor extends string, out Input = unknown> {
   readonly version: 1;
@@ -28,12 +30,12 @@ export interface StandardSchema<out Payload, out Vendor extends string, out Inpu
   readonly types?: { readonly input: Input; readonly output: Payload } | undefined;
 }
 
-/** The result of a Standard Schema validation: the value, or the issues found in it. */
+/** The result of a Standard Schema validation: the value, or the issues found in it. @tier advanced */
 export type SchemaResult<Payload> =
   | { readonly value: Payload; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] };
 
-/** A validation issue, with the path to the invalid part of the value. */
+/** A validation issue, with the path to the invalid part of the value. @tier advanced */
 export interface SchemaIssue {
   readonly message: string;
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
@@ -42,9 +44,11 @@ export interface SchemaIssue {
 /**
  * The signatures that an event needs: only its author's (`"device"`), or also a threshold signature
  * by the account's devices (`"threshold"`).
+ * @tier advanced
  */
 export type Authorization = "device" | "threshold";
 
+/** @tier advanced */
 export interface EventType<Name extends string, Payload, Input = unknown> {
   readonly kind: "event";
   readonly name: Name;
@@ -52,7 +56,7 @@ export interface EventType<Name extends string, Payload, Input = unknown> {
   readonly authorization: Authorization;
 }
 
-/** A phantom marker on events with `"threshold"` authorization. */
+/** A phantom marker on events with `"threshold"` authorization. @tier internal */
 export interface ByGroup {
   readonly "~by": "group";
 }
@@ -62,32 +66,32 @@ interface Marks {
   readonly threshold: ByGroup;
 }
 
-/** Any event type. */
+/** Any event type. @tier internal */
 export type AnyEvent = EventType<string, unknown>;
 
-/** The payload of an abort event: the reason, and the blamed devices with their evidence. */
+/** The payload of an abort event: the reason, and the blamed devices with their evidence. @tier advanced */
 export interface AbortPayload {
   readonly reason: string;
   readonly blamed: readonly Blame[];
 }
 
-/** The event that a device writes when it aborts a session. */
+/** The event that a device writes when it aborts a session. @tier internal */
 export type AbortEvent = EventType<string, AbortPayload>;
 
-/** The payload of an empty message. */
+/** The payload of an empty message. @tier internal */
 export interface NoPayload {
   readonly [field: string]: never;
 }
 
-/** The payload that devices read from an event: the output type of its schema. */
+/** The payload that devices read from an event: the output type of its schema. @tier advanced */
 export type PayloadOf<E extends AnyEvent> =
   E extends EventType<string, infer Payload> ? Payload : never;
 
-/** The type that a step's `payload` function returns: the input type of the event's schema. */
+/** The type that a step's `payload` function returns: the input type of the event's schema. @tier advanced */
 export type InputOf<E> =
   E extends EventType<string, infer Payload, infer Input> ? SenderType<Input, Payload> : never;
 
-/** The names of the events that change an account's state. Choreographies cannot declare them. */
+/** The names of the events that change an account's state. Choreographies cannot declare them. @tier internal */
 export const accountEvents: ReadonlySet<string> = new Set([
   ...["ProposeConstitution", "SupportConstitution", "AdoptConstitution"],
   ...["CommitSnapshot", "BumpSessionEpoch", "CachePresenceTicket"],
@@ -95,12 +99,12 @@ export const accountEvents: ReadonlySet<string> = new Set([
   "OfferSealingKey",
 ]);
 
-/** Whether a choreography can declare an event of this name. */
+/** Whether a choreography can declare an event of this name. @tier internal */
 export function isEventName(name: string): boolean {
   return !accountEvents.has(name) && /^[A-Za-z][A-Za-z0-9_.-]{0,63}$/.test(name);
 }
 
-/** Declares a message type whose payload holds a secret, and which only sealed steps can carry. */
+/** Declares a message type whose payload holds a secret, and which only sealed steps can carry. @tier everyday */
 export function event<
   const Name extends string,
   Payload,
@@ -119,6 +123,7 @@ export function event<
  * @param authorization `"device"` if its author's signature is enough; `"threshold"` if a threshold of the account's
  *   devices must also sign it with the account's key
  * @throws ProtocolError `InvalidDeclaration` for an invalid name
+ * @tier everyday
  */
 export function event<
   const Name extends string,

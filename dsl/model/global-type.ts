@@ -11,7 +11,7 @@ import type { SenderType } from "./sendable.ts";
 import type { Duration } from "./duration.ts";
 import type { ADurationSuchAs, NotGenerated } from "./hints.ts";
 
-/** A value that only carries the type `T`. `type<T>()` returns one. */
+/** A value that only carries the type `T`. `type<T>()` returns one. @tier internal */
 export interface TypeWitness<T> {
   readonly witness?: (value: T) => T;
 }
@@ -19,6 +19,7 @@ export interface TypeWitness<T> {
 /**
  * A type-level list that grows at its end, so that appending takes constant time: `[A, B]` is
  * `Snoc<Snoc<Nil, A>, B>`.
+ * @tier internal
  */
 export interface Snoc<Init, Last> {
   readonly init: Init;
@@ -29,6 +30,7 @@ export interface Snoc<Init, Last> {
  * A `Snoc` of steps with extra data on the last step (its option names, or its callee), from which
  * the types of `actions` are computed. The data is outside the step because projection compares the
  * steps of branches.
+ * @tier internal
  */
 export interface StepAfter<Init, Last, Beside> extends Snoc<Init, Last> {
   readonly beside: Beside;
@@ -37,18 +39,21 @@ export interface StepAfter<Init, Last, Beside> extends Snoc<Init, Last> {
 /**
  * The empty type-level list. It is a string so that the compiler can tell it from a `Snoc` without
  * a structural comparison.
+ * @tier internal
  */
 export type Nil = "nil";
 
 /**
  * Maps each role to the values that it knows. The key `everyone` has the values that all roles
  * know.
+ * @tier internal
  */
 export type AnyFacts = { readonly [role: string]: unknown };
 
 /**
  * The type-level header of a choreography. Its members are computed once, because every step of the
  * chain reads them.
+ * @tier internal
  */
 export interface HeadType {
   readonly name: string;
@@ -150,6 +155,7 @@ interface Supplied<Defaults extends string> {
   readonly sealed: "sealed";
 }
 
+/** @tier internal */
 export interface Head<
   Name extends string,
   Ones extends string,
@@ -197,6 +203,7 @@ export interface Head<
 /**
  * The header as seen inside a loop: the contexts of actions also have `Turn` (the fields `turn` and
  * `last`).
+ * @tier internal
  */
 export interface HeadInTurn<H extends HeadType, Turn> extends HeadType {
   readonly name: H["name"];
@@ -215,7 +222,7 @@ export interface HeadInTurn<H extends HeadType, Turn> extends HeadType {
   readonly abort: H["abort"];
 }
 
-/** The phantom property that holds the final type parameters of a finished choreography's chain. */
+/** The phantom property that holds the final type parameters of a finished choreography's chain. @tier internal */
 export interface ChoreographyType<
   H extends HeadType,
   Facts,
@@ -232,7 +239,7 @@ export interface ChoreographyType<
   };
 }
 
-/** A finished choreography: its global type as data, and as types in `ChoreographyType`. */
+/** A finished choreography: its global type as data, and as types in `ChoreographyType`. @tier internal */
 export interface Choreography<H extends HeadType, Facts, Steps, Declared, Result extends string>
   extends GlobalType<unknown>, ChoreographyType<H, Facts, Steps, Declared, Result> {
   // These properties never exist. They make the compiler print a hint if a choreography is passed
@@ -245,13 +252,14 @@ interface NoProtocol<Todo extends string> {
   readonly "~todo": Todo;
 }
 
-/** The value `T` under the label `L`. */
+/** The value `T` under the label `L`. @tier internal */
 export type Known<L extends string, T> = { readonly [K in L]: T };
 
 /**
  * Records that the roles `Audience` know a `T` under the label `L`: `Fact<"a", "Ask", T>` is
  * `{ a: { Ask: T } }`. A chain's `Facts` is the intersection of these, so adding a fact takes
  * constant time and `Facts[R]` is everything that role `R` knows.
+ * @tier internal
  */
 export type Fact<Audience extends string, L extends string, T> = {
   readonly [R in Audience]: Known<L, T>;
@@ -260,6 +268,7 @@ export type Fact<Audience extends string, L extends string, T> = {
 /**
  * Stores the facts of a branch, block or loop body as seen from inside it, where its values are not
  * optional. The actions in a script are typed with them.
+ * @tier internal
  */
 export interface FactsInside<Facts, Part extends string = never> {
   readonly "~inner": Facts;
@@ -272,6 +281,7 @@ export interface FactsInside<Facts, Part extends string = never> {
 
 /**
  * Stores the extra context (`turn`, `last`) of a loop's actions, also keyed by the loop's label.
+ * @tier internal
  */
 export interface TurnInside<Turn, Loop extends string = never> {
   readonly "~turn": Turn;
@@ -281,17 +291,18 @@ export interface TurnInside<Turn, Loop extends string = never> {
 /**
  * Links a part's `Declared` to that of the enclosing chain, so that `check` can refer to events
  * outside the part.
+ * @tier internal
  */
 export interface DeclaredAround<Declared> {
   readonly "~outer": Declared;
 }
 
-/** Marks the event of a step that every member of a family takes. */
+/** Marks the event of a step that every member of a family takes. @tier internal */
 export interface OfEachMember {
   readonly "~gathered"?: true;
 }
 
-/** A phantom marker on the event of a step that pins the collect `Of`. */
+/** A phantom marker on the event of a step that pins the collect `Of`. @tier internal */
 export interface OfPin<Of> {
   readonly "~pins"?: Of;
 }
@@ -299,6 +310,7 @@ export interface OfPin<Of> {
 /**
  * Matches any type-level step that has no nested steps and is not a jump. `by` is the role that
  * performs it.
+ * @tier internal
  */
 export interface SimpleStep {
   readonly verb:
@@ -314,6 +326,7 @@ export interface SimpleStep {
   readonly to?: unknown;
 }
 
+/** @tier internal */
 export interface BroadcastStep<L extends string, By extends string, Given> {
   readonly verb: "broadcast";
   readonly label: L;
@@ -321,7 +334,7 @@ export interface BroadcastStep<L extends string, By extends string, Given> {
   readonly given: Given;
 }
 
-/** `Each` says whether every member of the family `To` gets an event of its own. */
+/** `Each` says whether every member of the family `To` gets an event of its own. @tier internal */
 export interface SendStep<
   L extends string,
   By extends string,
@@ -337,6 +350,7 @@ export interface SendStep<
   readonly given: Given;
 }
 
+/** @tier internal */
 export interface CollectStep<L extends string, By extends string, Count, Given> {
   readonly verb: "collect";
   readonly label: L;
@@ -345,6 +359,7 @@ export interface CollectStep<L extends string, By extends string, Count, Given> 
   readonly given: Given;
 }
 
+/** @tier internal */
 export interface DistributeStep<
   L extends string,
   By extends string,
@@ -360,6 +375,7 @@ export interface DistributeStep<
   readonly given: Given;
 }
 
+/** @tier internal */
 export interface LocalStep<L extends string, At extends string, Unblinds> {
   readonly verb: "local";
   readonly label: L;
@@ -367,6 +383,7 @@ export interface LocalStep<L extends string, At extends string, Unblinds> {
   readonly unblinds: Unblinds;
 }
 
+/** @tier internal */
 export interface WaitStep<L extends string, At extends string, Span, By, Count> {
   readonly verb: "wait";
   readonly label: L;
@@ -376,6 +393,7 @@ export interface WaitStep<L extends string, At extends string, Span, By, Count> 
   readonly atLeast: Count;
 }
 
+/** @tier internal */
 export interface CheckStep<L extends string, At extends string, Of extends string> {
   readonly verb: "check";
   readonly label: L;
@@ -388,7 +406,7 @@ interface CompositeStep {
   readonly composite: true;
 }
 
-/** `Branches` is a snoc list of `StepsPart`. */
+/** `Branches` is a snoc list of `StepsPart`. @tier internal */
 export interface ChoiceStep<L extends string, By extends string, Branches> extends CompositeStep {
   readonly verb: "choice";
   readonly label: L;
@@ -396,7 +414,7 @@ export interface ChoiceStep<L extends string, By extends string, Branches> exten
   readonly branches: Branches;
 }
 
-/** A choice that one member of the family `By` makes. */
+/** A choice that one member of the family `By` makes. @tier internal */
 export interface MemberChoiceStep<L extends string, By extends string, Branches> extends ChoiceStep<
   L,
   By,
@@ -405,11 +423,13 @@ export interface MemberChoiceStep<L extends string, By extends string, Branches>
   readonly only: true;
 }
 
+/** @tier internal */
 export interface StepsPart<L extends string, Steps> {
   readonly label: L;
   readonly steps: Steps;
 }
 
+/** @tier internal */
 export interface RecStep<L extends string, Most, Steps> extends CompositeStep {
   readonly verb: "rec";
   readonly label: L;
@@ -417,19 +437,20 @@ export interface RecStep<L extends string, Most, Steps> extends CompositeStep {
   readonly steps: Steps;
 }
 
+/** @tier internal */
 export interface AgainStep<L extends string> extends CompositeStep {
   readonly verb: "again";
   readonly label: L;
 }
 
-/** `Blocks` is a snoc list of `StepsPart`. */
+/** `Blocks` is a snoc list of `StepsPart`. @tier internal */
 export interface ParallelStep<L extends string, Blocks> extends CompositeStep {
   readonly verb: "parallel";
   readonly label: L;
   readonly blocks: Blocks;
 }
 
-/** A race: parallel blocks whose arbiter `First` records which block ends first. */
+/** A race: parallel blocks whose arbiter `First` records which block ends first. @tier internal */
 export interface RaceStep<L extends string, Blocks, First extends string> extends ParallelStep<
   L,
   Blocks
@@ -437,7 +458,7 @@ export interface RaceStep<L extends string, Blocks, First extends string> extend
   readonly first: First;
 }
 
-/** A `call`, `acquire` or `release` step. `Callee` is the header of the nested choreography. */
+/** A `call`, `acquire` or `release` step. `Callee` is the header of the nested choreography. @tier internal */
 export interface CallStep<L extends string, Callee, Players, Given> {
   readonly verb: "call";
   readonly label: L;
@@ -448,6 +469,7 @@ export interface CallStep<L extends string, Callee, Players, Given> {
   readonly given: Given;
 }
 
+/** @tier internal */
 export interface AbortStep<By extends string> extends CompositeStep {
   readonly verb: "abort";
   readonly by: By;

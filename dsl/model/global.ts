@@ -8,7 +8,7 @@
  */
 import { everyone } from "./role.ts";
 
-/** A timeout or a count: a number, the name of a numeric parameter, or a function. */
+/** A timeout or a count: a number, the name of a numeric parameter, or a function. @tier internal */
 export type AmountCode<Code> = number | string | Code;
 
 /** The fields of every step that writes an event to the ledger. */
@@ -46,7 +46,7 @@ interface Single<Code> extends Communication<Code> {
   readonly only?: Code;
 }
 
-/** One role sends an event to everyone. */
+/** One role sends an event to everyone. @tier internal */
 export interface Broadcast<Code> extends Single<Code> {
   readonly verb: "broadcast";
   /** The label of the collect that this broadcast pins, by listing the events that count. */
@@ -55,7 +55,7 @@ export interface Broadcast<Code> extends Single<Code> {
   readonly failover?: true;
 }
 
-/** One role sends an event to another role, or a separate event to each member of a family. */
+/** One role sends an event to another role, or a separate event to each member of a family. @tier internal */
 export interface Send<Code> extends Single<Code> {
   readonly verb: "send";
   readonly to: string;
@@ -68,6 +68,7 @@ export interface Send<Code> extends Single<Code> {
 /**
  * Each member of a family sends an event to everyone. Receivers wait for `atLeast` distinct
  * authors.
+ * @tier internal
  */
 export interface Collect<Code> extends Communication<Code> {
   readonly verb: "collect";
@@ -75,7 +76,7 @@ export interface Collect<Code> extends Communication<Code> {
   readonly atLeast: AmountCode<Code>;
 }
 
-/** Each member of a family sends a separate event to each device of the role `to`. */
+/** Each member of a family sends a separate event to each device of the role `to`. @tier internal */
 export interface Distribute<Code> extends Communication<Code> {
   readonly verb: "distribute";
   readonly to: string;
@@ -83,7 +84,7 @@ export interface Distribute<Code> extends Communication<Code> {
   readonly sealed?: true;
 }
 
-/** A computation at one role, or at everyone. */
+/** A computation at one role, or at everyone. @tier internal */
 export interface Local<Code> {
   readonly verb: "local";
   readonly label: string;
@@ -106,7 +107,7 @@ export interface Local<Code> {
   readonly retry?: Code;
 }
 
-/** A sleep, at one role or at everyone. */
+/** A sleep, at one role or at everyone. @tier internal */
 export interface Wait<Code> {
   readonly verb: "wait";
   readonly label: string;
@@ -123,7 +124,7 @@ export interface Wait<Code> {
   readonly atLeast?: AmountCode<Code>;
 }
 
-/** A non-blocking test of whether the event of an earlier step has arrived. */
+/** A non-blocking test of whether the event of an earlier step has arrived. @tier internal */
 export interface Check {
   readonly verb: "check";
   readonly label: string;
@@ -132,13 +133,13 @@ export interface Check {
   readonly of: string;
 }
 
-/** One branch of a choice, or one block of a parallel: its first label and its steps. */
+/** One branch of a choice, or one block of a parallel: its first label and its steps. @tier internal */
 export interface Branch<Code> {
   readonly label: string;
   readonly steps: readonly GlobalStep<Code>[];
 }
 
-/** A branching step. One role decides, or every device computes the decision from agreed values. */
+/** A branching step. One role decides, or every device computes the decision from agreed values. @tier internal */
 export interface Choice<Code> {
   readonly verb: "choice";
   /** First labels of the branches: `"Accept | Reject"`. */
@@ -152,7 +153,7 @@ export interface Choice<Code> {
   readonly branches: readonly Branch<Code>[];
 }
 
-/** A loop with a bounded number of iterations. */
+/** A loop with a bounded number of iterations. @tier internal */
 export interface Rec<Code> {
   readonly verb: "rec";
   readonly label: string;
@@ -163,13 +164,13 @@ export interface Rec<Code> {
   readonly steps: readonly GlobalStep<Code>[];
 }
 
-/** A jump to the next iteration of the loop `label`. */
+/** A jump to the next iteration of the loop `label`. @tier internal */
 export interface Again {
   readonly verb: "again";
   readonly label: string;
 }
 
-/** Blocks that run concurrently. */
+/** Blocks that run concurrently. @tier internal */
 export interface Parallel<Code> {
   readonly verb: "parallel";
   /** First labels of the blocks: `"Ship || Bill"`. */
@@ -181,7 +182,7 @@ export interface Parallel<Code> {
   readonly margin?: AmountCode<Code>;
 }
 
-/** Parallel blocks of which only the first to end counts. */
+/** Parallel blocks of which only the first to end counts. @tier internal */
 export interface Race<Code> extends Parallel<Code> {
   readonly first: string;
 }
@@ -189,6 +190,7 @@ export interface Race<Code> extends Parallel<Code> {
 /**
  * The parts of a nested choreography that are needed to check a call to it. Its steps determine its
  * duration and the locks that it uses.
+ * @tier internal
  */
 export type Callee = Pick<GlobalType<unknown>, "name" | "roles" | "result" | "steps">;
 
@@ -201,7 +203,7 @@ interface Nested<Code> {
   readonly params: Code;
 }
 
-/** A step that runs a nested choreography in its own session. */
+/** A step that runs a nested choreography in its own session. @tier internal */
 export interface Call<Code> extends Nested<Code> {
   readonly verb: "call";
   /**
@@ -221,7 +223,7 @@ export interface Call<Code> extends Nested<Code> {
   readonly onTimeout?: "absent";
 }
 
-/** The roles that learn the value of a call. With `each`, those that take part in all of its sessions. */
+/** The roles that learn the value of a call. With `each`, those that take part in all of its sessions. @tier internal */
 export function collectorsOf({
   roles,
   each,
@@ -229,25 +231,25 @@ export function collectorsOf({
   return Object.values(roles).filter((role) => role !== each);
 }
 
-/** Returns the values of all of a step's options, including the functions in a call's `inputs`. */
+/** Returns the values of all of a step's options, including the functions in a call's `inputs`. @tier internal */
 export function optionsIn(step: GlobalStep<unknown>): readonly unknown[] {
   const inputs = step.verb === "call" ? Object.values(step.inputs ?? {}) : [];
   return [...Object.values<unknown>({ ...step }), ...inputs];
 }
 
-/** A nested choreography that takes an operation lock. */
+/** A nested choreography that takes an operation lock. @tier internal */
 export interface Acquire<Code> extends Nested<Code> {
   readonly verb: "acquire";
   readonly lock: string;
 }
 
-/** A nested choreography that releases an operation lock. */
+/** A nested choreography that releases an operation lock. @tier internal */
 export interface Release<Code> extends Nested<Code> {
   readonly verb: "release";
   readonly lock: string;
 }
 
-/** One role aborts the session. */
+/** One role aborts the session. @tier internal */
 export interface Abort<Code> {
   readonly verb: "abort";
   readonly label: "abort";
@@ -258,6 +260,7 @@ export interface Abort<Code> {
   readonly isHeadWithin?: true;
 }
 
+/** @tier internal */
 export type GlobalStep<Code> =
   | Broadcast<Code>
   | Send<Code>
@@ -275,6 +278,7 @@ export type GlobalStep<Code> =
   | Release<Code>
   | Abort<Code>;
 
+/** @tier internal */
 export interface GlobalType<Code> {
   readonly name: string;
   readonly roles: Readonly<Record<string, "one" | "many">>;
@@ -289,9 +293,10 @@ export interface GlobalType<Code> {
   readonly result?: string;
 }
 
+/** @tier internal */
 export type Steps<Code> = readonly GlobalStep<Code>[];
 
-/** The branches, blocks or body inside `step`, in order. */
+/** The branches, blocks or body inside `step`, in order. @tier internal */
 export function partsOf<Code>(step: GlobalStep<Code>): readonly Branch<Code>[] {
   switch (step.verb) {
     case "choice":
@@ -305,7 +310,7 @@ export function partsOf<Code>(step: GlobalStep<Code>): readonly Branch<Code>[] {
   }
 }
 
-/** Wraps `steps` as a branch or a block, named by the first label in its session notation. */
+/** Wraps `steps` as a branch or a block, named by the first label in its session notation. @tier internal */
 export function branchOf<Code>(steps: Steps<Code>): Branch<Code> {
   return { label: firstLabel(steps), steps };
 }
@@ -315,7 +320,7 @@ function firstLabel<Code>([first]: Steps<Code>): string {
   return first === undefined ? "" : (partsOf(first)[0]?.label ?? first.label);
 }
 
-/** Returns all steps, including nested ones, in pre-order. */
+/** Returns all steps, including nested ones, in pre-order. @tier internal */
 export function allSteps<Code>(steps: Steps<Code>): readonly GlobalStep<Code>[] {
   return steps.flatMap((step) => [
     step,
@@ -323,7 +328,7 @@ export function allSteps<Code>(steps: Steps<Code>): readonly GlobalStep<Code>[] 
   ]);
 }
 
-/** Returns the choreographies that `steps` call, directly or indirectly. */
+/** Returns the choreographies that `steps` call, directly or indirectly. @tier internal */
 export function calleesIn(steps: Steps<unknown>): readonly Callee[] {
   return allSteps(steps).flatMap((step) =>
     "callee" in step ? [step.callee, ...calleesIn(step.callee.steps)] : [],
@@ -333,6 +338,7 @@ export function calleesIn(steps: Steps<unknown>): readonly Callee[] {
 /**
  * Returns the role that performs `step`, which may be `everyone`. Loops, jumps, parallels and calls
  * have none.
+ * @tier internal
  */
 export function ownerOf<Code>(step: GlobalStep<Code>): string | undefined {
   switch (step.verb) {
@@ -352,17 +358,18 @@ export function ownerOf<Code>(step: GlobalStep<Code>): string | undefined {
   }
 }
 
-/** The steps that put an event on the ledger. */
+/** The steps that put an event on the ledger. @tier internal */
 export type EventStep<Code> = Extract<
   GlobalStep<Code>,
   { verb: "broadcast" | "send" | "collect" | "distribute" }
 >;
 
+/** @tier internal */
 export function isEventStep<Code>(step: GlobalStep<Code>): step is EventStep<Code> {
   return ["broadcast", "send", "collect", "distribute"].includes(step.verb);
 }
 
-/** The roles that wait for the event of `step`; the members of a family wait for each other. */
+/** The roles that wait for the event of `step`; the members of a family wait for each other. @tier internal */
 export function receiversOf<Code>(
   step: EventStep<Code>,
   roles: readonly string[],
@@ -378,7 +385,7 @@ export function receiversOf<Code>(
   }
 }
 
-/** Returns whether some path through `step` reaches its end, instead of jumping or aborting. */
+/** Returns whether some path through `step` reaches its end, instead of jumping or aborting. @tier internal */
 export function goesOn<Code>(step: GlobalStep<Code>): boolean {
   switch (step.verb) {
     case "again":
@@ -400,6 +407,7 @@ export function goesOn<Code>(step: GlobalStep<Code>): boolean {
 /**
  * Returns whether a step is optional: a timeout, or an abort of its callee, lets the session
  * continue without its value.
+ * @tier internal
  */
 export function canBeMissing<Code>(step: GlobalStep<Code>): boolean {
   switch (step.verb) {
@@ -415,17 +423,18 @@ export function canBeMissing<Code>(step: GlobalStep<Code>): boolean {
   }
 }
 
-/** Expands `at` to a list of roles: all of `roles` for `everyone`, and otherwise `at` alone. */
+/** Expands `at` to a list of roles: all of `roles` for `everyone`, and otherwise `at` alone. @tier internal */
 export function rolesAt(at: string, roles: readonly string[]): readonly string[] {
   return at === everyone ? roles : [at];
 }
 
-/** The name and the declared roles of a choreography or a callee. */
+/** The name and the declared roles of a choreography or a callee. @tier internal */
 export type RolesOf = Pick<GlobalType<unknown>, "name" | "roles">;
 
 /**
  * Returns the kind of a declared role, or `undefined`. Inherited property names such as `toString`
  * are not roles.
+ * @tier internal
  */
 export function roleKind(role: string, { roles }: RolesOf): "one" | "many" | undefined {
   return Object.hasOwn(roles, role) ? roles[role] : undefined;

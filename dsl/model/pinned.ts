@@ -23,7 +23,7 @@ const hashes: PayloadSchema<readonly string[]> = {
   },
 };
 
-/** The event of a `broadcast` with `pins`: the hex hashes of the events that count. Generated scripts import it. */
+/** The event of a `broadcast` with `pins`: the hex hashes of the events that count. Generated scripts import it. @tier internal */
 export const Pinned = event("Pinned", hashes, "device");
 
 /**

@@ -2,7 +2,7 @@
 import { secondsOf } from "./duration.ts";
 import type { Duration } from "./duration.ts";
 
-/** Calls an action again if it throws, with the same `idempotencyKey`, until its step or its session is over. */
+/** Calls an action again if it throws, with the same `idempotencyKey`, until its step or its session is over. @tier everyday */
 export interface Retry {
   /** The maximum number of calls, including the first. */
   readonly attempts: number;

@@ -12,6 +12,7 @@ interface SecretMark {
 /**
  * A value that only sealed steps can carry. It prints as `[secret]`. A `local` can return one and `last` can carry
  * one, which puts it in the role's journal.
+ * @tier everyday
  */
 export interface Secret<out T> extends SecretMark {
   /** The plain value, which nothing protects any longer. */
@@ -31,7 +32,7 @@ type Leaf =
   | Date
   | ((...given: never) => unknown);
 
-/** `true` if a value of the type can hold a secret, otherwise `never`. Deeper levels are left to the runtime. */
+/** `true` if a value of the type can hold a secret, otherwise `never`. Deeper levels are left to the runtime. @tier internal */
 export type HasSecret<T, Depth extends string = ""> = T extends Leaf
   ? never
   : unknown extends T
@@ -45,7 +46,7 @@ export type HasSecret<T, Depth extends string = ""> = T extends Leaf
 /** The items of an array, Map or Set, or the fields of an object. */
 type PartOf<T> = T extends { forEach(visit: (item: infer Item) => void): void } ? Item : T[keyof T];
 
-/** The type that a sender may supply for `T`: each `Secret<X>` in it can also be a plain `X`. */
+/** The type that a sender may supply for `T`: each `Secret<X>` in it can also be a plain `X`. @tier internal */
 export type WithPlainSecrets<T> =
   true extends HasSecret<T>
     ? T extends Secret<infer Content>
@@ -57,12 +58,14 @@ export type WithPlainSecrets<T> =
  * `"secret"` if `T` can hold a secret, and otherwise `string`. It is the key into the lookup tables
  * below, and the compiler caches it for each `T`. For a type parameter it widens to `string`, so
  * generic code compiles and the generator checks its uses.
+ * @tier internal
  */
 export type Secrecy<T> = true extends HasSecret<T> ? "secret" : string;
 
 /**
  * A lookup table keyed by {@link Secrecy}: an error message for a secret payload, and no constraint
  * otherwise.
+ * @tier internal
  */
 export interface Unsealed {
   readonly [clear: string]: unknown;
@@ -72,15 +75,17 @@ export interface Unsealed {
 /**
  * A lookup table keyed by a step's option names. It requires an event without secrets unless the
  * step has `sealed`.
+ * @tier internal
  */
 export type Carried = Record<string, ClearEvent> & { readonly sealed: unknown };
 
+/** @tier internal */
 export interface InParams {
   readonly [clear: string]: unknown;
   readonly secret: "params are public: send a secret in a step with sealed: true";
 }
 
-/** {@link Secrecy} of a step's `schema`, given the step's options. */
+/** {@link Secrecy} of a step's `schema`, given the step's options. @tier internal */
 export type SchemaSecrecy<S, Given = never> = "sealed" extends Given
   ? string
   : S extends {
@@ -89,18 +94,18 @@ export type SchemaSecrecy<S, Given = never> = "sealed" extends Given
     ? Secrecy<T>
     : string;
 
-/** Marks an event whose payload holds a secret. `event` tests that once, so that steps need not. */
+/** Marks an event whose payload holds a secret. `event` tests that once, so that steps need not. @tier internal */
 export interface SecretEvent {
   readonly "~secret"?: Unsealed["secret"];
 }
 
-/** Matches any event that is not marked as a `SecretEvent`. */
+/** Matches any event that is not marked as a `SecretEvent`. @tier internal */
 export interface ClearEvent {
   readonly kind?: unknown;
   readonly "~secret"?: never;
 }
 
-/** The argument of `returns`: `L`, or an error message if its value holds a secret. */
+/** The argument of `returns`: `L`, or an error message if its value holds a secret. @tier internal */
 export type ResultLabel<L extends string, Value> = (Record<string, L> & {
   readonly secret: `'${L}' holds a secret, and results are stored: use it in a local step, and return another`;
 })[Secrecy<Value>];

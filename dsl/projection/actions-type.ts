@@ -22,7 +22,7 @@ import type {
 import type { Retry } from "../model/retry.ts";
 import type { Everyone } from "../model/role.ts";
 
-/** What `undo` learns of the call that it compensates. */
+/** What `undo` learns of the call that it compensates. @tier internal */
 export interface Undone {
   /** The key that the action received. */
   readonly idempotencyKey: string;
@@ -35,6 +35,7 @@ export interface Undone {
 /**
  * By role, the actions of choreography `G`; `unknown` if it has all its code inline. `Uncounted` names the loops whose
  * iterations a role cannot count, as `"PROTOCOL ROLE LOOP"`: only the generator can work them out.
+ * @tier internal
  */
 export type ActionsIn<G, Uncounted> =
   G extends ChoreographyType<HeadType, unknown, infer Steps, unknown, string>
@@ -43,12 +44,12 @@ export type ActionsIn<G, Uncounted> =
       : ActionsByRoleName<[Uncounted] extends [never] ? G : G & UncountedLoops<Uncounted>>
     : unknown;
 
-/** Marks a contract with the loops whose iterations a role cannot count. */
+/** Marks a contract with the loops whose iterations a role cannot count. @tier internal */
 export interface UncountedLoops<Loops> {
   readonly "~uncounted": Loops;
 }
 
-/** The option `actions` of the contract `G`. */
+/** The option `actions` of the contract `G`. @tier internal */
 export type ActionsByRoleName<G> = {
   readonly [R in keyof Contract<G>["roles"]]: ActionsOfRole<R & string, G>;
 };
@@ -121,7 +122,7 @@ type PassingIn<G> =
     ? PassingRoles<Steps, never>
     : never;
 
-/** What a call keeps of its callee: nothing, unless a role passes actions to it. */
+/** What a call keeps of its callee: nothing, unless a role passes actions to it. @tier internal */
 export type IfContract<G> = [PassingIn<G>] extends [never] ? unknown : G;
 
 /** A chain as its steps see it: its key in `"~facts"`, and the innermost loop around it with what the loops give. */
@@ -241,7 +242,7 @@ type SitesOf<G> = SitesIn<
   At<Of<G, "declared">, "~turns">
 >;
 
-/** The steps of `G` and its declared events, for the types of its history. */
+/** The steps of `G` and its declared events, for the types of its history. @tier internal */
 export interface StepsOfContract<G> {
   readonly sites: SitesOf<G>;
   readonly declared: Of<G, "declared">;
@@ -279,12 +280,12 @@ interface AnyPasser extends RoleFacts {
 /** Not by `At`: the compiler would work out all the keys again. */
 type SiteAt<L, P extends AnyPasser> = P["byLabel"][L & string];
 
-/** The actions of one role of `G`, by label. */
+/** The actions of one role of `G`, by label. @tier internal */
 export type ActionsOfRole<Role extends string, G> = {
   readonly [L in keyof Passer<G, Role>["labels"]]: ActionAt<Role, L, G>;
 };
 
-/** A role's entry for one step. */
+/** A role's entry for one step. @tier internal */
 export type ActionAt<Role extends string, L, G> =
   Passer<G, Role> extends infer P extends AnyPasser
     ? SiteAt<L, P> extends infer S extends AnySite
@@ -308,7 +309,7 @@ type LabelIfOpen<S extends AnySite, Role> = S["step"]["verb"] extends "call"
       : never
     : never;
 
-/** A role's code for one step: a function, or `{ run }` with options. */
+/** A role's code for one step: a function, or `{ run }` with options. @tier internal */
 export type ActionReturning<Answer, Role extends string, L, G> =
   | Run<ValuesKnownTo<Role, L, G>, Answer>
   | ActionParts<Answer, Role, L, G>;
@@ -352,6 +353,7 @@ type OtherEntry<S extends AnySite, Role extends string, L, G> = [
 /**
  * The optional action of an empty message, which is sent when the action returns. Its answer goes only to `undo` and
  * `onOrphan`. If the message begins a branch of a passed choice, `ask` for the choice instead.
+ * @tier internal
  */
 export interface BeforeEmpty<Context> {
   (context: Context): unknown;
@@ -362,7 +364,7 @@ type WhyNoAction<Step extends AnyStep, Role> = Step["by"] extends Role | Everyon
   ? `'${Step["label"]}' needs no action, for the contract has all its code`
   : `'${Step["label"]}' is a step of ${Step["by"] & string}`;
 
-/** A role's entry for a step at which it only receives. */
+/** A role's entry for a step at which it only receives. @tier internal */
 export interface AcceptOnly<_Sentence extends string, Role extends string, L, G> {
   /** This role's private check of each event that it receives at this step. */
   readonly accept: CheckAt<Role, L, G>;
@@ -420,7 +422,7 @@ type CalleeActions<S extends AnySite, P extends AnyPasser> = unknown extends S["
     ? `${P["role"]} takes no part in the call '${S["step"]["label"]}': remove it from its actions`
     : ActionsOfRole<PlayedBy<S["step"], P["role"]>, CalledAt<S["step"]["label"], P["contract"]>>;
 
-/** The contract that `G` calls at the step `L`. */
+/** The contract that `G` calls at the step `L`. @tier internal */
 export interface CalledAt<L, G> extends UncountedLoops<At<G, "~uncounted">> {
   readonly "~type": At<At<At<Contract<G>["byLabel"], L>, "beside">, "~type">;
 }
@@ -432,12 +434,13 @@ type PlayedBy<Step, Role> = Step extends { readonly roles: infer Players }
 /**
  * The context of a role's action at the step `L`: the earlier steps that the role sent, received or computed, and `turn`
  * and `last` if it sees every iteration.
+ * @tier internal
  */
 export type ValuesKnownTo<Role extends string, L, G> = {
   readonly [K in keyof ContextAt<Role, L, G>]: ContextAt<Role, L, G>[K];
 };
 
-/** The same for its `accept`. */
+/** The same for its `accept`. @tier internal */
 export type ValuesKnownToReceiver<Role extends string, L, G> = {
   readonly [K in keyof ContextAt<Role, L, G> as Exclude<K, keyof Addressee>]: ContextAt<
     Role,
@@ -475,7 +478,7 @@ type KnownBefore<Part, P extends RoleFacts, Labels extends keyof KnownIn<Part, P
 
 type KnownIn<Part, P extends RoleFacts> = At<At<P["parts"], Part>, P["role"]>;
 
-/** From any entry of a role's actions, what the role knows at the end of each chain. */
+/** From any entry of a role's actions, what the role knows at the end of each chain. @tier internal */
 export type KnownByEntry<Entry> = Entry extends
   | ActionParts<infer _Answer, infer Role, infer _Label, infer G>
   | AcceptOnly<string, infer Role, infer _Label, infer G>
@@ -514,7 +517,7 @@ type AnswerAt<Step extends AnyStep, Declared> = Step extends {
 type FirstLabels<Parts> =
   Parts extends Snoc<infer Init, { readonly label: infer L }> ? L | FirstLabels<Init> : never;
 
-/** `ActionReturning` as release 0.2 wrote it, for the programs and declaration files that name it. */
+/** `ActionReturning` as release 0.2 wrote it, for the programs and declaration files that name it. @tier internal */
 export type Action<
   _Sentence extends string,
   Context,
@@ -531,7 +534,7 @@ export type Action<
       readonly undo?: (answer: Answer, call: Undone) => unknown;
     };
 
-/** The same for `AcceptOnly`. */
+/** The same for `AcceptOnly`. @tier internal */
 export interface OnlyCheck<_Sentence extends string, S extends AnySite, P extends RoleFacts> {
   readonly accept: CheckOf<
     At<P["declared"], S["step"]["label"]>,

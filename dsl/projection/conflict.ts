@@ -2,7 +2,7 @@
 import type { Branch, Choice } from "../model/global.ts";
 import type { ProjectedNode } from "./local.ts";
 
-/** What keeps two local behaviours from being one. */
+/** What keeps two local behaviours from being one. @tier internal */
 export type ConflictReason =
   /** The same label stands for two different events. */
   | "payload"
@@ -25,7 +25,7 @@ export interface Clash<Code> {
   readonly nodes: readonly [ProjectedNode<Code> | undefined, ProjectedNode<Code> | undefined];
 }
 
-/** A choice that role `role` cannot follow. */
+/** A choice that role `role` cannot follow. @tier internal */
 export interface Conflict<Code> extends Clash<Code> {
   readonly role: string;
   readonly choice: Choice<Code>;

@@ -4,7 +4,7 @@ import type { Delay } from "../model/amount.ts";
 import type { AmountCode } from "../model/global.ts";
 import type { RaceFields, Timing } from "./script.ts";
 
-/** A list of instructions; one that does not end in a jump or an end falls through. */
+/** A list of instructions; one that does not end in a jump or an end falls through. @tier internal */
 export type ProjectedBody<Code> = readonly ProjectedNode<Code>[];
 
 /** What selects the member of a family that writes or decides, and the facts that it is given. */
@@ -97,7 +97,7 @@ interface ProjectedSelect<Code> extends Naming<Code> {
   readonly branches: Readonly<Record<string, ProjectedBody<Code>>>;
 }
 
-/** External choice: the branch whose first event comes from role `from`. */
+/** External choice: the branch whose first event comes from role `from`. @tier internal */
 export interface ProjectedOffer<Code> extends Naming<Code> {
   readonly instruction: "Branch";
   readonly label: string;
@@ -118,6 +118,7 @@ interface ProjectedFork<Code> extends Partial<RaceFields<string, AmountCode<Code
   readonly blocks: Readonly<Record<string, ProjectedBody<Code>>>;
 }
 
+/** @tier internal */
 export interface ProjectedCall<Code> {
   readonly instruction: "RunSubProtocol";
   readonly label: string;
@@ -141,7 +142,7 @@ export interface ProjectedCall<Code> {
   readonly onTimeout?: "absent";
 }
 
-/** One instruction of a role. */
+/** One instruction of a role. @tier internal */
 export type ProjectedNode<Code> =
   | ProjectedWrite<Code>
   | ProjectedAwait<Code>

@@ -50,7 +50,7 @@ import type { LocalType } from "./script.ts";
 import type { EnterLoop, FollowUnfolded, GoBack, Truncated } from "./unfold-type.ts";
 import type { Duration } from "../model/duration.ts";
 
-/** The projection of choreography `G` onto `Role`: that role's local type. */
+/** The projection of choreography `G` onto `Role`: that role's local type. @tier advanced */
 export type Project<G, Role extends RoleIn<G>> =
   G extends ChoreographyType<infer H, infer Facts, infer Steps, infer Declared, infer Result>
     ? LocalType<

@@ -49,6 +49,7 @@ import type { Env, Projection } from "./unfold.ts";
  * What role `role` does in `global`, in order.
  *
  * @throws ProtocolError `NotProjectable` where it cannot follow a choice
+ * @tier internal
  */
 export function project<Code>(
   global: GlobalType<Code>,
@@ -62,7 +63,7 @@ export function project<Code>(
   throw new ProtocolError({ code: "NotProjectable", what, todo, where });
 }
 
-/** What role `role` does in `global`, or the conflict that keeps it from doing anything. */
+/** What role `role` does in `global`, or the conflict that keeps it from doing anything. @tier internal */
 export function projection<Code>(
   global: GlobalType<Code>,
   role: string,

@@ -71,7 +71,7 @@ import type {
   WriteNode,
 } from "./script.ts";
 
-/** The type of a script that implements local type `L`, instruction for instruction. */
+/** The type of a script that implements local type `L`, instruction for instruction. @tier advanced */
 export interface LocalScript<L extends AnyLocalType> {
   /** The choreography's name. */
   readonly protocol: L["protocol"];

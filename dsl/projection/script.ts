@@ -8,7 +8,7 @@ import type { StepDate } from "../model/dates.ts";
 import type { AbortEvent, AnyEvent, InputOf, PayloadSchema } from "../model/event.ts";
 import type { Retry } from "../model/retry.ts";
 
-/** What a message can have in place of a `within`, which is then 0. */
+/** What a message can have in place of a `within`, which is then 0. @tier internal */
 export interface Timing {
   /** The name of its deadline in the script's `dates`. */
   readonly until?: string;
@@ -16,7 +16,7 @@ export interface Timing {
   readonly interrupts?: true;
 }
 
-/** Append an event of this role to the ledger. */
+/** Append an event of this role to the ledger. @tier internal */
 export interface WriteNode<L extends string, E extends AnyEvent, Context> {
   readonly instruction: "WriteToLedger";
   readonly label: L;
@@ -30,47 +30,47 @@ export interface WriteNode<L extends string, E extends AnyEvent, Context> {
   readonly commits?: true;
 }
 
-/** A wait that judges each event. */
+/** A wait that judges each event. @tier internal */
 export interface WithCheck<Check extends AnyAccept> {
   readonly accept: Check;
 }
 
-/** A wait that takes every event of the right kind and author. */
+/** A wait that takes every event of the right kind and author. @tier internal */
 export interface WithoutCheck {
   readonly accept?: never;
 }
 
-/** Labels of the facts that a function is given which runs on devices of several roles. */
+/** Labels of the facts that a function is given which runs on devices of several roles. @tier internal */
 export interface WithGiven {
   readonly given: readonly string[];
 }
 
-/** A function of one role is given all that the role knows. */
+/** A function of one role is given all that the role knows. @tier internal */
 export interface WithoutGiven {
   readonly given?: never;
 }
 
-/** A write that only the device of role `To` can read. */
+/** A write that only the device of role `To` can read. @tier internal */
 export interface WithSealTo<To extends string> {
   readonly sealedTo: To;
 }
 
-/** A write that everyone can read. */
+/** A write that everyone can read. @tier internal */
 export interface WithoutSealTo {
   readonly sealedTo?: never;
 }
 
-/** A wait for what is sealed to this device. */
+/** A wait for what is sealed to this device. @tier internal */
 export interface WithSeal {
   readonly sealed: true;
 }
 
-/** A wait for what everyone can read. */
+/** A wait for what everyone can read. @tier internal */
 export interface WithoutSeal {
   readonly sealed?: never;
 }
 
-/** Wait for the one event of a role that a single device plays. */
+/** Wait for the one event of a role that a single device plays. @tier internal */
 export interface AwaitNode<
   From extends string,
   L extends string,
@@ -86,7 +86,7 @@ export interface AwaitNode<
   readonly delay?: Delay<Within>;
 }
 
-/** Wait for events of `atLeast` distinct members of a family. */
+/** Wait for events of `atLeast` distinct members of a family. @tier internal */
 export interface ThresholdNode<
   From extends string,
   L extends string,
@@ -104,7 +104,7 @@ export interface ThresholdNode<
   readonly delay?: Delay<Within>;
 }
 
-/** Compute a value here. */
+/** Compute a value here. @tier internal */
 export interface ComputeNode<L extends string, Result, Context> {
   readonly instruction: "Compute";
   readonly label: L;
@@ -115,38 +115,38 @@ export interface ComputeNode<L extends string, Result, Context> {
   readonly retry?: Retry;
 }
 
-/** Read a snapshot of the account's state: nonce, causal heads, epoch. */
+/** Read a snapshot of the account's state: nonce, causal heads, epoch. @tier internal */
 export interface LedgerStateNode {
   readonly instruction: "GetLedgerState";
   readonly label: string;
 }
 
-/** Read the current epoch. */
+/** Read the current epoch. @tier internal */
 export interface CurrentEpochNode {
   readonly instruction: "GetCurrentEpoch";
   readonly label: string;
 }
 
-/** Sleep, cooperatively. */
+/** Sleep, cooperatively. @tier internal */
 export interface WaitNode<L extends string, Span extends AnyAmount> {
   readonly instruction: "WaitEpochs";
   readonly label: L;
   readonly epochs: Span;
 }
 
-/** A sleep that members of a family can end, and the session with it. */
+/** A sleep that members of a family can end, and the session with it. @tier internal */
 export interface WithVeto<By extends string, Count extends AnyAmount> {
   readonly vetoedBy: By;
   readonly atLeast: Count;
 }
 
-/** A sleep that goes on whoever leaves a family. */
+/** A sleep that goes on whoever leaves a family. @tier internal */
 export interface WithoutVeto {
   readonly vetoedBy?: never;
   readonly atLeast?: never;
 }
 
-/** Look for an event without waiting: absence is `undefined`, not an error. */
+/** Look for an event without waiting: absence is `undefined`, not an error. @tier internal */
 export interface CheckNode<
   L extends string,
   Of extends string,
@@ -161,7 +161,7 @@ export interface CheckNode<
   readonly event: E;
 }
 
-/** Internal choice: `decide` names the branch. */
+/** Internal choice: `decide` names the branch. @tier internal */
 export interface SelectNode<L extends string, Labels extends string, Context, Branches> {
   readonly instruction: "Branch";
   readonly label: L;
@@ -170,7 +170,7 @@ export interface SelectNode<L extends string, Labels extends string, Context, Br
   readonly branches: Branches;
 }
 
-/** External choice: the branch is the one whose first event comes from `from`. */
+/** External choice: the branch is the one whose first event comes from `from`. @tier internal */
 export interface OfferNode<L extends string, From extends string, Branches> {
   readonly instruction: "Branch";
   readonly label: L;
@@ -178,7 +178,7 @@ export interface OfferNode<L extends string, From extends string, Branches> {
   readonly branches: Branches;
 }
 
-/** Steps that `Again` of the same label takes again; a body that falls through leaves it. */
+/** Steps that `Again` of the same label takes again; a body that falls through leaves it. @tier internal */
 export interface LoopNode<L extends string, Most extends AnyAmount, Steps> {
   readonly instruction: "Loop";
   readonly label: L;
@@ -186,20 +186,20 @@ export interface LoopNode<L extends string, Most extends AnyAmount, Steps> {
   readonly steps: Steps;
 }
 
-/** Back to the start of the loop of this label. */
+/** Back to the start of the loop of this label. @tier internal */
 export interface AgainNode<L extends string> {
   readonly instruction: "Again";
   readonly label: L;
 }
 
-/** Blocks side by side; what follows waits for all of them. */
+/** Blocks side by side; what follows waits for all of them. @tier internal */
 export interface ForkNode<L extends string, Blocks> {
   readonly instruction: "Fork";
   readonly label: L;
   readonly blocks: Blocks;
 }
 
-/** Makes a fork a race. Its `blocks` are those in which the role takes part, and its label names all. */
+/** Makes a fork a race. Its `blocks` are those in which the role takes part, and its label names all. @tier internal */
 export interface RaceFields<Arbiter extends string, Amount> {
   readonly first: Arbiter;
   /** Roles stop at different points of a block that loses. So all of them skip this many iterations of its steps. */
@@ -210,9 +210,10 @@ export interface RaceFields<Arbiter extends string, Amount> {
   readonly delays?: Readonly<Record<string, Delay<Amount>>>;
 }
 
+/** @tier internal */
 export type RaceNode = ForkNode<string, ScriptBranches> & RaceFields<string, AnyAmount>;
 
-/** Run a nested choreography, as one of its roles. */
+/** Run a nested choreography, as one of its roles. @tier internal */
 export interface CallNode<L extends string, S, Players, Params, Context, Amount = AnyAmount> {
   readonly instruction: "RunSubProtocol";
   readonly label: L;
@@ -226,14 +227,14 @@ export interface CallNode<L extends string, S, Players, Params, Context, Amount 
   readonly params: (context: Context) => Awaitable<Params>;
 }
 
-/** Give the session up. */
+/** Give the session up. @tier internal */
 export interface AbortNode {
   readonly instruction: "Abort";
   readonly label: "abort";
   readonly reason: string;
 }
 
-/** Wait for another role to give the session up. */
+/** Wait for another role to give the session up. @tier internal */
 export interface AwaitAbortNode<From extends string, Within extends AnyAmount> {
   readonly instruction: "AwaitAbort";
   readonly label: "abort";
@@ -243,13 +244,13 @@ export interface AwaitAbortNode<From extends string, Within extends AnyAmount> {
   readonly delay?: Delay<Within>;
 }
 
-/** End with the value under this label. */
+/** End with the value under this label. @tier internal */
 export interface ReturnNode<L extends string> {
   readonly instruction: "Return";
   readonly label: L;
 }
 
-/** The local type of role `Role` in `Protocol`. */
+/** The local type of role `Role` in `Protocol`. @tier internal */
 export interface LocalType<
   Protocol extends string,
   Role extends string,
@@ -265,9 +266,10 @@ export interface LocalType<
   readonly scope: Scope;
 }
 
-/** A list of instructions, or the branches or blocks of one, of any script. */
+/** A list of instructions, or the branches or blocks of one, of any script. @tier internal */
 export type ScriptBody = readonly ScriptNode[];
 
+/** @tier internal */
 export type ScriptBranches = Readonly<Record<string, ScriptBody>>;
 
 type Shared = Partial<WithGiven>;
@@ -288,7 +290,7 @@ interface Naming extends Selection {
   readonly failover?: true;
 }
 
-/** Any call in a script. */
+/** Any call in a script. @tier internal */
 export type CallingNode = CallNode<
   string,
   Script,
@@ -307,7 +309,7 @@ export type CallingNode = CallNode<
     readonly onTimeout?: "absent";
   };
 
-/** Any instruction of a script. */
+/** Any instruction of a script. @tier internal */
 export type ScriptNode =
   | (WriteNode<string, AnyEvent, never> &
       Timing &
@@ -361,7 +363,7 @@ export type ScriptNode =
   | ReturnNode<string>
   | { readonly instruction: "Return"; readonly label?: never };
 
-/** Any local script: data that the interpreter runs. */
+/** Any local script: data that the interpreter runs. @tier advanced */
 export interface Script {
   readonly protocol: string;
   readonly role: string;
@@ -387,7 +389,7 @@ export interface Script {
   readonly dates?: Readonly<Record<string, StepDate>>;
 }
 
-/** A role's part in a stream. The steps after the loop count as part of it. */
+/** A role's part in a stream. The steps after the loop count as part of it. @tier internal */
 export interface Stream {
   readonly loop: string;
   /** Iterations in a segment. */
@@ -404,13 +406,13 @@ export interface Stream {
   readonly follows?: boolean;
 }
 
-/** The script of one role in one protocol. */
+/** The script of one role in one protocol. @tier internal */
 export interface ScriptIn<Protocol extends string, Role extends string> extends Script {
   readonly protocol: Protocol;
   readonly role: Role;
 }
 
-/** By which steps a role tells the turns of a recursion, whatever shape its own loops have. */
+/** By which steps a role tells the turns of a recursion, whatever shape its own loops have. @tier internal */
 export interface Recursion<Most = AnyAmount> {
   readonly label: string;
   /** Most turns, where the role is told of each; one that is not cannot count them. */
@@ -434,13 +436,13 @@ interface NodeAround<Node> {
   readonly blocks?: Readonly<Record<string, readonly Node[]>>;
 }
 
-/** The lists inside a node: its branches, its steps or its blocks. */
+/** The lists inside a node: its branches, its steps or its blocks. @tier internal */
 export function bodiesIn<Node>(node: NodeAround<Node>): readonly (readonly Node[])[] {
   const { branches = {}, steps = [], blocks = {} } = node;
   return [...Object.values(branches), steps, ...Object.values(blocks)];
 }
 
-/** All nodes of a list, however deep, each before those inside it. */
+/** All nodes of a list, however deep, each before those inside it. @tier internal */
 export function allNodes<Node extends NodeAround<Node>>(body: readonly Node[]): readonly Node[] {
   const all: Node[] = [];
   const add = (node: Node): void => {
@@ -452,7 +454,7 @@ export function allNodes<Node extends NodeAround<Node>>(body: readonly Node[]): 
   return all;
 }
 
-/** The list changed, and then each list inside what it is now. */
+/** The list changed, and then each list inside what it is now. @tier internal */
 export function changedBody(
   body: ScriptBody,
   change: (body: ScriptBody) => ScriptBody,
@@ -475,18 +477,21 @@ export function changedBody(
   });
 }
 
+/** @tier internal */
 export type EventWrite = Extract<ScriptNode, { readonly instruction: "WriteToLedger" }>;
 
+/** @tier internal */
 export function isEventWrite(node: ScriptNode): node is EventWrite {
   return node.instruction === "WriteToLedger";
 }
 
-/** A wait for events, of one device or of several. */
+/** A wait for events, of one device or of several. @tier internal */
 export type EventWait = Extract<
   ScriptNode,
   { readonly instruction: "AwaitEvent" | "AwaitThreshold" }
 >;
 
+/** @tier internal */
 export function isEventWait(node: ScriptNode): node is EventWait {
   return node.instruction === "AwaitEvent" || node.instruction === "AwaitThreshold";
 }

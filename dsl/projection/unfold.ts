@@ -6,7 +6,7 @@ import type { Conflict } from "./conflict.ts";
 import type { ProjectedBody, ProjectedNode } from "./local.ts";
 import { bodiesIn } from "./script.ts";
 
-/** What a role does, or the choice that it cannot follow. */
+/** What a role does, or the choice that it cannot follow. @tier internal */
 export type Projection<Code> =
   | { readonly body: ProjectedBody<Code>; readonly conflict?: never }
   | { readonly body?: never; readonly conflict: Conflict<Code> };

@@ -76,6 +76,7 @@ type NeedsOf<F extends Form> = Needs | (F extends `${string}?` ? "onTimeout" : n
  * The state that expects the plain step `L`, followed by `Tail` and then `End`. `next` is evaluated
  * lazily, so the compiler never compares the whole session type at once. The members of
  * `LabelsByVerb` are written out for speed, since this is the most common state.
+ * @tier internal
  */
 export interface ExpectStep<in out L extends string, in out Tail, in out End> {
   readonly label: L;
@@ -109,6 +110,7 @@ export interface ExpectStep<in out L extends string, in out Tail, in out End> {
 /**
  * The state that expects `L*`, a step of every member of a family. It is written out for speed,
  * like `ExpectStep`.
+ * @tier internal
  */
 export interface ExpectStar<in out L extends string, in out Tail, in out End> {
   readonly label: L;
@@ -142,6 +144,7 @@ export interface ExpectStar<in out L extends string, in out Tail, in out End> {
 /**
  * The general state that expects a step `Label` of form `F`, followed by `Tail` and then `End`.
  * `next` is evaluated lazily, so the compiler never compares the whole session type at once.
+ * @tier internal
  */
 export interface Expect<
   in out Label extends string,
@@ -162,6 +165,7 @@ export interface Expect<
 /**
  * The state that expects a step written in the long form `P`, which also constrains the step's verb
  * and roles.
+ * @tier internal
  */
 export interface ExpectLongForm<
   in out Label extends string,
@@ -201,7 +205,7 @@ export interface ExpectLongForm<
   readonly parts: Nil;
 }
 
-/** The state that expects a choice, a loop or a parallel with the parts `P`. */
+/** The state that expects a choice, a loop or a parallel with the parts `P`. @tier internal */
 export interface ExpectParts<
   in out Label extends string,
   in out F extends Form,
@@ -221,6 +225,7 @@ export interface ExpectParts<
 /**
  * The state at the end of the session type. The compiler prints its `label` if the chain has an
  * extra step.
+ * @tier internal
  */
 export interface Ended extends LabelsByVerb<"no further step: the session type ends here", "end"> {
   readonly next: Ended;
@@ -231,7 +236,7 @@ export interface Ended extends LabelsByVerb<"no further step: the session type e
   readonly parts: Nil;
 }
 
-/** The state at the end of a branch, a block or a loop body. */
+/** The state at the end of a branch, a block or a loop body. @tier internal */
 export interface PartEnded extends LabelsByVerb<
   "no further step: this branch of the session type ends here",
   "end"
@@ -244,7 +249,7 @@ export interface PartEnded extends LabelsByVerb<
   readonly parts: Nil;
 }
 
-/** Any state: the remainder of a session type. */
+/** Any state: the remainder of a session type. @tier internal */
 export interface SessionRest extends LabelsByVerb<string, Form> {
   readonly next: SessionRest;
   readonly by: string;
@@ -254,7 +259,7 @@ export interface SessionRest extends LabelsByVerb<string, Form> {
   readonly parts: unknown;
 }
 
-/** The initial state of the session type `S`, which must be free of syntax errors. */
+/** The initial state of the session type `S`, which must be free of syntax errors. @tier internal */
 export type ParseSession<S extends string> =
   ReadItems<S> extends infer Items
     ? Items extends Plain
@@ -264,13 +269,14 @@ export type ParseSession<S extends string> =
         : RestOf<Forward<Items, Nil>, Ended>
     : never;
 
-/** The error message for the session type `S`, or `never` if it is valid. */
+/** The error message for the session type `S`, or `never` if it is valid. @tier internal */
 export type SessionFault<S extends string> =
   ReadItems<S> extends Misread<infer Sentence> ? Sentence : never;
 
 /**
  * The initial state of the part named `L` among the parts `P`. Unless `By` is `string`, that role
  * must take the first step.
+ * @tier internal
  */
 export type PartRest<P, L, By extends string> =
   P extends Snoc<infer Init, ItemsPart<infer Name, infer Items>>
@@ -313,7 +319,7 @@ type DecidedBy<P extends AnyLongForm, By extends string> = By extends P["by"]
   ? LongFormType<By, P["to"], P["count"], P["roles"]>
   : LongFormType<P["by"], P["to"], P["count"], WrongDecider<By, P["by"]>>;
 
-/** A type-level list with constant-time access to its first element. */
+/** A type-level list with constant-time access to its first element. @tier internal */
 export interface Cons<Head, Tail> {
   readonly head: Head;
   readonly tail: Tail;

@@ -6,6 +6,7 @@
 /**
  * The kinds of item in a session type. `"star"` is a step of every member of a family, and `?`
  * marks an optional step.
+ * @tier internal
  */
 export type Form =
   | "step"
@@ -22,7 +23,7 @@ export type Form =
   | "abort"
   | "end";
 
-/** One step of a session type. `Who` is its `LongFormType`, or `string` if it has no long form. */
+/** One step of a session type. `Who` is its `LongFormType`, or `string` if it has no long form. @tier internal */
 export interface StepItem<Label extends string, F extends Form, Who, Event extends string> {
   readonly step: Label;
   readonly form: F;
@@ -33,6 +34,7 @@ export interface StepItem<Label extends string, F extends Form, Who, Event exten
 /**
  * The contents of a long form's braces: the author, the receiver, the quorum, and a call's role
  * mapping. An unspecified `By` is `string`, and the others are `unknown`.
+ * @tier internal
  */
 export interface LongFormType<By extends string, To, Count, Players> {
   readonly by: By;
@@ -41,22 +43,23 @@ export interface LongFormType<By extends string, To, Count, Players> {
   readonly roles: Players;
 }
 
+/** @tier internal */
 export type AnyLongForm = LongFormType<string, unknown, unknown, unknown>;
 
-/** A choice, loop or parallel. `P` is a `Snoc` list of `ItemsPart`. */
+/** A choice, loop or parallel. `P` is a `Snoc` list of `ItemsPart`. @tier internal */
 export interface CompositeItem<Label extends string, F extends Form, P> {
   readonly composite: Label;
   readonly form: F;
   readonly parts: P;
 }
 
-/** A branch, a block or a loop body, with the label that names it. */
+/** A branch, a block or a loop body, with the label that names it. @tier internal */
 export interface ItemsPart<Label extends string, Items> {
   readonly label: Label;
   readonly items: Items;
 }
 
-/** The `Form` given by a label's suffix: `FormOf<"A*?">` is `"star?"`. */
+/** The `Form` given by a label's suffix: `FormOf<"A*?">` is `"star?"`. @tier internal */
 export type FormOf<W extends string> = W extends `${string}*`
   ? "star"
   : W extends `${string}?`
@@ -65,6 +68,7 @@ export type FormOf<W extends string> = W extends `${string}*`
       : "step?"
     : "step";
 
+/** @tier internal */
 export type WithoutMarks<W extends string> = W extends `${infer L}*`
   ? L
   : W extends `${infer L}?`
@@ -73,8 +77,11 @@ export type WithoutMarks<W extends string> = W extends `${infer L}*`
       : L
     : W;
 
+/** @tier internal */
 export type Blank = " " | "\n" | "\t" | "\r";
 
+/** @tier internal */
 export type Bracket = "{" | "(" | "|" | "→";
 
+/** @tier internal */
 export type Sign = Bracket | "}" | ")" | "." | ",";

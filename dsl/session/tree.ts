@@ -1,6 +1,6 @@
 /** The syntax tree of a session type, as `parseSession` returns it. */
 
-/** One step of a session type, with any roles and event that its long form names. */
+/** One step of a session type, with any roles and event that its long form names. @tier internal */
 export interface SessionStep extends LongForm {
   readonly kind: "step";
   readonly label: string;
@@ -12,7 +12,7 @@ export interface SessionStep extends LongForm {
   readonly event?: string;
 }
 
-/** A branch of a choice or a block of a parallel, named by its first label. */
+/** A branch of a choice or a block of a parallel, named by its first label. @tier internal */
 export interface SessionBranch {
   readonly label: string;
   readonly items: SessionTree;
@@ -24,12 +24,14 @@ interface SessionChoice {
   readonly branches: readonly SessionBranch[];
 }
 
+/** @tier internal */
 export interface SessionRec {
   readonly kind: "rec";
   readonly label: string;
   readonly items: SessionTree;
 }
 
+/** @tier internal */
 export interface SessionAgain {
   readonly kind: "again";
   readonly label: string;
@@ -43,6 +45,7 @@ interface SessionParallel {
   readonly isRace?: true;
 }
 
+/** @tier internal */
 export interface SessionAbort {
   readonly kind: "abort";
   readonly label: "abort";
@@ -50,6 +53,7 @@ export interface SessionAbort {
   readonly role?: string;
 }
 
+/** @tier internal */
 export type SessionItem =
   | SessionStep
   | SessionChoice
@@ -58,7 +62,7 @@ export type SessionItem =
   | SessionParallel
   | SessionAbort;
 
-/** The items of a session type, or of one of its parts, in order. */
+/** The items of a session type, or of one of its parts, in order. @tier internal */
 export type SessionTree = readonly SessionItem[];
 
 /** The contents of the braces in a step's long form, such as `Ask{app → server}`. */

@@ -61,7 +61,7 @@ interface ClientSettings<Who> {
   readonly time?: TimeSource;
 }
 
-/** Options of `connect`. `params` is optional if `Params` admits `undefined`, as in a room. */
+/** Options of `connect`. `params` is optional if `Params` admits `undefined`, as in a room. @tier everyday */
 export type ConnectOptions<Params, Who, Inputs, Actions = unknown> = ClientSettings<Who> &
   Passing<Actions> &
   (object extends (undefined extends Params ? object : Params)
@@ -93,7 +93,7 @@ interface InRoom<Room> {
   readonly room?: Room;
 }
 
-/** A session that `connect` has started. */
+/** A session that `connect` has started. @tier advanced */
 export interface ClientRun<Result> {
   /** The session's result. It resolves once the server has completed its role too. */
   readonly result: Promise<Result>;
@@ -106,7 +106,7 @@ export interface ClientRun<Result> {
   readonly receipt: () => Promise<Receipt>;
 }
 
-/** What `connect` returns: a {@link ClientRun} with its notices, prompts and roster. */
+/** What `connect` returns: a {@link ClientRun} with its notices, prompts and roster. @tier everyday */
 export interface ConnectedRun<
   Result,
   Params = unknown,
@@ -127,6 +127,7 @@ export interface ConnectedRun<
 /**
  * Runs one session against a server that calls `serve`. It never throws: for an invalid option, or a protocol that needs
  * an account, `result` rejects with `InvalidInput`.
+ * @tier everyday
  */
 export function connect<
   Params,

@@ -11,6 +11,7 @@ export type { RunConnection, RunState };
 /**
  * The state of a run of `connect` or of a `Home`. The component renders again when it changes. The hook neither starts
  * nor ends the run, so start it outside of rendering. On a server, and during hydration, a run is `connecting`.
+ * @tier everyday
  */
 export function useRun<Result, Asked = Prompt, Known = Values>(
   run: Run<Result, Asked, Known> | null | undefined,

@@ -42,7 +42,7 @@ interface Outcome<Asked, Result, Failure> {
   readonly error: Failure;
 }
 
-/** What `useRun` returns, beside `isStored` and `isReconnecting`. It narrows on `status`. */
+/** What `useRun` returns, beside `isStored` and `isReconnecting`. It narrows on `status`. @tier everyday */
 export type RunState<Result, Asked = Prompt, Known = Values> =
   | (StateOf<"idle" | "connecting" | "running" | "waiting", Asked, Known> &
       Outcome<undefined, undefined, undefined>)

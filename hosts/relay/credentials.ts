@@ -18,6 +18,7 @@ import type { AccountRow } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
 import { purge } from "./store/messages.ts";
 
+/** @tier advanced */
 export interface RelayCredential {
   readonly name: string;
   readonly revoked: boolean;
@@ -26,6 +27,7 @@ export interface RelayCredential {
   readonly quotaBytes: number;
 }
 
+/** @tier advanced */
 export interface RelayCredentials {
   /**
    * Returns a new token, to be used as the path of the relay's URL. The quota defaults to 1 GB. A revoked name can be

@@ -4,6 +4,7 @@ import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { epochsOf } from "../../runtime/time/durations.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 
+/** @tier everyday */
 export interface RelayServerOptions {
   /** Defaults to 127.0.0.1. */
   readonly host?: string | undefined;

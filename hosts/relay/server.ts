@@ -26,6 +26,7 @@ import { openDatabase } from "./store/open.ts";
 import { initSetting, readSetting } from "./store/settings.ts";
 import { Topics } from "./topics.ts";
 
+/** @tier everyday */
 export interface RelayServer {
   /** The URL for devices. Its path is the default token, or empty if that has been revoked. */
   readonly url: string;
@@ -41,6 +42,7 @@ const REPORT_EVERY_SECONDS = 60;
  *
  * @throws ProtocolError `InvalidInput` for an invalid option or a port or SQLite folder in use, `Storage` if the
  *   database cannot be opened, `Outdated` if a newer release wrote it
+ * @tier everyday
  */
 export async function startRelay(options: RelayServerOptions = {}): Promise<RelayServer> {
   const {

@@ -76,6 +76,7 @@ const STORE_SECONDS = 20;
  *
  * @throws ProtocolError `InvalidInput` for an invalid option, or a protocol that needs an account; `Storage` for a
  *   folder that cannot be used
+ * @tier everyday
  */
 export function serve<
   Params,

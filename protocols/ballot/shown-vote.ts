@@ -15,7 +15,7 @@ import { bytes, list, record } from "../../runtime/schema.ts";
 import { votesAt } from "./places.ts";
 import type { Row } from "./places.ts";
 
-/** A device's inputs to a session that votes on a lock or counter. */
+/** A device's inputs to a session that votes on a lock or counter. @tier everyday */
 export interface VotingDevice {
   /**
    * The device's `AccountKeeper`. Use the same instance in all sessions, because competing requests
@@ -27,6 +27,7 @@ export interface VotingDevice {
 /**
  * A copy of a signed vote event, sent in the session so that receivers need not wait for
  * replication. Empty if the voter abstains.
+ * @tier advanced
  */
 export interface ShownVote {
   readonly vote: Uint8Array;
@@ -62,6 +63,7 @@ export function countsFor(
 /**
  * A quorum certificate: the signed votes that granted a lock or counter value, from which any
  * receiver can verify the decision.
+ * @tier advanced
  */
 export interface ShownVotes {
   readonly votes: readonly Uint8Array[];

@@ -12,6 +12,7 @@ import { isForCounter, isVotedFor } from "./checks.ts";
 import { countParams } from "./context.ts";
 import * as events from "./events.ts";
 
+/** @tier everyday */
 export const count = choreography("count", {
   roles: { counter: one, voter: many },
   session: `

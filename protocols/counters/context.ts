@@ -6,7 +6,7 @@ import type { VotingDevice } from "../ballot/shown-vote.ts";
 import { integer, optional, record, text } from "../../runtime/schema.ts";
 import type { ProposeCount } from "./events.ts";
 
-/** The public parameters of a session that reserves counter values. */
+/** The public parameters of a session that reserves counter values. @tier advanced */
 export interface CountParams {
   /** The counter's id, in hex. */
   readonly relationship: string;
@@ -23,6 +23,7 @@ export interface CountParams {
 
 const most = integer({ min: 1, max: 2 ** 20 });
 
+/** @tier everyday */
 export const countParams = record<CountParams>({
   relationship: text({ matches: /^[0-9a-f]{1,64}$/ }),
   range: optional(record({ size: most, epochs: most })),
@@ -39,7 +40,7 @@ export type CountContext = ActionContext<
 
 export type Proposed = CountContext & { readonly Propose: ProposeCount };
 
-/** Consecutive counter values that are reserved for one device. */
+/** Consecutive counter values that are reserved for one device. @tier everyday */
 export interface CountedValues {
   /** The first value. */
   readonly first: number;

@@ -15,20 +15,21 @@ export interface ProposeCount {
   readonly expires: number;
 }
 
+/** @tier advanced */
 export const ProposeCount = event(
   "ProposeCount",
   record<ProposeCount>({ first: count, expires: count }),
   "device",
 );
 
-/** A voter sends a copy of its vote. */
+/** A voter sends a copy of its vote. @tier advanced */
 export const ShowCount = event("ShowCount", shownVote, "device");
 
-/** The requester announces that it has the values, and attaches the deciding votes. */
+/** The requester announces that it has the values, and attaches the deciding votes. @tier advanced */
 export const TakeCount = event("TakeCount", shownVotes, "device");
 
-/** The requester will propose later values, because the vote was split or another device won. */
+/** The requester will propose later values, because the vote was split or another device won. @tier advanced */
 export const RetryCount = event("RetryCount", nothing, "device");
 
-/** A device aborts the session. */
+/** A device aborts the session. @tier advanced */
 export const AbortCount = event("AbortCount", abortPayload, "device");

@@ -8,8 +8,8 @@ export { countParams } from "./context.ts";
 export type { CountParams, CountedValues } from "./context.ts";
 export * from "./events.ts";
 
-/** The local scripts of counting on, by role. */
+/** The local scripts of counting on, by role. @tier advanced */
 export const countScripts = Object.freeze({ counter, voter });
 
-/** The generated protocol of the choreography `count`, which a device starts or joins. */
+/** The generated protocol of the choreography `count`, which a device starts or joins. @tier advanced */
 export const countProtocol: typeof generatedCount = generatedCount;

@@ -19,6 +19,7 @@ import {
   RevealDkdPoint,
 } from "./events.ts";
 
+/** @tier advanced */
 export const dkd = choreography("dkd", {
   roles: { coordinator: one, participant: many },
   session: "Initiate . Describe . Commit*? . Approve{participant} . Reveal* . Aggregate . Finalize",

@@ -9,10 +9,11 @@ import type { Asking } from "../approval.ts";
 /**
  * Identifies the key to derive. It is sealed to the participating devices, and is not among the session's public
  * parameters.
+ * @tier everyday
  */
 export type DkdRequest = Pick<DescribeDkdSession, "application" | "context">;
 
-/** A request to help derive a key, as passed to `policy.derive`. */
+/** A request to help derive a key, as passed to `policy.derive`. @tier advanced */
 export interface Derivation extends DkdRequest {
   /** Id of the device that asks. */
   readonly coordinator: string;
@@ -24,7 +25,7 @@ export interface Derivation extends DkdRequest {
   readonly epoch: number;
 }
 
-/** A device's private inputs to a key derivation. */
+/** A device's private inputs to a key derivation. @tier advanced */
 export interface DkdDevice {
   readonly key: KeyShare;
   /**
@@ -36,7 +37,7 @@ export interface DkdDevice {
   readonly request?: DkdRequest;
 }
 
-/** The derived key. It never reaches the ledger. */
+/** The derived key. It never reaches the ledger. @tier everyday */
 export interface DerivedKey {
   /** Ed25519 secret key, 32 bytes. */
   readonly secretKey: Uint8Array;

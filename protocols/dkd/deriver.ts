@@ -22,6 +22,7 @@ import type { AboutKey, KeyShare } from "../shared-key.ts";
 import type { DerivedKey, DkdDevice, DkdRequest } from "./context.ts";
 import { dkd } from "./generated/dkd.protocol.ts";
 
+/** @tier advanced */
 export interface DeriverOptions {
   readonly agent: DeviceAgent;
   /** Decides whether this device helps with another device's derivation. */
@@ -60,6 +61,7 @@ interface JoinedSession {
   readonly result: Promise<DerivedKey>;
 }
 
+/** @tier advanced */
 export class Deriver {
   readonly #options: DeriverOptions;
   /** The derivation sessions that are still running. */

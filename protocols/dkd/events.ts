@@ -5,7 +5,7 @@
 import { event } from "../../dsl/index.ts";
 import { abortPayload, bytes, list, record, text } from "../../runtime/schema.ts";
 
-/** The PRF input, blinded by a device that is to learn the key. */
+/** The PRF input, blinded by a device that is to learn the key. @tier advanced */
 export interface BlindedInput {
   /** A label by which the author finds the evaluations of its input. */
   readonly name: Uint8Array;
@@ -20,7 +20,7 @@ const blindedInput = record<BlindedInput>({
   proof: bytes(64),
 });
 
-/** Opens the session, with the coordinator's own input. */
+/** Opens the session, with the coordinator's own input. @tier advanced */
 export const InitiateDkdSession = event("InitiateDkdSession", blindedInput, "device");
 export type InitiateDkdSession = BlindedInput;
 
@@ -34,13 +34,14 @@ export interface DescribeDkdSession {
   readonly mask: Uint8Array;
 }
 
+/** @tier advanced */
 export const DescribeDkdSession = event(
   "DescribeDkdSession",
   record<DescribeDkdSession>({ application: text(), context: text(), mask: bytes(32) }),
   "device",
 );
 
-/** Commits a participant to the input that it wants to have evaluated. */
+/** Commits a participant to the input that it wants to have evaluated. @tier advanced */
 export const RecordDkdCommitment = event("RecordDkdCommitment", blindedInput, "device");
 export type RecordDkdCommitment = BlindedInput;
 
@@ -55,6 +56,7 @@ export interface RevealDkdPoint {
   readonly proof: Uint8Array;
 }
 
+/** @tier advanced */
 export const RevealDkdPoint = event(
   "RevealDkdPoint",
   record<RevealDkdPoint>({
@@ -74,11 +76,12 @@ export interface FinalizeDkdSession {
   readonly checkValue: Uint8Array;
 }
 
+/** @tier advanced */
 export const FinalizeDkdSession = event(
   "FinalizeDkdSession",
   record<FinalizeDkdSession>({ checkValue: bytes(32) }),
   "device",
 );
 
-/** A device aborts the session. */
+/** A device aborts the session. @tier advanced */
 export const AbortDkdSession = event("AbortDkdSession", abortPayload, "device");

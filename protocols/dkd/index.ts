@@ -9,8 +9,8 @@ export { Deriver } from "./deriver.ts";
 export type { DeriverOptions } from "./deriver.ts";
 export * from "./events.ts";
 
-/** The local scripts of DKD, by role. */
+/** The local scripts of DKD, by role. @tier advanced */
 export const dkdScripts = Object.freeze({ coordinator, participant });
 
-/** The generated protocol of the choreography `dkd`, which a device starts or joins. */
+/** The generated protocol of the choreography `dkd`, which a device starts or joins. @tier advanced */
 export const dkdProtocol: typeof generatedDkd = generatedDkd;

@@ -10,6 +10,7 @@ import { genesisParams } from "./context.ts";
 import type { GenesisDevice } from "./context.ts";
 import { AbortGenesis, CommitGenesis, ConfirmGenesis, DealGenesis } from "./events.ts";
 
+/** @tier advanced */
 export const genesis = choreography("genesis", {
   roles: { member: many },
   session: "Commit* . Deal* . Share . Confirm* . Verify{everyone}",

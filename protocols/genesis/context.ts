@@ -7,6 +7,7 @@ import type { KeyShare } from "../shared-key.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 import type { CommitGenesis, ConfirmGenesis, DealGenesis } from "./events.ts";
 
+/** @tier advanced */
 export interface GenesisParams {
   /**
    * The key's name, such as `dkd` or `sig`. Each of an account's keys is generated in its own
@@ -28,6 +29,7 @@ export const genesisParams = record<GenesisParams>({
   threshold: integer({ min: 1, max: 64 }),
 });
 
+/** @tier advanced */
 export interface GenesisDevice {
   /** Hex id of the account that will own the key. */
   readonly account: string;

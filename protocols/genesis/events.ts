@@ -16,6 +16,7 @@ export interface CommitGenesis {
   readonly keys: readonly Uint8Array[];
 }
 
+/** @tier advanced */
 export const CommitGenesis = event(
   "CommitGenesis",
   record<CommitGenesis>({ commitment: bytes(32), keys: dealingKeys }),
@@ -28,6 +29,7 @@ export interface DealGenesis extends Dealing {
   readonly proof: Uint8Array;
 }
 
+/** @tier advanced */
 export const DealGenesis = event(
   "DealGenesis",
   record<DealGenesis>({ coefficients: elements, shares: sealedShares, proof: bytes(64) }),
@@ -43,11 +45,12 @@ export interface ConfirmGenesis {
   readonly complaints: readonly Complaint[];
 }
 
+/** @tier advanced */
 export const ConfirmGenesis = event(
   "ConfirmGenesis",
   record<ConfirmGenesis>({ packageHash: bytes(32), complaints }),
   "device",
 );
 
-/** A device aborts the session. */
+/** A device aborts the session. @tier advanced */
 export const AbortGenesis = event("AbortGenesis", abortPayload, "device");

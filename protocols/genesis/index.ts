@@ -6,8 +6,8 @@ export { genesis } from "./choreography.ts";
 export type { GenesisDevice, GenesisParams } from "./context.ts";
 export * from "./events.ts";
 
-/** The local scripts of genesis, by role. */
+/** The local scripts of genesis, by role. @tier advanced */
 export const genesisScripts = Object.freeze({ member });
 
-/** The generated protocol of the choreography `genesis`, which a device starts or joins. */
+/** The generated protocol of the choreography `genesis`, which a device starts or joins. @tier advanced */
 export const genesisProtocol: typeof generatedGenesis = generatedGenesis;

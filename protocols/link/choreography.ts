@@ -11,6 +11,7 @@ import { describesPeer, usesShare } from "./checks.ts";
 import type { LinkDevice } from "./context.ts";
 import { AbortLink, AskForLink, DescribeLink, EvaluateLink, ShowLink } from "./events.ts";
 
+/** @tier advanced */
 export const link = choreography("link", {
   roles: { coordinator: one, participant: many },
   session: "Ask . Describe . Approve{participant} . Evaluate* . Join{coordinator} . Show",

@@ -13,6 +13,7 @@ import type { Link } from "./secret.ts";
 /**
  * The coordinator's private request to link with another account. Only the account's devices learn
  * who the peer is.
+ * @tier advanced
  */
 export interface LinkRequest {
   /** The secret that `drawEphemeral` returned for this account's own offer. */
@@ -24,7 +25,7 @@ export interface LinkRequest {
   readonly save: (link: Link) => Awaitable<void>;
 }
 
-/** A request to help link with another account, as passed to `policy.link`. */
+/** A request to help link with another account, as passed to `policy.link`. @tier advanced */
 export interface Linking {
   /** Hex id of the other account. */
   readonly peer: string;
@@ -40,7 +41,7 @@ export interface Linking {
   readonly epoch: number;
 }
 
-/** A device's private inputs to a link session. */
+/** A device's private inputs to a link session. @tier advanced */
 export interface LinkDevice {
   /** This device's share of the account's `link` key. */
   readonly key: KeyShare;

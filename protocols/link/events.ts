@@ -17,6 +17,7 @@ export interface AskForLink {
   readonly proof: Uint8Array;
 }
 
+/** @tier advanced */
 export const AskForLink = event(
   "AskForLink",
   record<AskForLink>({ element: bytes(32), proof: bytes(64) }),
@@ -32,6 +33,7 @@ export interface DescribeLink {
   readonly mask: Uint8Array;
 }
 
+/** @tier advanced */
 export const DescribeLink = event(
   "DescribeLink",
   record<DescribeLink>({ offer: signedOffer, groupKey: bytes(32), mask: bytes(32) }),
@@ -44,6 +46,7 @@ export interface EvaluateLink {
   readonly proof: Uint8Array;
 }
 
+/** @tier advanced */
 export const EvaluateLink = event(
   "EvaluateLink",
   record<EvaluateLink>({ element: bytes(32), proof: bytes(64) }),
@@ -58,7 +61,8 @@ export interface ShowLink {
   readonly confirmation: Uint8Array;
 }
 
+/** @tier advanced */
 export const ShowLink = event("ShowLink", record<ShowLink>({ confirmation: bytes(16) }), "device");
 
-/** A device aborts the session. */
+/** A device aborts the session. @tier advanced */
 export const AbortLink = event("AbortLink", abortPayload, "device");

@@ -10,8 +10,8 @@ export { drawEphemeral, encodeOffer, linkStatement, readOffer, sideOf } from "./
 export type { LinkOffer, LinkSide, SignedOffer } from "./offer.ts";
 export type { Link } from "./secret.ts";
 
-/** The local scripts of linking, by role. */
+/** The local scripts of linking, by role. @tier advanced */
 export const linkScripts = Object.freeze({ coordinator, participant });
 
-/** The generated protocol of the choreography `link`, which a device starts or joins. */
+/** The generated protocol of the choreography `link`, which a device starts or joins. @tier advanced */
 export const linkProtocol: typeof generatedLink = generatedLink;

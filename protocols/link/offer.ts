@@ -13,7 +13,7 @@ import type { PublicPackage } from "../shared-key.ts";
 import type { Statement } from "../signing/statement.ts";
 import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
 
-/** One account's public keys for a link. */
+/** One account's public keys for a link. @tier advanced */
 export interface LinkSide {
   /** Hex id of the account. */
   readonly account: string;
@@ -23,11 +23,13 @@ export interface LinkSide {
   readonly ephemeral: Uint8Array;
 }
 
+/** @tier advanced */
 export interface LinkOffer extends LinkSide {
   /** The Unix time in seconds from which the offer is no longer valid. */
   readonly until: number;
 }
 
+/** @tier advanced */
 export interface SignedOffer extends LinkOffer {
   /** The account's group signature of the {@link linkStatement}. */
   readonly signature: Uint8Array;
@@ -45,24 +47,25 @@ export const signedOffer: Schema<SignedOffer> = record<SignedOffer>({
  * Generates the ephemeral secret for one link. Store it, for example in a key store's `erasable`,
  * and erase it once the link is made. The link's secret then cannot be recomputed, even with both
  * accounts' link keys.
+ * @tier advanced
  */
 export function drawEphemeral(random: RandomBytes): Uint8Array {
   return scalars.toBytes(scalarFrom(random(64)));
 }
 
-/** Returns this account's public keys for a link, given its link key and the ephemeral secret. */
+/** Returns this account's public keys for a link, given its link key and the ephemeral secret. @tier advanced */
 export function sideOf(key: PublicPackage, ephemeral: Uint8Array): LinkSide {
   const { account, groupKey } = key;
   const own = times(baseElement, scalars.fromBytes(ephemeral));
   return { account, linkKey: groupKey, ephemeral: own };
 }
 
-/** Returns the statement that an account signs, with `signThreshold`, to offer a link. */
+/** Returns the statement that an account signs, with `signThreshold`, to offer a link. @tier advanced */
 export function linkStatement({ account, linkKey, ephemeral, until }: LinkOffer): Statement {
   return { account, purpose: "link", message: concatBytes(linkKey, ephemeral), until };
 }
 
-/** Encodes an offer for a message or a QR code. It contains no secret. */
+/** Encodes an offer for a message or a QR code. It contains no secret. @tier advanced */
 export function encodeOffer({ signature, ...offer }: SignedOffer): Uint8Array {
   return encode({ ...offer, signature });
 }
@@ -70,6 +73,7 @@ export function encodeOffer({ signature, ...offer }: SignedOffer): Uint8Array {
 /**
  * Decodes an offer. The signature is not checked here: the devices check it in the link session.
  * @throws ProtocolError `NotAdmitted` if the bytes are not an offer
+ * @tier advanced
  */
 export function readOffer(encoded: Uint8Array): SignedOffer {
   const reading = readCbor(encoded, { maxBytes: 1024, maxDepth: 2 });

@@ -3,7 +3,7 @@ import { concatBytes, lengthPrefixed } from "../../runtime/crypto/hash.ts";
 import { hkdf } from "../../runtime/crypto/kdf.ts";
 import type { LinkSide } from "./offer.ts";
 
-/** A secret shared with another account. */
+/** A secret shared with another account. @tier advanced */
 export interface Link {
   /** Hex id of the other account. */
   readonly peer: string;

@@ -12,7 +12,7 @@ import { lockParams } from "./context.ts";
 import type { ReturnParams } from "./context.ts";
 import * as events from "./events.ts";
 
-/** Acquires the lock for `lease` epochs. The requester aborts if none of its `tries` is granted. */
+/** Acquires the lock for `lease` epochs. The requester aborts if none of its `tries` is granted. @tier everyday */
 export const takeLock = choreography("take-lock", {
   roles: { holder: one, voter: many },
   session: `
@@ -83,7 +83,7 @@ export const takeLock = choreography("take-lock", {
   )
   .returns("Held");
 
-/** Releases the lock before its lease expires. */
+/** Releases the lock before its lease expires. @tier everyday */
 export const giveLock = choreography("give-lock", {
   roles: { holder: one, voter: many },
   session: "Release{holder}",

@@ -8,6 +8,7 @@ import type { RequestOperationLock } from "./events.ts";
 
 /**
  * The public parameters of a lock request. Take `quorum` from `ledger.state.constitution.quorum`.
+ * @tier advanced
  */
 export interface LockParams {
   /** The lock's name, which you choose. */
@@ -39,16 +40,18 @@ const terms = {
 
 /**
  * The schema of the lock parameters without the name, for a protocol that fixes the name itself.
+ * @tier advanced
  */
 export const lockTerms = record<Omit<LockParams, "operation" | "majority">>(terms);
 
+/** @tier everyday */
 export const lockParams = record<LockParams>({
   operation: text({ matches: /^[A-Za-z][A-Za-z0-9_-]{0,63}$/ }),
   ...terms,
   majority: optional(boolean()),
 });
 
-/** Identifies the lock to release. The token is in the result of `takeLock`. */
+/** Identifies the lock to release. The token is in the result of `takeLock`. @tier advanced */
 export interface ReturnParams {
   readonly operation: string;
   readonly token: number;
@@ -65,7 +68,7 @@ export type GiveContext = ActionContext<
   Participants<"holder", "voter">
 >;
 
-/** A granted lock: the result of `takeLock` on every device. */
+/** A granted lock: the result of `takeLock` on every device. @tier advanced */
 export interface HeldLock {
   /**
    * The fencing token, higher than all earlier ones. A protected resource should reject a token

@@ -14,20 +14,22 @@ export interface RequestOperationLock {
   readonly from: number;
 }
 
+/** @tier advanced */
 export const lockRequest = record<RequestOperationLock>({
   token,
   from: integer({ min: 0, max: 2 ** 48 - 1 }),
 });
 
+/** @tier advanced */
 export const RequestOperationLock = event("RequestOperationLock", lockRequest, "device");
 
-/** A voter sends a copy of its vote. */
+/** A voter sends a copy of its vote. @tier advanced */
 export const ShowGrant = event("ShowGrant", shownVote, "device");
 
-/** The holder announces that it has the lock, and attaches the deciding votes. */
+/** The holder announces that it has the lock, and attaches the deciding votes. @tier advanced */
 export const HoldOperationLock = event("HoldOperationLock", shownVotes, "device");
 
-/** The holder was not granted the lock, and asks again. */
+/** The holder was not granted the lock, and asks again. @tier advanced */
 export const RetryOperationLock = event("RetryOperationLock", nothing, "device");
 
 /** The holder announces that it has released the lock with this token. */
@@ -35,11 +37,12 @@ export interface ReturnOperationLock {
   readonly token: number;
 }
 
+/** @tier advanced */
 export const ReturnOperationLock = event(
   "ReturnOperationLock",
   record<ReturnOperationLock>({ token }),
   "device",
 );
 
-/** A device aborts the session. */
+/** A device aborts the session. @tier advanced */
 export const AbortLocking = event("AbortLocking", abortPayload, "device");

@@ -11,14 +11,14 @@ export { lockParams, lockTerms } from "./context.ts";
 export type { HeldLock, LockParams, ReturnParams } from "./context.ts";
 export * from "./events.ts";
 
-/** The local scripts of taking the lock, by role. */
+/** The local scripts of taking the lock, by role. @tier advanced */
 export const takeLockScripts = Object.freeze({ holder, voter });
 
-/** The local scripts of giving it back, by role. */
+/** The local scripts of giving it back, by role. @tier advanced */
 export const giveLockScripts = Object.freeze({ holder: giver, voter: listener });
 
-/** The generated protocol of the choreography `giveLock`, which a device starts or joins. */
+/** The generated protocol of the choreography `giveLock`, which a device starts or joins. @tier advanced */
 export const giveLockProtocol: typeof generatedGiveLock = generatedGiveLock;
 
-/** The generated protocol of the choreography `takeLock`, which a device starts or joins. */
+/** The generated protocol of the choreography `takeLock`, which a device starts or joins. @tier advanced */
 export const takeLockProtocol: typeof generatedTakeLock = generatedTakeLock;

@@ -12,6 +12,7 @@ import { recoveryParams } from "./context.ts";
 import type { RecoveryDevice } from "./context.ts";
 import * as events from "./events.ts";
 
+/** @tier advanced */
 export const recovery = choreography("recovery", {
   roles: { sponsor: one, guardian: many, seeker: many, owner: many },
   session: `

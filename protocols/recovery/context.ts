@@ -9,13 +9,14 @@ import type { ResharingDevice, ResharingParams } from "../resharing/index.ts";
 import type { FinalizeResharing } from "../resharing/index.ts";
 import type * as events from "./events.ts";
 
+/** @tier advanced */
 export interface NewDevice {
   readonly device: string;
   readonly signingKey: Uint8Array;
   readonly votingKey: VotingKey;
 }
 
-/** The membership change that a recovery makes. */
+/** The membership change that a recovery makes. @tier advanced */
 export interface AccountRecovery {
   /**
    * The new devices and their voting keys. They are members without a vote until the recovery
@@ -29,6 +30,7 @@ export interface AccountRecovery {
 /**
  * The public parameters of a recovery, as {@link planRecovery} builds them. The key to reshare is
  * the guardians' package.
+ * @tier advanced
  */
 export interface RecoveryParams extends ResharingParams, AccountRecovery {
   /** For how many epochs after the guardians' approval the owner's devices can veto. */
@@ -51,7 +53,7 @@ export const recoveryParams = record<RecoveryParams>({
   vetoes: count,
 });
 
-/** A proposed recovery, as passed to `policy.recovery.isWanted`. */
+/** A proposed recovery, as passed to `policy.recovery.isWanted`. @tier advanced */
 export interface RecoveryRequest {
   /**
    * The `codeOf` the recovered account. A guardian compares it by phone with the owner, who reads it from the new
@@ -74,6 +76,7 @@ export interface RecoveryRequest {
 /**
  * A device's private inputs to a recovery. A guardian passes its share of the guardians' package as
  * `key`, and a new device receives its share through `save`.
+ * @tier advanced
  */
 export interface RecoveryDevice extends ResharingDevice {
   readonly ledger: Ledger;

@@ -5,6 +5,7 @@ import { abortPayload, boolean, bytes, nothing, record } from "../../runtime/sch
 /**
  * The sponsor asks the other guardians to recover the account. The details are in the session's
  * parameters, which the session id binds, so it cannot equivocate.
+ * @tier advanced
  */
 export const InitiateRecovery = event("InitiateRecovery", nothing, "device");
 
@@ -13,8 +14,10 @@ export interface GuardianApproval {
   readonly approves: boolean;
 }
 
+/** @tier advanced */
 export const approval = record<GuardianApproval>({ approves: boolean() });
 
+/** @tier advanced */
 export const GuardianApproval = event("GuardianApproval", approval, "device");
 
 /**
@@ -24,6 +27,7 @@ export interface CompleteRecovery {
   readonly packageHash: Uint8Array;
 }
 
+/** @tier advanced */
 export const CompleteRecovery = event(
   "CompleteRecovery",
   record<CompleteRecovery>({ packageHash: bytes(32) }),
@@ -33,5 +37,6 @@ export const CompleteRecovery = event(
 /**
  * A device aborts the session. From one of the owner's devices, this is a veto until the cooldown
  * ends.
+ * @tier advanced
  */
 export const AbortRecovery = event("AbortRecovery", abortPayload, "device");

@@ -19,8 +19,8 @@ export { planRecovery } from "./plan.ts";
 export type { RecoveryPlan } from "./plan.ts";
 export { recoveryRequest } from "./request.ts";
 
-/** The local scripts of recovery, by role. */
+/** The local scripts of recovery, by role. @tier advanced */
 export const recoveryScripts = Object.freeze({ sponsor, guardian, seeker, owner });
 
-/** The generated protocol of the choreography `recovery`, which a device starts or joins. */
+/** The generated protocol of the choreography `recovery`, which a device starts or joins. @tier advanced */
 export const recoveryProtocol: typeof generatedRecovery = generatedRecovery;

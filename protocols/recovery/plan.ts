@@ -10,6 +10,7 @@ import type { PublicPackage } from "../shared-key.ts";
 import { rosterError, termsOf } from "./account.ts";
 import type { RecoveryParams } from "./context.ts";
 
+/** @tier advanced */
 export interface RecoveryPlan {
   readonly ledger: Ledger;
   /** The guardians' package of the key. */
@@ -29,6 +30,7 @@ export interface RecoveryPlan {
 /**
  * Returns the parameters and participants with which the sponsoring guardian starts a recovery.
  * @throws ProtocolError `InvalidInput` for a new device that does not belong to the account yet
+ * @tier advanced
  */
 export function planRecovery(
   sponsor: string,

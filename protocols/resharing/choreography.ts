@@ -21,6 +21,7 @@ import { protectedParams, resharingParams } from "./context.ts";
 import type { ResharingDevice } from "./context.ts";
 import * as events from "./events.ts";
 
+/** @tier advanced */
 export const resharing = choreography("resharing", {
   roles: { proposer: one, dealer: many, member: many },
   session: `
@@ -78,6 +79,7 @@ export const resharing = choreography("resharing", {
 /**
  * Resharing under the account's `resharing` lock, which is released once the account has adopted
  * the new package. The lock's fencing token prevents a stale proposer from changing the key.
+ * @tier advanced
  */
 export const protectedResharing = choreography("protected-resharing", {
   roles: { proposer: one, dealer: many, member: many, voter: many },

@@ -14,13 +14,14 @@ import type { Asking } from "../approval.ts";
 /**
  * The public parameters of a resharing: the key's current package, and its new threshold. The
  * dealers are current holders, of which the current threshold is enough.
+ * @tier advanced
  */
 export interface ResharingParams extends AboutKey {
   /** The number of new shares that will be needed to use the key. */
   readonly nextThreshold: number;
 }
 
-/** The parameters of a resharing that runs under the account's lock. */
+/** The parameters of a resharing that runs under the account's lock. @tier advanced */
 export interface ProtectedParams {
   readonly key: ResharingParams;
   readonly lock: Omit<LockParams, "operation">;
@@ -40,7 +41,7 @@ export const resharingParams = record<ResharingParams>({
 
 export const protectedParams = record<ProtectedParams>({ key: resharingParams, lock: lockTerms });
 
-/** The proposed holders and threshold of a key, for a device to approve before it deals. */
+/** The proposed holders and threshold of a key, for a device to approve before it deals. @tier advanced */
 export interface Resharing {
   /** The key's name, such as `dkd` or `sig`. */
   readonly keyset: string;
@@ -52,6 +53,7 @@ export interface Resharing {
   readonly proposer: string;
 }
 
+/** @tier advanced */
 export interface ResharingDevice {
   /** Hex id of the account that owns the key. */
   readonly account: string;

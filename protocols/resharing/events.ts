@@ -27,6 +27,7 @@ export const proposeResharing = record<ProposeResharing>({
   commitments: elements,
 });
 
+/** @tier advanced */
 export const ProposeResharing = event("ProposeResharing", proposeResharing, "device");
 
 /** A new member's public encryption keys for this session, one per dealer. */
@@ -34,6 +35,7 @@ export interface JoinResharing {
   readonly keys: readonly Uint8Array[];
 }
 
+/** @tier advanced */
 export const JoinResharing = event(
   "JoinResharing",
   record<JoinResharing>({ keys: dealingKeys }),
@@ -48,6 +50,7 @@ export const distributeSubShare = record<DistributeSubShare>({
   shares: sealedShares,
 });
 
+/** @tier advanced */
 export const DistributeSubShare = event("DistributeSubShare", distributeSubShare, "device");
 
 /**
@@ -64,6 +67,7 @@ export const acknowledgeSubShares = record<AcknowledgeSubShares>({
   complaints,
 });
 
+/** @tier advanced */
 export const AcknowledgeSubShares = event("AcknowledgeSubShares", acknowledgeSubShares, "device");
 
 /**
@@ -74,6 +78,7 @@ export interface FinalizeResharing {
   readonly packageHash: Uint8Array;
 }
 
+/** @tier advanced */
 export const FinalizeResharing = event(
   "FinalizeResharing",
   record<FinalizeResharing>({ packageHash: bytes(32) }),
@@ -85,8 +90,10 @@ export interface BeginResharing {
   readonly token: number;
 }
 
+/** @tier advanced */
 export const beginResharing = record<BeginResharing>({ token: integer({ min: 1 }) });
 
+/** @tier advanced */
 export const BeginResharing = event("BeginResharing", beginResharing, "device");
 
 /** The proposer announces that the account has adopted the new package. */
@@ -95,11 +102,12 @@ export interface CompleteResharing extends FinalizeResharing {
   readonly token: number;
 }
 
+/** @tier advanced */
 export const CompleteResharing = event(
   "CompleteResharing",
   record<CompleteResharing>({ packageHash: bytes(32), token: integer({ min: 1 }) }),
   "device",
 );
 
-/** A device aborts the session. The old shares stay valid. */
+/** A device aborts the session. The old shares stay valid. @tier advanced */
 export const AbortResharing = event("AbortResharing", abortPayload, "device");

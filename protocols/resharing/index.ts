@@ -19,12 +19,12 @@ export {
   beginResharing,
 } from "./events.ts";
 
-/** The local scripts of resharing, by role. */
+/** The local scripts of resharing, by role. @tier advanced */
 export const resharingScripts = Object.freeze({ proposer, dealer, member });
 
-/** The generated protocol of the choreography `protectedResharing`, which a device starts or joins. */
+/** The generated protocol of the choreography `protectedResharing`, which a device starts or joins. @tier advanced */
 export const protectedResharingProtocol: typeof generatedProtectedResharing =
   generatedProtectedResharing;
 
-/** The generated protocol of the choreography `resharing`, which a device starts or joins. */
+/** The generated protocol of the choreography `resharing`, which a device starts or joins. @tier advanced */
 export const resharingProtocol: typeof generatedResharing = generatedResharing;

@@ -9,6 +9,7 @@ import { isNamed } from "./checks.ts";
 import type { RewrapDevice, RewrapParams } from "./context.ts";
 import { AbortRewrap, HandKeys, KeepKeys, NameKey } from "./events.ts";
 
+/** @tier advanced */
 export const rewrap = choreography("rewrap", {
   roles: { keeper: one, member: many },
   session: "Name . Hand . Keep*?",

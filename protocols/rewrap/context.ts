@@ -5,11 +5,13 @@ import type { Participants } from "../../dsl/model/role.ts";
 import type { HandKeys, NameKey } from "./events.ts";
 import type { Keyring } from "./keyring.ts";
 
+/** @tier advanced */
 export interface RewrapParams {
   /** Hex hash of the current constitution. */
   readonly constitution: string;
 }
 
+/** @tier advanced */
 export interface RewrapDevice {
   /** The device's keyring. Use one instance for all sessions of a process. */
   readonly ring: Keyring;

@@ -8,6 +8,7 @@ export interface NameKey {
   readonly name: Uint8Array;
 }
 
+/** @tier advanced */
 export const NameKey = event("NameKey", record<NameKey>({ name: bytes(16) }), "device");
 
 /** The current and earlier data keys, encrypted to one device. */
@@ -16,14 +17,15 @@ export interface HandKeys {
   readonly earlier: readonly Uint8Array[];
 }
 
+/** @tier advanced */
 export const HandKeys = event(
   "HandKeys",
   record<HandKeys>({ present: bytes(32), earlier: list(bytes(32), { max: MAX_EARLIER }) }),
   "device",
 );
 
-/** A member confirms that it has stored the keys durably. */
+/** A member confirms that it has stored the keys durably. @tier advanced */
 export const KeepKeys = event("KeepKeys", nothing, "device");
 
-/** A device aborts the session. */
+/** A device aborts the session. @tier advanced */
 export const AbortRewrap = event("AbortRewrap", abortPayload, "device");

@@ -10,8 +10,8 @@ export { Keyring } from "./keyring.ts";
 export type { NamedSecret } from "./keyring.ts";
 export type { MemberKeys } from "./member-keys.ts";
 
-/** The local scripts of rewrapping, by role. */
+/** The local scripts of rewrapping, by role. @tier advanced */
 export const rewrapScripts = Object.freeze({ keeper, member });
 
-/** The generated protocol of the choreography `rewrap`, which a device starts or joins. */
+/** The generated protocol of the choreography `rewrap`, which a device starts or joins. @tier advanced */
 export const rewrapProtocol: typeof generatedRewrap = generatedRewrap;

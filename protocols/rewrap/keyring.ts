@@ -17,6 +17,7 @@ import type { MemberKeys } from "./member-keys.ts";
 /**
  * A secret to encrypt, and a name that is bound to the ciphertext, such as the id of the account
  * that it is shared with.
+ * @tier advanced
  */
 export interface NamedSecret {
   readonly name: string;
@@ -35,6 +36,7 @@ const damaged = {
   todo: "Delete member-keys from the store, and run rewrap with another device",
 };
 
+/** @tier advanced */
 export class Keyring {
   readonly #store: Pick<ErasableSecrets, "load" | "save">;
   /** Serialises writes, so that concurrent sessions do not overwrite each other's keys. */

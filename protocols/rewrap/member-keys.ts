@@ -9,6 +9,7 @@ import type { Schema } from "../../runtime/schema.ts";
 /**
  * The current and earlier data keys, all secret. A device always receives the earlier keys too, so
  * nothing is re-encrypted when it joins.
+ * @tier advanced
  */
 export interface MemberKeys {
   /** Hex hash of the constitution that the current key belongs to. */

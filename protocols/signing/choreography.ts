@@ -17,6 +17,7 @@ import {
 import type { SigningDevice, SigningParams } from "./context.ts";
 import * as events from "./events.ts";
 
+/** @tier advanced */
 export const signing = choreography("signing", {
   roles: { coordinator: one, signer: many },
   session: `

@@ -10,19 +10,20 @@ import type { UnsealedStatement } from "./sealed-statement.ts";
 import type { Statement } from "./statement.ts";
 import type { Asking } from "../approval.ts";
 
-/** The slot and content of an event that the coordinator asks the group to sign. */
+/** The slot and content of an event that the coordinator asks the group to sign. @tier advanced */
 export type EventAsked = Omit<GroupEvent, "account" | "author">;
 
 /**
  * The public parameters of a signing session. The session id binds them, so every device has the
  * same.
+ * @tier advanced
  */
 export type SigningParams = AboutKey & {
   /** The maximum number of attempts. Each failed attempt excludes at least one signer. */
   readonly attempts: number;
 } & (Omit<Statement, "account"> | { readonly event: EventAsked });
 
-/** A request to help sign a statement, as passed to `policy.sign`. */
+/** A request to help sign a statement, as passed to `policy.sign`. @tier advanced */
 export interface StatementAsked extends Statement {
   /** The group's Ed25519 key. */
   readonly groupKey: Uint8Array;
@@ -30,7 +31,7 @@ export interface StatementAsked extends Statement {
   readonly coordinator: string;
 }
 
-/** A device's private inputs to a signing session. */
+/** A device's private inputs to a signing session. @tier advanced */
 export interface SigningDevice {
   readonly key: KeyShare;
   /** The device's nonce vault. Use one instance for all sessions of a process. */

@@ -46,6 +46,7 @@ const MAX_AGREED_SLOTS = 1000;
  */
 const AVOID_EPOCHS = 100;
 
+/** @tier advanced */
 export interface CountersigningOptions {
   /** Returns this device's share of the account's current `sig` key. */
   readonly key: () => Awaitable<KeyShare | undefined>;
@@ -65,6 +66,7 @@ export interface CountersigningOptions {
 /**
  * Lets a device sign group events for its account: `new DeviceAgent({ …, group: countersigning({ …
  * }) })`.
+ * @tier advanced
  */
 export function countersigning(options: CountersigningOptions): (agent: DeviceAgent) => Group {
   return (agent) => {

@@ -9,6 +9,7 @@ export interface CommitNonces {
   readonly commitment: Uint8Array;
 }
 
+/** @tier advanced */
 export const CommitNonces = event(
   "CommitNonces",
   record<CommitNonces>({ commitment: bytes(64) }),
@@ -20,6 +21,7 @@ export interface PinSigners {
   readonly signers: readonly { device: string; commitment: Uint8Array }[];
 }
 
+/** @tier advanced */
 export const PinSigners = event(
   "PinSigners",
   record<PinSigners>({
@@ -33,6 +35,7 @@ export interface ShareSignature {
   readonly share: Uint8Array;
 }
 
+/** @tier advanced */
 export const ShareSignature = event(
   "ShareSignature",
   record<ShareSignature>({
@@ -48,10 +51,12 @@ export interface FinalizeSignature {
   readonly signature: Uint8Array;
 }
 
+/** @tier advanced */
 export const finalizeSignature: Schema<FinalizeSignature> = record<FinalizeSignature>({
   signature: bytes(64),
 });
 
+/** @tier advanced */
 export const FinalizeSignature = event("FinalizeSignature", finalizeSignature, "device");
 
 /** The coordinator starts another attempt. `without` lists all signers excluded so far. */
@@ -59,11 +64,13 @@ export interface RetrySigning {
   readonly without: readonly string[];
 }
 
+/** @tier advanced */
 export const retrySigning: Schema<RetrySigning> = record<RetrySigning>({
   without: list(deviceId, { max: 64 }),
 });
 
+/** @tier advanced */
 export const RetrySigning = event("RetrySigning", retrySigning, "device");
 
-/** A device aborts the session. */
+/** A device aborts the session. @tier advanced */
 export const AbortSigning = event("AbortSigning", abortPayload, "device");

@@ -13,7 +13,7 @@ import { frostCommit } from "../../runtime/crypto/frost.ts";
 import type { FrostSecret } from "../../runtime/crypto/frost-keys.ts";
 import { equalBytes, toHex } from "../../runtime/crypto/hash.ts";
 
-/** A durable record of spent nonces. */
+/** A durable record of spent nonces. @tier advanced */
 export interface BurnMarks {
   /**
    * Sets a mark, and stores it durably before it returns.
@@ -22,6 +22,7 @@ export interface BurnMarks {
   readonly burn: (mark: string) => Awaitable<boolean>;
 }
 
+/** @tier advanced */
 export interface NonceVaultOptions {
   readonly marks: BurnMarks;
   /** A source of fresh randomness. It must never be a reproducible stream. */
@@ -35,6 +36,7 @@ interface UnspentNonces {
   readonly commitment: Uint8Array;
 }
 
+/** @tier advanced */
 export class NonceVault {
   readonly #options: NonceVaultOptions;
   /**
@@ -94,6 +96,7 @@ export class NonceVault {
 
 /**
  * Returns in-memory marks, which are lost on a restart. For tests, and for devices without a disk.
+ * @tier advanced
  */
 export function memoryMarks(): BurnMarks {
   const burnt = new Set<string>();

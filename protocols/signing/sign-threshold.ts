@@ -21,9 +21,10 @@ import { signingPackage } from "./signing-package.ts";
 import type { NonceVault } from "./nonce-vault.ts";
 import type { Statement } from "./statement.ts";
 
-/** The local scripts of signing, by role. */
+/** The local scripts of signing, by role. @tier advanced */
 export const signingScripts = Object.freeze({ coordinator, signer });
 
+/** @tier advanced */
 export interface SigningSpec extends Omit<Statement, "account"> {
   readonly roster: AccountRoster;
   /** The key to sign with. */
@@ -43,6 +44,7 @@ export interface SigningSpec extends Omit<Statement, "account"> {
  * values.
  * @throws ProtocolError `InvalidInput` for a key with threshold 1, which needs {@link signByOne};
  * and the errors of `openSession`
+ * @tier advanced
  */
 export function signingSession(spec: SigningSpec): Session {
   const { roster, nonce, signers, purpose, message, until, key, pace } = spec;
@@ -63,6 +65,7 @@ export function signingSession(spec: SigningSpec): Session {
 
 /**
  * Signs bytes locally with a key of threshold 1. To sign a statement, pass its `statementBytes`.
+ * @tier advanced
  */
 export function signByOne(bytes: Uint8Array, key: KeyShare, random: RandomBytes): Uint8Array {
   return signAlone(key.secret, signingPackage(key.publicPackage).groupKey, bytes, random);
@@ -71,6 +74,7 @@ export function signByOne(bytes: Uint8Array, key: KeyShare, random: RandomBytes)
 /**
  * Returns the maximum number of signing attempts, given that each failed attempt excludes at least
  * one signer.
+ * @tier advanced
  */
 export function attemptsOf({ threshold }: PublicPackage, signers: readonly string[]): number {
   return Math.max(1, signers.length - threshold + 1);
@@ -84,6 +88,7 @@ export function attemptsOf({ threshold }: PublicPackage, signers: readonly strin
  * @throws ProtocolError `InvalidInput` if this device has no role in the session, and the errors of
  * `runScript`
  * @returns the group's Ed25519 signature, for `verifyStatement`
+ * @tier advanced
  */
 export async function signThreshold(
   agent: DeviceAgent,

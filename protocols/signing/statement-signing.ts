@@ -18,4 +18,5 @@ const params: Schema<StatementParams> = record<StatementParams>({
   until: integer({ min: 0 }),
 });
 
+/** @tier advanced */
 export const statementSigning = Object.freeze({ ...signing, params });

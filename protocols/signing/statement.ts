@@ -5,7 +5,7 @@
 import { lengthPrefixed } from "../../runtime/crypto/hash.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
 
-/** A message that an account signs, bound to a purpose and an expiry. */
+/** A message that an account signs, bound to a purpose and an expiry. @tier everyday */
 export interface Statement {
   /** Hex id of the account that signs. */
   readonly account: string;
@@ -17,7 +17,7 @@ export interface Statement {
   readonly until: number;
 }
 
-/** Checks an Ed25519 signature. */
+/** Checks an Ed25519 signature. @tier advanced */
 export type VerifyEd25519 = (
   publicKey: Uint8Array,
   message: Uint8Array,
@@ -27,6 +27,7 @@ export type VerifyEd25519 = (
 /**
  * Returns the bytes that are signed: the label `aura/statement/v1`, the account, the purpose, the
  * message and the expiry in decimal digits, each prefixed by its length as four big-endian bytes.
+ * @tier advanced
  */
 export function statementBytes({ account, purpose, message, until }: Statement): Uint8Array {
   return lengthPrefixed("aura/statement/v1", account, purpose, message, String(until));
@@ -38,6 +39,7 @@ export function statementBytes({ account, purpose, message, until }: Statement):
  * @param publicKey the group's Ed25519 key
  * @param now Unix time, in seconds
  * @param verify an Ed25519 verifier; defaults to this package's own
+ * @tier everyday
  */
 export function verifyStatement(
   statement: Statement,

@@ -7,7 +7,7 @@ import { getOrMake } from "../get-or-make.ts";
 import { firstConstitution } from "./constitution.ts";
 import type { Constitution, FormerMember, Member } from "./constitution.ts";
 
-/** Who belongs to an account: what a device has to be told before it can follow what comes of it. */
+/** Who belongs to an account: what a device has to be told before it can follow what comes of it. @tier advanced */
 export interface AccountRoster {
   /** Hex id: the hash of the account's first constitution. */
   readonly account: string;
@@ -22,6 +22,7 @@ export interface AccountRoster {
  *
  * @param members in any order; the id of the account is a hash of them and their keys
  * @throws ProtocolError `InvalidInput` for members that are malformed, or share an id or a key
+ * @tier advanced
  */
 export function accountRoster(members: readonly Member[]): AccountRoster {
   const constitution = firstConstitution(members);

@@ -11,7 +11,7 @@ import type { DeviceMember } from "../event/device.ts";
 import { encode } from "../value/cbor.ts";
 import { MAX_FORMER, misshapen } from "./constitution-schema.ts";
 
-/** Whoever helps to get the account back when its devices are lost. It votes on nothing. */
+/** Whoever helps to get the account back when its devices are lost. It votes on nothing. @tier advanced */
 export interface GuardianMember {
   readonly id: string;
   readonly kind: "guardian";
@@ -19,11 +19,12 @@ export interface GuardianMember {
   readonly signingKey: Uint8Array;
 }
 
+/** @tier advanced */
 export type Member = DeviceMember | GuardianMember;
 
 type Voter = DeviceMember & { readonly votingKey: VotingKey };
 
-/** Who belonged to the account once. */
+/** Who belonged to the account once. @tier advanced */
 export interface FormerMember {
   readonly id: string;
   readonly kind: Member["kind"];
@@ -32,7 +33,7 @@ export interface FormerMember {
   readonly last: readonly string[];
 }
 
-/** A key that devices of the account share. */
+/** A key that devices of the account share. @tier advanced */
 export interface GroupKey {
   /** What the key is for, for example `dkd`. */
   readonly keyset: string;
@@ -57,7 +58,7 @@ export interface ConstitutionDocument {
   readonly keys: readonly GroupKey[];
 }
 
-/** An account's membership configuration: its members, their public keys and the group keys. */
+/** An account's membership configuration: its members, their public keys and the group keys. @tier advanced */
 export interface Constitution extends ConstitutionDocument {
   /** The hash that identifies it, in hex. */
   readonly hash: string;
@@ -150,7 +151,7 @@ export function isPublicKey(key: Uint8Array): boolean {
   }
 }
 
-/** What the next constitution is to say otherwise than this one. */
+/** What the next constitution is to say otherwise than this one. @tier advanced */
 export interface ConstitutionChange {
   /**
    * New members, and devices that had no vote and get one. A device that lost its voting key comes back under another

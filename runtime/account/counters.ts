@@ -19,6 +19,7 @@ interface Reservation {
   readonly event: string;
 }
 
+/** @tier advanced */
 export interface Counter {
   /** The highest value that is given out; 0 at first. */
   readonly value: number;
@@ -66,7 +67,7 @@ function give(counter: Counter, { reservation }: Claim): Counter {
   });
 }
 
-/** Whether the device may use the value in the epoch. Of the latest reservations only. */
+/** Whether the device may use the value in the epoch. Of the latest reservations only. @tier advanced */
 export function isReserved(
   { latest }: Counter,
   { device, value }: { readonly device: string; readonly value: number },

@@ -96,6 +96,7 @@ interface AccountPayloads {
 }
 
 export type AccountEventName = keyof AccountPayloads;
+/** @tier advanced */
 export type AccountPayload<Name extends AccountEventName> = AccountPayloads[Name];
 
 /** Its own type: the declarations of this module name no schema of a library. */

@@ -7,6 +7,7 @@ import type { AccountFact, AccountPayload } from "./events.ts";
 import { OrderedFold } from "./ordered-fold.ts";
 import type { Ordered } from "./ordered-fold.ts";
 
+/** @tier advanced */
 export interface OperationLock {
   /** Fencing token: whoever guards a resource refuses a lower one than it has seen (Kleppmann, 2016). */
   readonly token: number;
@@ -74,7 +75,7 @@ export class LockBook {
   }
 }
 
-/** Whether the lock is held in the epoch. */
+/** Whether the lock is held in the epoch. @tier advanced */
 export function isHeld(lock: OperationLock | undefined, epoch: number): boolean {
   return lock !== undefined && !lock.isReleased && lock.from <= epoch && epoch < lock.until;
 }

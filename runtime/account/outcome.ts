@@ -18,6 +18,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { abortedStep, blamesOf, completedStep, plainBlames } from "../event/record.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 
+/** @tier advanced */
 export type SessionOutcome =
   /** `by` are the devices whose records say so; `blamed`, whom they blame. */
   | {
@@ -40,6 +41,7 @@ const given = v.object({ reason: v.string() });
  * The outcome of a session, from its events in any order.
  *
  * @param isValid whether a record counts
+ * @tier advanced
  */
 export function sessionOutcome(
   events: readonly SignedEvent[],

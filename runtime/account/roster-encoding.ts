@@ -12,7 +12,7 @@ const plain = v.strictObject({
   earlier: v.array(constitutionDocument),
 });
 
-/** As bytes, for a file, a code to scan, or a message. Nothing of it is secret. */
+/** As bytes, for a file, a code to scan, or a message. Nothing of it is secret. @tier advanced */
 export function encodeRoster({ constitution, earlier }: AccountRoster): Uint8Array {
   return encode({
     constitution: plainConstitution(constitution),
@@ -24,6 +24,7 @@ export function encodeRoster({ constitution, earlier }: AccountRoster): Uint8Arr
  * What {@link encodeRoster} gave. Whoever takes it over trusts whom it came from: let people compare the `codeOf`.
  *
  * @throws ProtocolError `NotAdmitted` for other bytes
+ * @tier advanced
  */
 export function readRoster(bytes: Uint8Array): AccountRoster {
   const reading = readCbor(bytes, { maxBytes: 1 << 28, maxDepth: 8 });

@@ -28,6 +28,7 @@ export function isOver({ status }: Pick<SessionState, "status">): boolean {
   return status === "Completed" || status === "Aborted" || status === "TimedOut";
 }
 
+/** @tier advanced */
 export interface SessionState {
   /** Hex id. */
   readonly id: string;

@@ -21,7 +21,7 @@ import { SessionBook, type SessionState } from "./sessions.ts";
 import { stateHash } from "./state-hash.ts";
 import { successorIn } from "./successor.ts";
 
-/** The ledger's record of a presence ticket: a short-lived bearer token of one device. */
+/** The ledger's record of a presence ticket: a short-lived bearer token of one device. @tier advanced */
 export interface PresenceTicket {
   /** Id of the device that issued it. */
   readonly device: string;
@@ -41,7 +41,7 @@ interface Ticket extends Ordered {
   readonly ticket: PresenceTicket;
 }
 
-/** The state as its readers see it. */
+/** The state as its readers see it. @tier advanced */
 export interface AccountView {
   /** Who belongs to the account now, and which keys its devices share. */
   readonly constitution: Constitution;

@@ -12,7 +12,7 @@ import { type LedgerConformanceOptions, LawTrial } from "./trial.ts";
 
 export type { LedgerConformanceOptions };
 
-/** A law of ledgers, put to one implementation. */
+/** A law of ledgers, put to one implementation. @tier advanced */
 export interface ConformanceCase {
   readonly name: string;
   /** @throws ProtocolError `InvalidInput` where the ledger breaks the law: what was asked, and the seed */
@@ -23,6 +23,7 @@ export interface ConformanceCase {
  * The laws of ledgers, each a case to run alone. A case opens ledgers of its own, and signs with keys
  * of its own.
  *
+ * @tier advanced
  * @example
  * ```ts run
  * import { MemoryLedger } from "aura-choreography/runtime";

@@ -8,6 +8,7 @@ import type { AccountRoster } from "../account/authority.ts";
 import { ROSTER } from "./cast.ts";
 import { type Random, randomOf } from "./random.ts";
 
+/** @tier advanced */
 export interface LedgerConformanceOptions {
   /** A new and empty ledger of the account of this roster. */
   readonly open: (roster: AccountRoster) => Ledger | Promise<Ledger>;

@@ -20,6 +20,7 @@ import { isAscii, writeAscii } from "../ascii.ts";
 /** In constant time. */
 export const equalBytes: (a: Uint8Array, b: Uint8Array) => boolean = nobleEqual;
 
+/** @tier advanced */
 export const toHex: (bytes: Uint8Array) => string = bytesToHex;
 
 export const concatBytes: (...parts: Uint8Array[]) => Uint8Array = nobleConcat;

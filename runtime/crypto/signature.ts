@@ -71,6 +71,7 @@ export function nativeSignatures(): SignatureScheme | undefined {
   });
 }
 
+/** @tier advanced */
 export interface SignatureKeyPair {
   /** 32 bytes: an encoded point (RFC 8032, section 5.1.5). */
   readonly publicKey: Uint8Array;

@@ -5,7 +5,7 @@ import type { RandomBytes } from "../../dsl/model/action.ts";
 /** `getRandomValues` refuses more at once (W3C Web Cryptography API, section 10.1.1). */
 const MAX_REQUEST_BYTES = 65_536;
 
-/** Random bytes of the operating system. */
+/** Random bytes of the operating system. @tier advanced */
 export const systemEntropy: RandomBytes = (length) => {
   const bytes = new Uint8Array(length);
   for (let start = 0; start < length; start += MAX_REQUEST_BYTES) {

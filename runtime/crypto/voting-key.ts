@@ -11,7 +11,7 @@ import { inclusionProof, isIncluded, merkleRoot } from "./merkle.ts";
 import { signatures } from "./signature.ts";
 import { CERTIFICATE, DEPTH, MAX_RENEWALS, MAX_TREE_PATH } from "./voting-path.ts";
 
-/** What the account says of a device's voting key. */
+/** What the account says of a device's voting key. @tier advanced */
 export interface VotingKey {
   /** 32 bytes. */
   readonly root: Uint8Array;

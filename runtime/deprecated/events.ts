@@ -15,6 +15,7 @@ import { factEvent } from "../membership/propose.ts";
  * The 32 bytes that an event's author signs.
  *
  * @deprecated Use `factEvent` or `voteEvent`, which sign.
+ * @tier internal
  */
 export function signedMessage(body: EventBody): Uint8Array {
   return labelled("aura/event/signature/v1", encode(withSortedParents(body)));
@@ -25,6 +26,7 @@ export function signedMessage(body: EventBody): Uint8Array {
  *
  * @deprecated Use `factEvent` or `voteEvent`.
  * @throws ProtocolError `InvalidInput` for a body that no replica would read
+ * @tier internal
  */
 export function sealEvent(body: EventBody, signature: Uint8Array): SignedEvent {
   const reading = readEvent(encode({ ...withSortedParents(body), signature }), EVENT_LIMITS);
@@ -42,6 +44,7 @@ export function sealEvent(body: EventBody, signature: Uint8Array): SignedEvent {
  *
  * @deprecated Use `ledger.append(factEvent(…).bytes)`.
  * @throws ProtocolError `InvalidInput` for a wrong payload, or a type that one device cannot sign
+ * @tier internal
  */
 export function writeFact<Name extends AccountEventName>(
   ledger: Ledger,

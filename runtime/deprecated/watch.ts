@@ -4,7 +4,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { type EventFilter, matches } from "../ledger/filter.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 
-/** @deprecated Use `ledger.events` and `ledger.subscribe`. */
+/** @deprecated Use `ledger.events` and `ledger.subscribe`. @tier internal */
 export interface Watcher {
   /** Distinct authors with a matching event and no equivocation in its slot. */
   readonly count: number;
@@ -31,6 +31,7 @@ export interface Watcher {
  * event once, and the cost of a new event grows neither with the log nor with other watchers.
  *
  * @deprecated Use `ledger.events` and `ledger.subscribe`.
+ * @tier internal
  */
 export function watch(ledger: Ledger, filter: EventFilter): Watcher {
   return new LedgerWatcher(ledger, filter);

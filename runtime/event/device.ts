@@ -7,6 +7,7 @@ import { memorySecrets } from "./erasable.ts";
 import type { ErasableSecrets } from "./erasable.ts";
 import type { VotingKey } from "../crypto/voting-key.ts";
 
+/** @tier advanced */
 export interface Device {
   /** Device id, as in the roster. */
   readonly id: string;
@@ -16,12 +17,12 @@ export interface Device {
   readonly random: RandomBytes;
 }
 
-/** What a device keeps for good: 32 secret bytes. No interface: a key store takes them as they are. */
+/** What a device keeps for good: 32 secret bytes. No interface: a key store takes them as they are. @tier advanced */
 export type DeviceSecrets = {
   readonly signing: Uint8Array;
 };
 
-/** Draws the secrets of a new device. */
+/** Draws the secrets of a new device. @tier advanced */
 export function drawDeviceSecrets(random: RandomBytes): DeviceSecrets {
   return { signing: random(32) };
 }
@@ -31,6 +32,7 @@ export function drawDeviceSecrets(random: RandomBytes): DeviceSecrets {
  *
  * @param erasable where it keeps what it draws for a session, the `erasable` of a `KeyStore` for example. In memory
  *   where not given: a device that restarts then gives up the sessions that it was in
+ * @tier advanced
  */
 export function deviceOf(
   id: string,
@@ -46,7 +48,7 @@ export function deviceOf(
   });
 }
 
-/** A device that belongs to the account. */
+/** A device that belongs to the account. @tier advanced */
 export interface DeviceMember {
   readonly id: string;
   readonly kind: "device";
@@ -56,7 +58,7 @@ export interface DeviceMember {
   readonly votingKey?: VotingKey;
 }
 
-/** What the account's roster says of a device. */
+/** What the account's roster says of a device. @tier advanced */
 export function publicSide({ id, signing }: Device): DeviceMember {
   return { id, kind: "device", signingKey: signing.publicKey };
 }

@@ -51,6 +51,7 @@ export interface EventBody {
   readonly authorization: EventAuthorization;
 }
 
+/** @tier advanced */
 export interface SignedEvent extends EventBody {
   /** Hex SHA-256 of `bytes`: the event's identity. */
   readonly hash: string;
@@ -191,7 +192,7 @@ function canonical(body: EventBody): EventBody {
   return body.parents.length < 2 ? body : { ...body, parents: [...new Set(body.parents)].sort() };
 }
 
-/** The signature, cut out of the event's bytes: 64 bytes, over a hash of {@link unsignedBytes}. */
+/** The signature, cut out of the event's bytes: 64 bytes, over a hash of {@link unsignedBytes}. @tier advanced */
 export function signatureOf(event: SignedEvent): Uint8Array {
   const end = signatureEnd(event);
   return event.bytes.slice(end - SIGNATURE_BYTES, end);

@@ -6,7 +6,7 @@ import type { Schema } from "../schema.ts";
 import { readCbor } from "../value/cbor.ts";
 import { refuseNewer } from "../format.ts";
 
-/** Where they are kept. What was saved outlasts a crash; what was erased is gone for good. */
+/** Where they are kept. What was saved outlasts a crash; what was erased is gone for good. @tier advanced */
 export interface ErasableSecrets {
   load(name: string): Awaitable<Uint8Array | undefined>;
   save(name: string, secret: Uint8Array): Awaitable<void>;

@@ -14,13 +14,13 @@ import { validatePayload } from "./record.ts";
 import type { Validation } from "./record.ts";
 import type { Parser } from "../value/parse.ts";
 
-/** An event as the group signs it: `payload` is what its author says. */
+/** An event as the group signs it: `payload` is what its author says. @tier advanced */
 export type GroupEvent = Pick<
   SignedEvent,
   "account" | "session" | "step" | "iteration" | "author" | "type" | "payload"
 >;
 
-/** What stands on the ledger: what the author says, and the group's signature. */
+/** What stands on the ledger: what the author says, and the group's signature. @tier advanced */
 export interface GroupSigned {
   readonly says: unknown;
   readonly group: Uint8Array;

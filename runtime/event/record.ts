@@ -15,7 +15,7 @@ import { fromWire } from "../value/wire.ts";
 const text = v.pipe(v.string(), v.maxLength(200));
 const blame = v.strictObject({ device: text, reason: text, evidence: v.array(text) });
 
-/** A role ran its script to the end. */
+/** A role ran its script to the end. @tier advanced */
 export const SessionCompleted = event(
   "SessionCompleted",
   v.strictObject({ role: text, blamed: v.pipe(v.array(blame), v.maxLength(64)) }),
@@ -54,7 +54,7 @@ export const SessionConfirmed = event("SessionConfirmed", confirmedShape, "devic
 /** What a session is: whoever has the record can check the session's id against it. */
 export const SessionOpened = event("SessionOpened", originShape, "device");
 
-/** All wait until an epoch; a choreography may write it at any of its steps. */
+/** All wait until an epoch; a choreography may write it at any of its steps. @tier advanced */
 export const StartCooldown = event(
   "StartCooldown",
   v.strictObject({ until: v.pipe(v.number(), v.safeInteger(), v.minValue(0)) }),

@@ -21,6 +21,7 @@ export function rolesPlayedBy(participants: Participants, device: string): reado
   return Object.keys(participants).filter((role) => membersOf(participants, role).includes(device));
 }
 
+/** @tier advanced */
 export interface Session {
   /** Hex. Equal on two devices only if everything below is. */
   readonly id: string;
@@ -67,7 +68,7 @@ export function castOf(
   );
 }
 
-/** Canonical bytes of what makes a session this one. */
+/** Canonical bytes of what makes a session this one. @tier advanced */
 export interface SessionOrigin {
   readonly kind: "opened" | "called";
   readonly bytes: Uint8Array;

@@ -7,13 +7,13 @@ import type { RaceNode, Script, ScriptBody } from "../../dsl/projection/script.t
 import type { Retry } from "../../dsl/model/retry.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 
-/** The values that a role knows, by label. */
+/** The values that a role knows, by label. @tier advanced */
 export type Facts = Readonly<Record<string, unknown>>;
 
-/** An action of the author's, of any step; the context gives it what it declared. */
+/** An action of the author's, of any step; the context gives it what it declared. @tier advanced */
 export type Action = (context: never) => unknown;
 
-/** Calls a function of the author's. */
+/** Calls a function of the author's. @tier advanced */
 export function callAuthor<Answer>(
   action: (...given: never) => Answer,
   ...given: unknown[]
@@ -22,7 +22,7 @@ export function callAuthor<Answer>(
   return action(...(given as never));
 }
 
-/** One turn of a recursion, as it is written. */
+/** One turn of a recursion, as it is written. @tier advanced */
 export interface Turn {
   readonly loop: string;
   /** Counts from 0. */
@@ -35,17 +35,17 @@ export interface Turn {
   readonly last?: Facts;
 }
 
-/** What a role knows when it comes to a step; the author's functions are given it. */
+/** What a role knows when it comes to a step; the author's functions are given it. @tier advanced */
 export interface Knowledge {
   readonly facts: Facts;
   /** The turns of the recursions around the step, the outermost first. */
   readonly turns: readonly Turn[];
 }
 
-/** How often a role has performed each step: by `write`, `wait` or `call`, and the label. */
+/** How often a role has performed each step: by `write`, `wait` or `call`, and the label. @tier advanced */
 export type Performed = Readonly<Record<string, number>>;
 
-/** Which event a wait is for, and what the role knows when it comes to the wait. */
+/** Which event a wait is for, and what the role knows when it comes to the wait. @tier advanced */
 export interface Wanted extends Knowledge {
   readonly label: string;
   /** How often this role has waited at this label before. */
@@ -66,7 +66,7 @@ export interface Wanted extends Knowledge {
   readonly performed: Performed;
 }
 
-/** A collect, in the turn of which a pin names the events that count. */
+/** A collect, in the turn of which a pin names the events that count. @tier advanced */
 export interface Pinnable {
   readonly collect: Wanted;
   /** A pin of fewer contributions breaks a rule. */
@@ -75,14 +75,14 @@ export interface Pinnable {
   readonly quorum: number;
 }
 
-/** The event that a branch begins with. */
+/** The event that a branch begins with. @tier advanced */
 export interface FirstEvent {
   readonly branch: string;
   readonly step: string;
   readonly iteration: number;
 }
 
-/** One way on of an external choice. */
+/** One way on of an external choice. @tier advanced */
 export interface Alternative {
   readonly branch: string;
   readonly wanted: Wanted;
@@ -90,10 +90,13 @@ export interface Alternative {
   readonly later: ReadonlySet<string>;
 }
 
-/** Epochs, by the names in a script's `dates`. */
+/** Epochs, by the names in a script's `dates`. @tier advanced */
 export type DatesByName = Readonly<Record<string, number>>;
 
-/** How long a wait lasts. Dates are computed on demand, because a monitor follows a script without the values that they read. */
+/**
+ * How long a wait lasts. Dates are computed on demand, because a monitor follows a script without the values that they read.
+ * @tier advanced
+ */
 export interface WaitTimes {
   /** Epochs from now. `Infinity` for an interrupt. */
   readonly within: number;
@@ -120,7 +123,7 @@ interface AwaitThreshold extends Absence {
   readonly count: number;
 }
 
-/** A step that can be over before this device has written its own part of it. */
+/** A step that can be over before this device has written its own part of it. @tier advanced */
 export interface OpenStep extends Pick<FirstEvent, "step" | "iteration">, WaitTimes {
   /** The collect that it is a part of; none where others wait for this device alone. */
   readonly wait?: AwaitThreshold;
@@ -128,20 +131,20 @@ export interface OpenStep extends Pick<FirstEvent, "step" | "iteration">, WaitTi
   readonly later: readonly Pick<FirstEvent, "step" | "iteration">[];
 }
 
-/** So many of a family end the session by giving up while others sleep. */
+/** So many of a family end the session by giving up while others sleep. @tier advanced */
 export interface Veto {
   readonly by: string;
   readonly atLeast: number;
 }
 
-/** One run of a race. */
+/** One run of a race. @tier advanced */
 export interface RaceRun {
   readonly node: RaceNode;
   /** The wait for the arbiter's record of the winner. */
   readonly wanted: Wanted;
 }
 
-/** One request of a script. The first is the interpreter's own; most others touch the world. */
+/** One request of a script. The first is the interpreter's own; most others touch the world. @tier advanced */
 export type Instruction =
   /** Run one of the author's functions. */
   | (Knowledge & {
@@ -269,7 +272,7 @@ export type Instruction =
   /** The script gave up. */
   | { readonly kind: "Abort"; readonly error: ProtocolError };
 
-/** What the interpreter must know of a session to run a script of it. */
+/** What the interpreter must know of a session to run a script of it. @tier advanced */
 export interface ScriptSession {
   /** The device that runs the script: which of a family it is. */
   readonly self?: string;
@@ -279,7 +282,7 @@ export interface ScriptSession {
   readonly epochMs?: number;
 }
 
-/** A list of nodes under way: those of the script, or of a branch, a loop or a block in it. */
+/** A list of nodes under way: those of the script, or of a branch, a loop or a block in it. @tier advanced */
 export interface StackFrame {
   readonly body: ScriptBody;
   /** The current node. While an inner frame runs, it is the node that the inner one belongs to. */
@@ -288,6 +291,7 @@ export interface StackFrame {
   readonly loop?: string;
 }
 
+/** @tier advanced */
 export interface InterpreterState {
   readonly script: Script;
   readonly session: ScriptSession;
@@ -313,13 +317,13 @@ export interface InterpreterState {
   readonly pending: Instruction | undefined;
 }
 
-/** A state that waits for the answer to its pending instruction. */
+/** A state that waits for the answer to its pending instruction. @tier advanced */
 export interface Step {
   readonly state: InterpreterState;
   readonly instruction: Instruction;
 }
 
-/** Where a session of the ledger stands, for this device's next event in it. */
+/** Where a session of the ledger stands, for this device's next event in it. @tier advanced */
 export interface LedgerState {
   readonly epoch: number;
   /** Nonce of this device's next event in the session. */
@@ -328,7 +332,7 @@ export interface LedgerState {
   readonly heads: readonly string[];
 }
 
-/** The answer to an instruction. */
+/** The answer to an instruction. @tier advanced */
 export type InstructionResult =
   /** To `Compute`. */
   | { readonly kind: "Computed"; readonly value: unknown }
@@ -360,5 +364,5 @@ export type InstructionResult =
   /** To any instruction; the only answer to `AwaitAbort`. */
   | { readonly kind: "Failed"; readonly error: ProtocolError };
 
-/** The instructions that a script ends with. */
+/** The instructions that a script ends with. @tier advanced */
 export type Ending = Extract<Instruction, { readonly kind: "Return" | "Abort" | "EndOfBlock" }>;

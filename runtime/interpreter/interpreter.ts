@@ -30,7 +30,7 @@ import type { Arrival } from "./turns.ts";
 import { delaysOf } from "./amount.ts";
 import { runOf, withoutLosers } from "./race.ts";
 
-/** Starts `script`: its first instruction. */
+/** Starts `script`: its first instruction. @tier advanced */
 export function start(given: Script, session: ScriptSession): Step {
   const script = fromFormat0(given);
   const nothing = Object.freeze({});
@@ -47,6 +47,7 @@ type Draft = { -readonly [Field in keyof InterpreterState]: InterpreterState[Fie
  *
  * @throws ProtocolError `InvalidState` if the script has ended or the answer is not to its
  *   instruction: a driver's mistake, never a peer's
+ * @tier advanced
  */
 export function proceed(state: InterpreterState, result: InstructionResult): Step {
   return answer({ ...state }, result);
@@ -82,7 +83,7 @@ function answer(state: Draft, result: InstructionResult): Step {
   return goOn(learn(state, node, result));
 }
 
-/** The answer that each kind of instruction takes, beside `Failed`. */
+/** The answer that each kind of instruction takes, beside `Failed`. @tier internal */
 export const answers = Object.freeze({
   Compute: "Computed",
   WriteToLedger: "Written",
@@ -370,6 +371,7 @@ function isOwn(node: ScriptNode): boolean {
   return node.toEach !== undefined || node.within === undefined;
 }
 
+/** @tier internal */
 export function isEnding(instruction: Instruction): instruction is Ending {
   const { kind } = instruction;
   return kind === "Return" || kind === "Abort" || kind === "EndOfBlock";

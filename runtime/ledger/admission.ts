@@ -15,7 +15,7 @@ import type { QuarantineReason } from "./quarantine.ts";
 import { envelopeRefusal, memberRefusal, stepRefusal, unsigned } from "./refusals.ts";
 import { successorIn } from "../account/successor.ts";
 
-/** What became of bytes that were offered to the ledger. */
+/** What became of bytes that were offered to the ledger. @tier advanced */
 export type Admission =
   | { readonly status: "admitted"; readonly event: SignedEvent }
   /** The ledger has the event already. */

@@ -7,7 +7,7 @@ import type { SessionIndex } from "./session-index.ts";
 import { type ClosedSession, eventOfLeaf, keptOf, leafOf, rootOf } from "./snapshot.ts";
 import { unknown } from "./author-chains.ts";
 
-/** A session that the account has closed, and of which this replica holds other events than it says. */
+/** A session that the account has closed, and of which this replica holds other events than it says. @tier advanced */
 export interface UnclosedSession {
   /** Hex id. */
   readonly session: string;

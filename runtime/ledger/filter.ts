@@ -7,6 +7,7 @@ import type { EventBody, SignedEvent } from "../event/envelope.ts";
 /**
  * A condition on events, as plain data. Every key that is given must hold, so that `{}` matches all.
  *
+ * @tier advanced
  * @example
  * ```ts
  * import type { Predicate } from "aura-choreography/runtime";
@@ -39,7 +40,7 @@ export interface Predicate {
   readonly not?: Predicate;
 }
 
-/** The events of one session for which every key that is given holds. */
+/** The events of one session for which every key that is given holds. @tier advanced */
 export interface EventFilter extends Predicate {
   /** Hex id of the session. Causal order, in which events are given, is that of a session. */
   readonly session: string;

@@ -14,6 +14,7 @@ import type { SessionState } from "../account/sessions.ts";
 /**
  * State is a function of the set of admitted events: two ledgers that hold the same set answer every
  * question alike, whatever the order of arrival.
+ * @tier advanced
  */
 export interface Ledger {
   /** Hex id of the account. */

@@ -37,6 +37,7 @@ export interface WriteGuard {
   readonly onReceive: (event: SignedEvent) => void;
 }
 
+/** @tier advanced */
 export class MemoryLedger implements Ledger {
   /** @internal */
   guard: WriteGuard | undefined;

@@ -188,7 +188,7 @@ function byAuthorAndNonce(a: Fork, b: Fork): number {
   return a.nonce - b.nonce;
 }
 
-/** Two signed events with one nonce: the author ran from two states. */
+/** Two signed events with one nonce: the author ran from two states. @tier advanced */
 export interface Fork {
   readonly author: string;
   readonly nonce: number;

@@ -14,7 +14,7 @@ import type { Constitution } from "../account/constitution.ts";
 import { voteFault } from "./admission.ts";
 import type { Ledger } from "./ledger.ts";
 
-/** What is left of a session whose events may be dropped. */
+/** What is left of a session whose events may be dropped. @tier advanced */
 export interface ClosedSession {
   /** Hex id. */
   readonly session: string;
@@ -50,6 +50,7 @@ export interface ClosedProof {
  * Devices that hold the same events say the same, and sign no other.
  *
  * @param before an epoch
+ * @tier advanced
  */
 export function snapshotOf(ledger: Ledger, before: number): AccountPayload<"CommitSnapshot"> {
   const closed = ledger.state
@@ -104,7 +105,7 @@ function isLater(a: SignedEvent, b: SignedEvent): boolean {
   return a.nonce > b.nonce || (a.nonce === b.nonce && a.hash < b.hash);
 }
 
-/** Proves that the event was in the closed session; nothing where it was not. */
+/** Proves that the event was in the closed session; nothing where it was not. @tier advanced */
 export function closedProof(closed: ClosedSession, event: SignedEvent): ClosedProof | undefined {
   const index = closed.leaves.indexOf(leafOf(event));
   if (index < 0) return undefined;
@@ -118,6 +119,7 @@ export function closedProof(closed: ClosedSession, event: SignedEvent): ClosedPr
  *
  * @param votes events of the account, of type `CommitSnapshot`
  * @param constitution the one under which they voted
+ * @tier advanced
  */
 export function verifiesClosed(
   { event, session, inclusion }: ClosedProof,

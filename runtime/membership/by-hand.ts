@@ -13,6 +13,7 @@ import type { Ledger } from "../ledger/ledger.ts";
  *
  * @param ledger says where the account stands, and the last events of who leaves
  * @throws ProtocolError `InvalidInput` for a change that cannot be
+ * @tier advanced
  */
 export function changedByHand(
   ledger: Pick<Ledger, "ends"> & { readonly state: Pick<Ledger["state"], "roster"> },
@@ -23,7 +24,7 @@ export function changedByHand(
   return withEarlier(roster, constitution);
 }
 
-/** Takes back the last change, as one that was made by hand and came to nothing. */
+/** Takes back the last change, as one that was made by hand and came to nothing. @tier advanced */
 export function changedBack({ account, earlier }: AccountRoster): AccountRoster | undefined {
   const constitution = earlier.at(-1);
   return constitution && Object.freeze({ account, constitution, earlier: earlier.slice(0, -1) });
@@ -40,12 +41,13 @@ export function withEarlier(
 /**
  * Twenty digits that people compare on both screens before a device takes the roster over: too many to try for. They are
  * of the account and where it stands, which decides all that comes after; what a device was told of the past can differ.
+ * @tier advanced
  */
 export function codeOf({ account, constitution }: AccountRoster): string {
   return digitsOf(labelled("aura/roster/code/v2", account, constitution.hash));
 }
 
-/** Twenty digits of a member's key. A new device shows its own, and whoever is asked to take it in compares them. */
+/** Twenty digits of a member's key. A new device shows its own, and whoever is asked to take it in compares them. @tier everyday */
 export function keyFingerprint({ signingKey }: Pick<Member, "signingKey">): string {
   return digitsOf(labelled("aura/member/fingerprint/v1", signingKey));
 }

@@ -9,7 +9,7 @@ import type { Ledger } from "../ledger/ledger.ts";
 import { voteEvent } from "./propose.ts";
 import { FORMAT_SESSION } from "../format.ts";
 
-/** What a quorum decides on without a question to people. */
+/** What a quorum decides on without a question to people. @tier advanced */
 export type Motion = Extract<
   AccountFact,
   {

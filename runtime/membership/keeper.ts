@@ -37,6 +37,7 @@ import { requireSuccessorSupport } from "../compat/format1/limits.ts";
 import { anySignal } from "../time/signals.ts";
 import { waitUntil } from "../time/wait-until.ts";
 
+/** @tier advanced */
 export interface KeeperOptions {
   /** With a voting key; see `makeMember`. */
   readonly device: Device;
@@ -70,6 +71,7 @@ export interface ChangeOptions {
 /** Of one device's proposals for what comes next, so many are shown to the holder: nobody reads thousands. */
 const QUESTIONS = 64;
 
+/** @tier advanced */
 export class AccountKeeper {
   readonly #options: KeeperOptions;
   readonly #memory: VotingMemory;

@@ -11,7 +11,7 @@ import { nextSaying } from "./deliberation.ts";
 import type { Saying } from "./deliberation.ts";
 import { successorIn } from "../account/successor.ts";
 
-/** A proposed change of members or keys, as passed to `policy.change`. */
+/** A proposed change of members or keys, as passed to `policy.change`. @tier advanced */
 export interface Proposal {
   /** Id of the device that proposes it. */
   readonly from: string;

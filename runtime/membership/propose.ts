@@ -24,6 +24,7 @@ export function factsIn<Name extends AccountEventName>(ledger: Ledger, type: Nam
  *
  * @param epoch the epoch that it is written at
  * @throws ProtocolError `InvalidInput` for a payload that is not of the type, or a type that is voted on
+ * @tier advanced
  */
 export function factEvent<Name extends AccountEventName>(
   ledger: Ledger,
@@ -48,6 +49,7 @@ export function factEvent<Name extends AccountEventName>(
  * @param epoch the event's epoch
  * @throws ProtocolError `InvalidInput` for an invalid payload, or a type that is not voted on; `InvalidState` if the
  *   device has erased its voting key for this height
+ * @tier advanced
  */
 export function voteEvent<Name extends AccountEventName>(
   ledger: Ledger,

@@ -49,6 +49,7 @@ const damaged = {
  * Makes the device's voting key, in place of any that it had.
  *
  * @param from the height of the constitution that is to name it
+ * @tier advanced
  */
 export async function makeVotingKey(
   { erasable, random }: Pick<Device, "erasable" | "random">,
@@ -63,6 +64,7 @@ export async function makeVotingKey(
  * Makes the device's voting key, in place of any that it had; what its account has to know of it.
  *
  * @param from the height of the constitution that is to name it: 0 in a new account, and one more than now in another
+ * @tier advanced
  */
 export async function makeMember(device: Device, from: number): Promise<DeviceMember> {
   return { ...publicSide(device), votingKey: await makeVotingKey(device, from) };
@@ -72,6 +74,7 @@ export async function makeMember(device: Device, from: number): Promise<DeviceMe
  * The same for a device that may have been taken in, and does not know it: a voting key that it has made stays.
  *
  * @throws ProtocolError `Storage` where what is kept is damaged
+ * @tier advanced
  */
 export async function memberAgain(device: Device, from: number): Promise<Required<DeviceMember>> {
   const before = await votingKeyMade(device);
@@ -79,7 +82,7 @@ export async function memberAgain(device: Device, from: number): Promise<Require
   return { ...publicSide(device), votingKey: isGood ? before : await makeVotingKey(device, from) };
 }
 
-/** The voting key that the device has made, as its account is to know it. */
+/** The voting key that the device has made, as its account is to know it. @tier advanced */
 export async function votingKeyMade({
   erasable,
 }: Pick<Device, "erasable">): Promise<VotingKey | undefined> {

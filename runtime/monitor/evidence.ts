@@ -46,6 +46,7 @@ interface Disorder {
   readonly past: readonly Uint8Array[];
 }
 
+/** @tier advanced */
 export type Evidence = Contradiction | Disorder;
 
 const shape: v.GenericSchema<unknown, Evidence> = v.variant("kind", [
@@ -67,6 +68,7 @@ const shape: v.GenericSchema<unknown, Evidence> = v.variant("kind", [
   }),
 ]);
 
+/** @tier advanced */
 export type EvidenceReading =
   | { readonly ok: true; readonly evidence: Evidence }
   | { readonly ok: false; readonly fault: CborFault; readonly detail: string };
@@ -75,12 +77,13 @@ export type EvidenceReading =
  * The canonical bytes of evidence, to be kept or handed on.
  *
  * @throws ProtocolError `InvalidInput` for something that has none
+ * @tier advanced
  */
 export function writeEvidence(evidence: Evidence): Uint8Array {
   return encode(evidence);
 }
 
-/** Reads evidence field by field. Says nothing about whether it proves anything. */
+/** Reads evidence field by field. Says nothing about whether it proves anything. @tier advanced */
 export function readEvidence(input: Uint8Array): EvidenceReading {
   const reading = readCbor(input, limits);
   if (!reading.ok) return reading;
@@ -96,6 +99,7 @@ export function readEvidence(input: Uint8Array): EvidenceReading {
 /**
  * All that the ledger proves against anyone in a session. Beyond 4,096 ancestors, a device's repeated breaches of one
  * rule are proved once, since each proof carries its whole past.
+ * @tier advanced
  */
 export function evidenceOn(
   ledger: Ledger,

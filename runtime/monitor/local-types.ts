@@ -9,7 +9,7 @@ import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import { protocolFacts } from "../interpreter/protocol-facts.ts";
 import { scriptFacts } from "../interpreter/script-facts.ts";
 
-/** The local scripts of a protocol, by role. */
+/** The local scripts of a protocol, by role. @tier advanced */
 export type ScriptsByRole = Readonly<Record<string, Script>>;
 
 export type WriteStep = Extract<ScriptNode, { readonly instruction: "WriteToLedger" }>;

@@ -53,6 +53,7 @@ import type { Parser } from "../value/parse.ts";
 import { earlyWin, raceOf, rulingBreach } from "./rulings.ts";
 import type { SeenWorld } from "./seen-world.ts";
 
+/** @tier advanced */
 export interface MonitorOptions {
   readonly session: Pick<Session, "id" | "participants" | "params" | "groupKey" | "segment">;
   /** The scripts of all roles. Events of a role whose script is missing are not checked. */
@@ -92,6 +93,7 @@ interface Judged {
 const conforms: Conformance = Object.freeze({ status: "conforms" });
 const waiting: Conformance = Object.freeze({ status: "waiting" });
 
+/** @tier advanced */
 export class SessionMonitor {
   readonly #options: MonitorOptions;
   readonly #types: LocalTypes;

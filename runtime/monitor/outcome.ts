@@ -8,7 +8,7 @@ import type { Ledger } from "../ledger/ledger.ts";
 import type { ScriptsByRole } from "./local-types.ts";
 import { SessionMonitor } from "./monitor.ts";
 
-/** The outcome of a session, as far as this ledger knows. */
+/** The outcome of a session, as far as this ledger knows. @tier advanced */
 export function outcomeOf(
   ledger: Ledger,
   session: Pick<Session, "id" | "participants" | "params" | "groupKey">,

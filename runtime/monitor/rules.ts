@@ -22,8 +22,10 @@ export const rules = Object.freeze({
   TooManyTurns: "a loop takes no more turns than it may",
 } as const);
 
+/** @tier advanced */
 export type Rule = keyof typeof rules;
 
+/** @tier advanced */
 export interface Violation {
   readonly code: Rule;
   /** The rule, in plain words. */
@@ -38,7 +40,7 @@ export interface Violation {
   readonly evidence: readonly string[];
 }
 
-/** What a monitor says of an event. Only what is taken back changes a verdict but `waiting`. */
+/** What a monitor says of an event. Only what is taken back changes a verdict but `waiting`. @tier advanced */
 export type Conformance =
   | { readonly status: "conforms" }
   /** Something that its author had seen is missing here. */

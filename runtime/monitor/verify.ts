@@ -13,13 +13,14 @@ import type { ScriptsByRole } from "./local-types.ts";
 import { SessionMonitor } from "./monitor.ts";
 import { rules } from "./rules.ts";
 
-/** What the verifier has, and trusts. */
+/** What the verifier has, and trusts. @tier advanced */
 export interface Judging {
   readonly roster: AccountRoster;
   /** All scripts of the protocol. Only needed where the order of steps is judged. */
   readonly scripts?: ScriptsByRole;
 }
 
+/** @tier advanced */
 export type EvidenceVerdict =
   /** `rule` is in plain words. */
   | {
@@ -30,7 +31,7 @@ export type EvidenceVerdict =
     }
   | { readonly status: "refused"; readonly reason: EvidenceRefusal; readonly detail: string };
 
-/** Why evidence proves nothing. The union is closed. */
+/** Why evidence proves nothing. The union is closed. @tier advanced */
 export type EvidenceRefusal =
   /** The bytes are no evidence. */
   | CborFault
@@ -47,7 +48,7 @@ export type EvidenceRefusal =
   /** There is more in it than the event followed. */
   | "Irrelevant";
 
-/** Checks evidence, from its bytes or as an object: whom it proves guilty, of what; or why not. */
+/** Checks evidence, from its bytes or as an object: whom it proves guilty, of what; or why not. @tier advanced */
 export function verifyEvidence(input: Evidence | Uint8Array, judging: Judging): EvidenceVerdict {
   const reading = readEvidence(isBytes(input) ? input : writeEvidence(input));
   if (!reading.ok) return refused(reading.fault, reading.detail);

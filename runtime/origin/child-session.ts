@@ -9,7 +9,7 @@ import { paramsToWire, parsedParams } from "./params.ts";
 import type { ScriptHead } from "./params.ts";
 import type { Parser } from "../value/parse.ts";
 
-/** A call of a nested choreography. */
+/** A call of a nested choreography. @tier advanced */
 export interface Calling {
   /** The calling step and its iteration. */
   readonly label: string;

@@ -13,6 +13,7 @@ import { paramsToWire, parsedParams } from "./params.ts";
 import type { ScriptHead } from "./params.ts";
 import type { Parser } from "../value/parse.ts";
 
+/** @tier advanced */
 export interface SessionSpec {
   /** The account and its current members. */
   readonly roster: Pick<AccountRoster, "account" | "constitution">;

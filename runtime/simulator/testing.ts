@@ -54,7 +54,7 @@ type Setup<Params, Who, Brought, Actions> = Passing<Actions> & {
     ? { readonly inputs?: undefined }
     : { readonly inputs: (device: string, keeper: AccountKeeper) => Brought });
 
-/** The options of `play`. */
+/** The options of `play`. @tier everyday */
 export type Play<Params, Who, Brought, Actions = unknown> = Setup<Params, Who, Brought, Actions> & {
   /**
    * The session is cancelled after this many iterations of a stream. Defaults to 20, or to 1,000 if
@@ -75,6 +75,7 @@ interface Ending<Result> extends Pick<Joining<unknown, Result>, "confirmWithin">
 
 type IdsIn<Players> = Players extends readonly (infer Id extends string)[] ? Id : Players & string;
 
+/** @tier everyday */
 export interface Played<Result> {
   /** The session's result, which is the same on all devices. */
   readonly result: Result;
@@ -86,7 +87,7 @@ export interface Played<Result> {
   readonly events: readonly Notice[];
 }
 
-/** The simulated devices of one account, as created by `fleet`. */
+/** The simulated devices of one account, as created by `fleet`. @tier everyday */
 export interface Fleet {
   /**
    * Runs a session to its end on all participating devices, and returns its result.
@@ -159,6 +160,7 @@ export interface Fleet {
 /**
  * Creates simulated devices with the given ids, for tests. The simulation is deterministic: the
  * same calls give the same run, byte for byte.
+ * @tier everyday
  */
 export function fleet(...devices: readonly string[]): Fleet;
 // The implementation is untyped. The overload is sound because all roles return the protocol's

@@ -18,7 +18,7 @@ import type { FactsOf, ResultOf } from "../session/run/outcome-type.ts";
 import { bindRoles, unattended } from "../session/host/passed-actions.ts";
 import type { ActionsOfScripts, InputsOf, ParamsOf } from "./needs-type.ts";
 
-/** The simulated devices and account that a trial's `begin` receives. */
+/** The simulated devices and account that a trial's `begin` receives. @tier advanced */
 export interface Setting {
   readonly devices: readonly Device[];
   readonly roster: AccountRoster;
@@ -50,7 +50,7 @@ interface Beginning<Params = unknown, Inputs = unknown> {
   readonly cancels?: (device: Device) => number | undefined;
 }
 
-/** The outcome of one role on one device: its result and step values, or its error. */
+/** The outcome of one role on one device: its result and step values, or its error. @tier advanced */
 export type End<Scripts extends ScriptsByRole = ScriptsByRole> = {
   readonly [Role in keyof Scripts & string]: {
     readonly device: string;
@@ -63,7 +63,7 @@ export type End<Scripts extends ScriptsByRole = ScriptsByRole> = {
   };
 }[keyof Scripts & string];
 
-/** The definition of a trial, with types inferred from its scripts. */
+/** The definition of a trial, with types inferred from its scripts. @tier advanced */
 export interface TrialFor<Scripts extends ScriptsByRole> {
   /** The local scripts of all roles. */
   readonly scripts: Scripts;
@@ -94,6 +94,7 @@ export interface TrialFor<Scripts extends ScriptsByRole> {
 /**
  * A simulation fixture for any scripts: how a session starts, and what must hold afterwards. Create
  * one with `trialOf`.
+ * @tier everyday
  */
 export type Trial = TrialFor<ScriptsByRole> & {
   /**
@@ -106,6 +107,7 @@ export type Trial = TrialFor<ScriptsByRole> & {
 /**
  * Defines a trial, and type-checks its params and inputs against the actions of its scripts. A
  * contract's trial also passes `actions` for its roles.
+ * @tier everyday
  */
 export function trialOf<const Scripts extends ScriptsByRole>(
   trial: TrialFor<Scripts> & { readonly actions?: NoInfer<ActionsOfScripts<Scripts>> },
@@ -137,6 +139,7 @@ export function withActions(scripts: ScriptsByRole, actions: unknown): ScriptsBy
 /**
  * Returns the default assignment of devices to roles. Each single-device role gets its own device
  * while there are enough. Every family gets the remaining devices, or all devices if none remain.
+ * @tier advanced
  */
 export function participantsOf(
   scripts: ScriptsByRole,

@@ -6,7 +6,7 @@
  */
 export type DueOrder = "work" | "deadline";
 
-/** A clock that counts epochs, such as `wallClock` or `virtualClock`. */
+/** A clock that counts epochs, such as `wallClock` or `virtualClock`. @tier everyday */
 export interface TimeSource {
   /** The length of an epoch, which converts durations such as `"30s"`. Defaults to 1000. */
   readonly epochMs?: number;

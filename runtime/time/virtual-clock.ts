@@ -3,6 +3,7 @@
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { DueOrder, TimeSource } from "./time-source.ts";
 
+/** @tier everyday */
 export interface VirtualClock extends TimeSource {
   /** Epoch of the next callback; `undefined` where nothing waits. */
   next(): number | undefined;
@@ -23,7 +24,7 @@ interface Timer {
   readonly callback: () => void;
 }
 
-/** @param start first epoch, 0 where not given */
+/** @param start first epoch, 0 where not given @tier everyday */
 export function virtualClock({ start = 0 }: { readonly start?: number } = {}): VirtualClock {
   return new SimulatedTime(start);
 }

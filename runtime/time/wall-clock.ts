@@ -24,6 +24,7 @@ const PACE_AHEAD = 0.99;
  * process alive unless it is cancelled.
  *
  * @throws ProtocolError `InvalidInput` unless `epochMs` is a positive whole number
+ * @tier everyday
  */
 export function wallClock({ epochMs }: WallClockOptions): TimeSource {
   if (!Number.isSafeInteger(epochMs) || epochMs < 1) {

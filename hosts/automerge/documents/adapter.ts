@@ -22,7 +22,7 @@ import { requireHome } from "./require-home.ts";
 import type { DocumentsStatus } from "./status.ts";
 import { decodeSync } from "./sync-message.ts";
 
-/** The result of {@link documents}: a network adapter for one `Repo`. */
+/** The result of {@link documents}: a network adapter for one `Repo`. @tier everyday */
 export interface DocumentsAdapter extends NetworkAdapterInterface {
   /** Returns the same object until something changes, as `useSyncExternalStore` needs. */
   readonly status: () => DocumentsStatus;
@@ -79,6 +79,7 @@ const opened = new WeakMap<OpenDevice, AccountDocuments>();
  * they are never online together. Pass the result in the `Repo`'s `network`.
  *
  * @throws ProtocolError `InvalidState` if the device is closed, `Storage` if its copy of the documents cannot be read
+ * @tier everyday
  */
 export function documents(home: Home): DocumentsAdapter {
   const open = requireHome(home, "documents");

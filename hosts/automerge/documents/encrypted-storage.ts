@@ -15,6 +15,7 @@ import { tryOpening } from "../../device/home/documents/sealed.ts";
 /**
  * Wraps a storage adapter of automerge-repo, so that it stores only ciphertext. The storage keys, which hold document
  * ids, stay readable. A value that cannot be decrypted is left as it is, counts as absent, and is reported to `onError`.
+ * @tier everyday
  */
 export function encryptedStorage(
   home: Home,

@@ -8,7 +8,7 @@ import type { AccountDocuments } from "./account-documents.ts";
 import { readExport, writeExport } from "./export-file.ts";
 import type { ExportedDocument } from "./export-file.ts";
 
-/** The result of `documents(home).import`. Both lists are in ascending order. */
+/** The result of `documents(home).import`. Both lists are in ascending order. @tier advanced */
 export interface ImportedDocuments {
   /** The file's documents that the device has now, including those that it had before. */
   readonly imported: readonly AutomergeUrl[];

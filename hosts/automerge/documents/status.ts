@@ -4,7 +4,7 @@ import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { DocumentLibrary } from "../../device/home/documents/library.ts";
 
-/** The state of an account's documents on one device. */
+/** The state of an account's documents on one device. @tier everyday */
 export interface DocumentsStatus {
   /** All documents of the account that this device knows, in ascending order. */
   readonly urls: readonly AutomergeUrl[];

@@ -7,7 +7,7 @@ export interface HandleChange {
   readonly patches: readonly { readonly path: readonly (string | number)[] }[];
 }
 
-/** What `replicateWith` uses of a `DocHandle`. It is structural, so that a handle of any automerge-repo 2 fits. */
+/** What `replicateWith` uses of a `DocHandle`. It is structural, so that a handle of any automerge-repo 2 fits. @tier advanced */
 export interface LedgerHandle {
   isReady(): boolean;
   isDeleted(): boolean;

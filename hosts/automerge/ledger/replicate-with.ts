@@ -18,6 +18,7 @@ import { type HandleChange, type LedgerHandle, checkHandle } from "./handle.ts";
 import { DocumentHistory } from "./history.ts";
 import { LedgerEntries, checkLedger } from "./ledger-entries.ts";
 
+/** @tier advanced */
 export interface ReplicateWithOptions {
   /** Paces repairs and retries: at most one round in each epoch. Defaults to the wall clock, with epochs of a second. */
   readonly time?: TimeSource;
@@ -30,6 +31,7 @@ export interface ReplicateWithOptions {
  * `repo.removeFromCache`, close the replicator and call this again with the new handle.
  *
  * @throws ProtocolError `InvalidInput` if `ledger` is no `Ledger`, `handle` is no `DocHandle`, or its document is deleted
+ * @tier advanced
  * @example
  * ```ts
  * import type { DocHandle } from "@automerge/automerge-repo";

@@ -12,7 +12,7 @@ import { handshake } from "./handshake.ts";
 import { errorFor, requireServerCompleted } from "./outcome.ts";
 import { ClientSeat } from "./seat.ts";
 
-/** Who takes part in a session. */
+/** Who takes part in a session. @tier everyday */
 export interface ClientRoster<Params = unknown, Who = Participants> {
   /** The session's id. It covers every party's keys and roles, so people who compare it rule out a server in the middle. */
   readonly session: string;

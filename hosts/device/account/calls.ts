@@ -17,13 +17,13 @@ import { unlessRemoved } from "./own-removal.ts";
 import { isSameSet } from "./sharing.ts";
 import { warnOnce } from "../../../runtime/warning.ts";
 
-/** Options of a call that can be cancelled. */
+/** Options of a call that can be cancelled. @tier everyday */
 export interface CallOptions {
   /** Cancels the call, which then rejects with `Aborted`. */
   readonly signal?: AbortSignal;
 }
 
-/** Options of a call that asks the users of other devices for approval. */
+/** Options of a call that asks the users of other devices for approval. @tier advanced */
 export interface ApprovalOptions extends CallOptions {
   /** Multiplies the 30 epochs that users have to answer. Above 1, offline devices are asked too. */
   readonly pace?: number;

@@ -87,6 +87,7 @@ export function partsOf(account: AccountDevice): Parts {
 /**
  * The account operations of one device, without storage or networking; most applications use `Home`. Create one per
  * device and keep it open, since the other devices may need its help at any time.
+ * @tier advanced
  */
 export class AccountDevice {
   /** Starts and joins your protocols. */

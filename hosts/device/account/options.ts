@@ -18,7 +18,7 @@ import type {
 } from "../../../protocols/index.ts";
 import type { AccountRoster, AgentOptions, Proposal } from "../../../runtime/index.ts";
 
-/** The proposed holders and threshold of a key, as passed to `policy.reshare`. */
+/** The proposed holders and threshold of a key, as passed to `policy.reshare`. @tier advanced */
 export interface KeySharing extends Resharing {
   /**
    * Whether a new key replaces the account's current one. Keys derived from the old one cannot be derived again: tell
@@ -31,6 +31,7 @@ export interface KeySharing extends Resharing {
  * The functions through which a device asks its user for consent. Each returns a boolean or a verdict, or a promise of
  * one. A missing function refuses, and so does any other result. The other devices can read the `reason` of
  * `rejected(reason, detail)`. A question may be repeated after a restart.
+ * @tier everyday
  */
 export interface Policy {
   /**
@@ -61,7 +62,7 @@ export interface Policy {
   readonly recovery?: RecoveryPolicy;
 }
 
-/** How a device takes part in recovering an account. */
+/** How a device takes part in recovering an account. @tier advanced */
 export interface RecoveryPolicy {
   /**
    * How long the owner's devices can veto a recovery: a duration such as `"2d"`, or a number of epochs. A guardian
@@ -75,7 +76,7 @@ export interface RecoveryPolicy {
   readonly isWanted?: (request: RecoveryRequest, asking: Asking) => Awaitable<boolean | Verdict>;
 }
 
-/** Options of the `AccountDevice` constructor. */
+/** Options of the `AccountDevice` constructor. @tier advanced */
 export interface AccountDeviceOptions extends Omit<AgentOptions, "group"> {
   /** Records the signing nonces that have been used. A persistent device needs a `BurnFolder`. */
   readonly marks: BurnMarks;
@@ -102,7 +103,7 @@ export interface DeviceChoice {
   readonly present?: readonly string[];
 }
 
-/** The holders of a threshold key. */
+/** The holders of a threshold key. @tier everyday */
 export interface Sharing {
   /** Ids of the members that each hold a share. */
   readonly members: readonly string[];
@@ -110,13 +111,13 @@ export interface Sharing {
   readonly threshold: number;
 }
 
-/** New holders or a new threshold for an existing key. Omitted fields stay as they are. */
+/** New holders or a new threshold for an existing key. Omitted fields stay as they are. @tier advanced */
 export interface NewSharing extends Partial<Sharing> {
   /** Ids of members to remove from the account in the same change. */
   readonly remove?: readonly string[];
 }
 
-/** Options of every call that changes keys or their holders. */
+/** Options of every call that changes keys or their holders. @tier everyday */
 export interface KeyChangeOptions extends DeviceChoice {
   /** Ids of the devices whose consent and shares to use, besides this one. By default, all. New holders take part in any case. */
   readonly devices?: readonly string[];
@@ -126,16 +127,16 @@ export interface KeyChangeOptions extends DeviceChoice {
   readonly pace?: number;
 }
 
-/** The holders, threshold and options of `Home.reshare` and `Home.replaceKey`. */
+/** The holders, threshold and options of `Home.reshare` and `Home.replaceKey`. @tier advanced */
 export interface SlowSharing extends NewSharing, KeyChangeOptions {}
 
-/** The holders, threshold and options of `Home.makeKey`. */
+/** The holders, threshold and options of `Home.makeKey`. @tier advanced */
 export interface NewKey extends Sharing, KeyChangeOptions {
   /** Whether the guardians who hold the account's other keys get this one too. Defaults to true. */
   readonly entrust?: boolean;
 }
 
-/** Options of `Home.removeDevice`. */
+/** Options of `Home.removeDevice`. @tier everyday */
 export interface RemovalOptions extends KeyChangeOptions {
   /**
    * The lowest acceptable threshold, for keys whose threshold exceeds the remaining devices. A drop to it is accepted
@@ -144,7 +145,7 @@ export interface RemovalOptions extends KeyChangeOptions {
   readonly threshold?: number;
 }
 
-/** A change of keys, as shown to the user before any share moves. */
+/** A change of keys, as shown to the user before any share moves. @tier everyday */
 export interface KeyChange {
   /** The call that proposes it: `makeKey`, `replaceKey`, `reshare`, `removeDevice` or `entrust`. */
   readonly operation: "make" | "replace" | "reshare" | "remove" | "entrust";
@@ -165,7 +166,7 @@ export interface KeyChange {
   readonly remove: readonly string[];
 }
 
-/** Options of `Home.lock`. */
+/** Options of `Home.lock`. @tier advanced */
 export interface OwnLockOptions extends DeviceChoice {
   /** Cancels the request. It has no effect on a lock that was granted. */
   readonly signal?: AbortSignal;
@@ -177,7 +178,7 @@ export interface OwnLockOptions extends DeviceChoice {
   readonly devices?: readonly string[];
 }
 
-/** A lock that this device holds. */
+/** A lock that this device holds. @tier advanced */
 export interface OwnLock {
   /**
    * The fencing token, higher than that of every earlier grant. Send it with each write, and have the resource reject a
@@ -192,13 +193,13 @@ export interface OwnLock {
   readonly release: () => void;
 }
 
-/** A statement for the account to sign. */
+/** A statement for the account to sign. @tier everyday */
 export type NewStatement = Omit<Statement, "account" | "until"> & {
   /** When the statement expires: a duration from now such as `"10m"`, or a Unix time in seconds. */
   readonly until: number | Duration;
 };
 
-/** The result of `Home.sign`, which `verifyStatement` checks. */
+/** The result of `Home.sign`, which `verifyStatement` checks. @tier everyday */
 export interface SignedStatement {
   /** The signed statement. Its `until` is a Unix time in seconds. */
   readonly statement: Statement;
@@ -208,6 +209,6 @@ export interface SignedStatement {
   readonly publicKey: Uint8Array;
 }
 
-/** The recovery that a guardian proposes: the new devices, the lost ones, and the new threshold. */
+/** The recovery that a guardian proposes: the new devices, the lost ones, and the new threshold. @tier advanced */
 export type NewRecovery = Pick<RecoveryPlan, "add" | "remove" | "threshold"> &
   Pick<KeyChangeOptions, "signal">;

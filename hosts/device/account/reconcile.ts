@@ -14,7 +14,7 @@ import { backoff } from "../../../runtime/time/backoff.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 
-/** Follow-up work that is not done yet, or a call that is waiting. */
+/** Follow-up work that is not done yet, or a call that is waiting. @tier advanced */
 export interface PendingWork {
   /** For example `reshare`, `guardians` or `session-epoch`. */
   readonly kind: string;

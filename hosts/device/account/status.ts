@@ -16,7 +16,7 @@ import type { Entrusting } from "./operations/entrust.ts";
 import { voterIds } from "./calls.ts";
 import { separatedSince } from "./recovery-set/relay-switches.ts";
 
-/** The state of one threshold key. `members` are the holders that still belong to the account. */
+/** The state of one threshold key. `members` are the holders that still belong to the account. @tier advanced */
 export interface KeyStatus extends Sharing {
   /** The key's name, such as `dkd` or `sig`. */
   readonly keyset: string;
@@ -50,7 +50,7 @@ interface GuardianStatus {
   readonly behindSince?: number;
 }
 
-/** The state of one recovery attempt. */
+/** The state of one recovery attempt. @tier advanced */
 export interface RecoveryStatus {
   /** The id of the recovery's session. */
   readonly session: string;
@@ -78,7 +78,7 @@ export interface RecoveryStatus {
   readonly refusals?: readonly { readonly guardian: string; readonly why: string }[];
 }
 
-/** The state of the account's keys, guardians and pending work, as far as this device knows. */
+/** The state of the account's keys, guardians and pending work, as far as this device knows. @tier advanced */
 export interface AccountStatus {
   /** The account's threshold keys. */
   readonly keys: readonly KeyStatus[];

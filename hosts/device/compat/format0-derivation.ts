@@ -22,7 +22,7 @@ import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { bytes, fits, integer, list, record, text } from "../../../runtime/schema.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 
-/** Identifies a key that was derived with format 0. */
+/** Identifies a key that was derived with format 0. @tier advanced */
 export interface Format0Request {
   /** The format 0 account id: from {@link format0Account}, or the `account` of one of its ledgers. */
   readonly account: string;
@@ -32,7 +32,7 @@ export interface Format0Request {
   readonly context: string;
 }
 
-/** One device's part of one derived key. Keep it secret: a threshold of them gives that key, though no other. */
+/** One device's part of one derived key. Keep it secret: a threshold of them gives that key, though no other. @tier advanced */
 export interface Format0Evaluation {
   /** The share's index, from 1. */
   readonly identifier: number;
@@ -50,6 +50,7 @@ export interface Format0Evaluation {
  * The id of a format 0 account, from the `device` records of all the devices that it was created with.
  *
  * @throws ProtocolError `InvalidInput` if a store is of another format, or its `dkd-share` shows that devices are missing
+ * @tier advanced
  */
 export function format0Account(stores: readonly KeyStore[]): string {
   const schema = record({ id: text(), signing: bytes(32), sealing: bytes(32), entropy: bytes(32) });
@@ -75,6 +76,7 @@ export function format0Account(stores: readonly KeyStore[]): string {
  *
  * @param share a format 0 `KeyShare`, such as `store.load("dkd-share")`
  * @throws ProtocolError `InvalidInput` for any other value
+ * @tier advanced
  */
 export function evaluateFormat0Share(share: unknown, request: Format0Request): Format0Evaluation {
   const { identifier, secret, publicPackage } = readShare(share);
@@ -96,6 +98,7 @@ export function evaluateFormat0Share(share: unknown, request: Format0Request): F
  * The key that format 0 derived for the request, from the evaluations of at least a threshold of devices.
  *
  * @throws ProtocolError `InvalidInput` for too few evaluations, or one of another request or key
+ * @tier advanced
  */
 export function deriveFormat0Key(
   evaluations: readonly Format0Evaluation[],

@@ -9,7 +9,7 @@ import { encode } from "../../../runtime/value/cbor.ts";
 import { codesIn, readWords } from "../transport/pasted.ts";
 import { VERSION, binary, readAs } from "../../wire/encoding.ts";
 
-/** A device of another account, identified by its card. */
+/** A device of another account, identified by its card. @tier everyday */
 export interface Contact {
   /** Its name in sessions, errors and receipts: the device name and the start of the fingerprint. */
   readonly id: string;
@@ -58,12 +58,13 @@ const shape = v.object({
  *
  * @throws ProtocolError `InvalidInput` for an incomplete or altered card, or a message with different cards;
  *   `Outdated` for a card of a newer release
+ * @tier everyday
  */
 export function contact(card: string): string {
   return findCard(card).card;
 }
 
-/** Verifies a card from `Home.card`, and returns the identity of its device. Throws as `contact` does. */
+/** Verifies a card from `Home.card`, and returns the identity of its device. Throws as `contact` does. @tier everyday */
 export function readCard(card: string): Contact {
   return contactOf(findCard(card));
 }

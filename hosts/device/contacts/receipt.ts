@@ -15,6 +15,7 @@ import { findCard } from "./card.ts";
  *
  * @param cards by role; a list for a family
  * @throws ProtocolError `NotAdmitted` if the receipt is invalid or has other participants
+ * @tier everyday
  */
 export function checkPartyReceipt(text: string, cards: Participants): Receipt {
   const receipt = checkReceipt(text);

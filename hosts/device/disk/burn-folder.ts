@@ -8,7 +8,7 @@ import { nodeFileAccess } from "../../../runtime/platform/node/index.ts";
 import { stored } from "./storage.ts";
 import { refuseNewerFolder } from "../../../runtime/ledger/store/folder-format.ts";
 
-/** Records used signing nonces on disk, one file each, so that none is used twice, even by two processes. */
+/** Records used signing nonces on disk, one file each, so that none is used twice, even by two processes. @tier advanced */
 export class BurnFolder {
   readonly #folder: string;
   readonly #files: FileAccess;

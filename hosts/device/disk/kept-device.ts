@@ -26,6 +26,7 @@ const storedDevice = record<StoredDevice>({
  * Loads the device whose secret keys are in `store`, or creates one named `id` if there is none.
  *
  * @throws ProtocolError `Storage` if the keys are damaged, have another format version, or belong to another device
+ * @tier advanced
  */
 export function keptDevice(
   store: KeyStore,

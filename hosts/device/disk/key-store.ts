@@ -29,7 +29,7 @@ import {
 import type { Protected } from "./vault-key.ts";
 import { refuseNewerKeyStore } from "./key-store-format.ts";
 
-/** Options of the `KeyStore` constructor. */
+/** Options of the `KeyStore` constructor. @tier advanced */
 export interface KeyStoreOptions extends Protected {
   /** The folder for the files. It is created if necessary. */
   readonly folder: string;
@@ -54,6 +54,7 @@ interface LogEnd {
 /**
  * Stores a device's secrets in a folder, encrypted. Its methods throw a ProtocolError `Storage` if the disk fails or
  * the passphrase or key file is wrong.
+ * @tier advanced
  */
 export class KeyStore {
   readonly #options: KeyStoreOptions;

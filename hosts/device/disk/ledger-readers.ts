@@ -14,7 +14,7 @@ import { hasLedgerKeys, ledgerKeys } from "./ledger-keys.ts";
 import { stored } from "./storage.ts";
 import { isPassphraseProtected } from "./vault-key.ts";
 
-/** Options of `inspectLedger` and `readLedger`. */
+/** Options of `inspectLedger` and `readLedger`. @tier advanced */
 export interface ReadLedgerOptions {
   /** The device's passphrase; by default `AURA_PASSPHRASE`. It is ignored if the ledger is not encrypted. */
   readonly passphrase?: string | undefined;
@@ -27,6 +27,7 @@ export interface ReadLedgerOptions {
  * @param options or a file system to read from, instead of Node's
  * @throws ProtocolError `Storage` if the folder cannot be read or holds no ledger, or if the passphrase is missing or
  *   wrong; `Outdated` for a newer format
+ * @tier advanced
  */
 export function inspectLedger(
   folder: string,
@@ -40,6 +41,7 @@ export function inspectLedger(
  * An in-memory copy of the ledger in a folder. Events appended to it are not stored.
  *
  * @throws ProtocolError as {@link inspectLedger}
+ * @tier advanced
  */
 export function readLedger(
   folder: string,

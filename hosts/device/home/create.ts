@@ -29,6 +29,7 @@ import type { Patience } from "./turns.ts";
  *
  * @param relay URL of the relay through which other devices join; without one, the account stays on this device
  * @throws ProtocolError `InvalidState` if the folder has an account, `InvalidInput` for an invalid name or URL
+ * @tier everyday
  */
 export async function createAccount(home: HomeFolder, id: string, relay?: string): Promise<void> {
   const url = relay === undefined ? undefined : readAddress(relay, home);
@@ -47,7 +48,7 @@ export async function createAccount(home: HomeFolder, id: string, relay?: string
   );
 }
 
-/** The folder and options of `joinAccount`. */
+/** The folder and options of `joinAccount`. @tier everyday */
 export interface JoiningFolder extends HomeFolder {
   /** Receives this device's `keyFingerprint`, which the user compares on the inviting device. */
   readonly onFingerprint?: (digits: string) => void;
@@ -62,6 +63,7 @@ export interface JoiningFolder extends HomeFolder {
  * @throws ProtocolError `InvalidInput` for an invalid name or code; `NotAdmitted` if the account refuses the device, or
  *   the code is used, withdrawn or expired; `Timeout` if the inviting device is offline; `InvalidState` if the folder
  *   has an account, or a download fails
+ * @tier everyday
  */
 export async function joinAccount(
   home: JoiningFolder,
@@ -75,12 +77,12 @@ export async function joinAccount(
   return isBrowser() ? inTurn(home, {}, work) : work();
 }
 
-/** Whether the folder has a device to open. It also answers while the device is open. */
+/** Whether the folder has a device to open. It also answers while the device is open. @tier everyday */
 export function hasAccount(home: HomeFolder): Promise<boolean> {
   return reading(home, async (_, store) => keepsAccount(store));
 }
 
-/** Whether `Home.open` needs a passphrase for this folder. */
+/** Whether `Home.open` needs a passphrase for this folder. @tier everyday */
 export function needsPassphrase(home: HomeFolder): Promise<boolean> {
   return reading(
     home,

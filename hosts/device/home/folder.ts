@@ -13,7 +13,7 @@ import { platformOf } from "./platform.ts";
 import type { PlatformOptions } from "./platform.ts";
 import { FORMAT, refuseNewer, versionOf } from "../../../runtime/format.ts";
 
-/** Where a device is stored. */
+/** Where a device is stored. @tier everyday */
 export interface HomeFolder extends PlatformOptions {
   /**
    * The folder of this device; each device needs its own. In a browser it names a database, and the page must be served

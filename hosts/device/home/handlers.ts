@@ -28,7 +28,7 @@ import { playersOf } from "./players.ts";
 import type { Player, Players } from "./players.ts";
 import type { Starts } from "./starts.ts";
 
-/** The options of `DeviceAgent.join`, or the reason for declining, which all members can read. */
+/** The options of `DeviceAgent.join`, or the reason for declining, which all members can read. @tier everyday */
 export type HandlerAnswer<Inputs, Result, Actions = unknown> =
   | (Joining<Inputs, Result, FromContact, Actions> & {
       /** Receives the run, with its prompts. Without it, `ask` is refused, and a failure of the session goes to `onError`. */
@@ -45,6 +45,7 @@ export type HandlerAnswer<Inputs, Result, Actions = unknown> =
 /**
  * Decides whether this device joins a session, and with which inputs: see `Home.handle`. `asking.signal` fires when the
  * answer is no longer needed.
+ * @tier everyday
  */
 export type Handler<Params, Who extends Participants, Inputs, Result, Actions = unknown> = (
   invitation: Invitation<Params, Who, Inputs, Result, Actions> &

@@ -70,6 +70,7 @@ import { watchSwitches } from "./switch-relay.ts";
 /**
  * One device of an account, with its storage and connections. Keep it open for as long as the application runs, since
  * the other devices may need its help at any time.
+ * @tier everyday
  */
 export class Home {
   readonly #open: OpenDevice;

@@ -21,7 +21,7 @@ import type { OpenDevice } from "./lifecycle.ts";
 import { DAY } from "./options.ts";
 import { relayAccess } from "./platform.ts";
 
-/** Options of `Home.invite` and `Home.recover`. */
+/** Options of `Home.invite` and `Home.recover`. @tier everyday */
 export interface InviteOptions {
   /**
    * Time until the code expires, and with it a join that still awaits approval: a duration such as `"1h"`, or a number
@@ -32,7 +32,7 @@ export interface InviteOptions {
   readonly signal?: AbortSignal;
 }
 
-/** The result of `Home.recover`: an invitation for the owner's new device, and the recovery's outcome. */
+/** The result of `Home.recover`: an invitation for the owner's new device, and the recovery's outcome. @tier advanced */
 export interface DeviceRecovery extends DeviceInvitation {
   /** Resolves when the new device can use the entrusted keys. Rejects if the guardians refuse or a device vetoes. */
   readonly recovered: Promise<void>;

@@ -38,7 +38,7 @@ export interface LossStatus {
   readonly followsAt?: number;
 }
 
-/** Options of `Home.lost`. */
+/** Options of `Home.lost`. @tier advanced */
 export interface LostOptions extends CallOptions {
   /** Removes the device even if a key has too few shares without it. */
   readonly abandonKeys?: boolean;

@@ -9,7 +9,7 @@ import type { IceServer } from "../network/data-channel.ts";
 import type { FromContact } from "../contacts/card.ts";
 import type { HomeFolder } from "./folder.ts";
 
-/** Options of `Home.open`. */
+/** Options of `Home.open`. @tier everyday */
 export interface OpenHomeOptions extends HomeFolder {
   /** Defaults to the wall clock with one-second epochs. All devices of an account must use the same epoch length. */
   readonly time?: TimeSource;

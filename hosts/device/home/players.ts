@@ -5,6 +5,7 @@ import type { Contact } from "../contacts/card.ts";
 /**
  * Who plays a role: this device (`self`), another `device` or a `guardian` of its account, a `contact`, or a name that
  * this device does not know as a member (`unknown`). `id` is its name in `session.participants`.
+ * @tier advanced
  */
 export type Player =
   | {
@@ -16,7 +17,7 @@ export type Player =
     }
   | (Contact & { readonly kind: "contact" });
 
-/** The player of each single-device role, and a list for each family. */
+/** The player of each single-device role, and a list for each family. @tier advanced */
 export type Players<Who extends Participants> = {
   readonly [Role in keyof Who]: PlayersOfRole<Who[Role]>;
 };

@@ -22,7 +22,7 @@ interface MemberStatus {
   readonly format: number;
 }
 
-/** The result of `Home.status`. */
+/** The result of `Home.status`. @tier everyday */
 export interface HomeStatus extends AccountStatus {
   /** The account's devices and guardians. */
   readonly members: readonly MemberStatus[];
@@ -38,7 +38,7 @@ export interface HomeStatus extends AccountStatus {
   readonly restoring?: RestoreNeed;
 }
 
-/** A change reported by `Home.subscribe`, with the new value. Later releases may add kinds. */
+/** A change reported by `Home.subscribe`, with the new value. Later releases may add kinds. @tier everyday */
 export type HomeChange =
   | { readonly kind: "members"; readonly members: readonly Member[] }
   | { readonly kind: "keys"; readonly keys: readonly GroupKey[] }

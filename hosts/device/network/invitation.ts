@@ -106,7 +106,7 @@ export interface Inviting {
   readonly onError: (error: unknown) => void;
 }
 
-/** A single-use invitation for a new device or guardian. */
+/** A single-use invitation for a new device or guardian. @tier everyday */
 export interface DeviceInvitation {
   /** Pass it to `joinAccount`. Keep it secret: anyone who has it can ask to join. */
   readonly code: string;

@@ -20,7 +20,7 @@ import type { WatchedChannel, Way } from "./line.ts";
 
 export type { Way };
 
-/** Options of the `DeviceNetwork` constructor. */
+/** Options of the `DeviceNetwork` constructor. @tier advanced */
 export interface DeviceNetworkOptions {
   /** This device's id and keys, with which it authenticates itself. */
   readonly device: Device;
@@ -68,7 +68,7 @@ interface Replication {
   readonly close: () => void;
 }
 
-/** A device's authenticated, encrypted connections to the other members. It replicates the ledger over them. */
+/** A device's authenticated, encrypted connections to the other members. It replicates the ledger over them. @tier advanced */
 export class DeviceNetwork {
   readonly #options: DeviceNetworkOptions;
   /** By the peers' ids, the best line first. */

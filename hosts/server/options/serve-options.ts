@@ -19,7 +19,10 @@ import type {
   Workflows,
 } from "./workflow-types.ts";
 
-/** The client of one session, as passed to `actions`, `inputs`, `save` and the callbacks. It is logged without `user` and `params`. */
+/**
+ * The client of one session, as passed to `actions`, `inputs`, `save` and the callbacks. It is logged without `user` and `params`.
+ * @tier everyday
+ */
 export interface ServedClient<Params, User> {
   /** The value that `authenticate` returned. */
   readonly user: User;
@@ -33,7 +36,10 @@ export interface ServedClient<Params, User> {
   readonly participants: Participants;
 }
 
-/** A {@link ServedClient} with its room. There, `user` is that of the client that entered first, or the first of `service.start`. */
+/**
+ * A {@link ServedClient} with its room. There, `user` is that of the client that entered first, or the first of `service.start`.
+ * @tier everyday
+ */
 export interface ServedSession<Params, User> extends ServedClient<Params, User> {
   /** That of `service.start`. */
   readonly id?: string;
@@ -42,7 +48,7 @@ export interface ServedSession<Params, User> extends ServedClient<Params, User> 
   readonly users?: Readonly<Record<string, User>>;
 }
 
-/** A session that has not ended or is stalled, as `service.list()` shows it. */
+/** A session that has not ended or is stalled, as `service.list()` shows it. @tier everyday */
 export interface OpenSession {
   /** For the service's other methods: the id of `service.start`, or one that the server has made. */
   readonly id: string;
@@ -92,7 +98,7 @@ export interface OpenSession {
   };
 }
 
-/** How many clients each family of a room takes. With `min`, the session also begins with fewer, at `roomTimeout`. */
+/** How many clients each family of a room takes. With `min`, the session also begins with fewer, at `roomTimeout`. @tier advanced */
 export type FamilySizes<Who> = {
   readonly [Role in keyof Who]?: number | { readonly min: number; readonly max: number };
 };
@@ -100,6 +106,7 @@ export type FamilySizes<Who> = {
 /**
  * Bounds on the resources that clients can use. Processes that admit clients at the same moment can slightly exceed
  * the limits on sessions.
+ * @tier everyday
  */
 export interface ServeLimits {
   /** Connections that are not authenticated yet. Defaults to 256. */
@@ -248,7 +255,7 @@ export type Settings = ServerSettings<unknown, Participants, unknown, unknown> &
     readonly actions?: unknown;
   };
 
-/** Options of `serve` for a server with clients. */
+/** Options of `serve` for a server with clients. @tier everyday */
 export type ServeOptions<
   Params,
   Who,
@@ -292,7 +299,7 @@ interface Durations {
   readonly [key: string]: Durations | Duration;
 }
 
-/** A protocol that `serve` is serving. */
+/** A protocol that `serve` is serving. @tier advanced */
 export interface Service {
   /**
    * The server's key in the receipts of new sessions, in hex. It signs for the party `server`, which is the first member if the server
@@ -310,7 +317,7 @@ export interface Service {
   close(): Promise<void>;
 }
 
-/** The part of a service that does not depend on its protocol. */
+/** The part of a service that does not depend on its protocol. @tier advanced */
 export interface SessionService extends Service {
   /** Resolves when the store is open. If it rejects, `onError` is told too, and the service keeps trying. */
   readonly ready: Promise<void>;
@@ -352,7 +359,7 @@ export interface SessionService extends Service {
   forgetLostKey(publicKey: string): Promise<number>;
 }
 
-/** A session as `service.list` shows it with a filter. */
+/** A session as `service.list` shows it with a filter. @tier everyday */
 export interface ListedSession<
   Params = unknown,
   Who = Participants,
@@ -361,7 +368,7 @@ export interface ListedSession<
 >
   extends OpenSession, SessionDetails<Params, Who, Result, User> {}
 
-/** What `serve` returns. */
+/** What `serve` returns. @tier everyday */
 export interface WorkflowService<
   Params = unknown,
   Who = Participants,

@@ -2,7 +2,7 @@
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Ignored, Prompt, PromptsIn } from "../../../dsl/application/prompt.ts";
 
-/** A prompt of a role on the server, as plain data. */
+/** A prompt of a role on the server, as plain data. @tier everyday */
 export interface ServedPrompt<
   Step extends string = string,
   Context = unknown,

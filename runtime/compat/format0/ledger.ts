@@ -20,11 +20,13 @@ import {
 } from "./schema.ts";
 import type { Format0Body, Format0Closed, Format0Origin } from "./schema.ts";
 
+/** @tier advanced */
 export interface Format0Event extends Format0Body {
   readonly hash: string;
   readonly bytes: Uint8Array;
 }
 
+/** @tier advanced */
 export interface Format0Ledger extends Format0Origin {
   /** Every logged event, once, in the order in which it was stored. Checksums are verified, signatures are not. */
   readonly events: readonly Format0Event[];
@@ -42,6 +44,7 @@ const ORIGIN_BYTES = 16 * 1024;
  * Everything in a ledger folder of format 0, including its threshold-signed account events. Changes nothing.
  *
  * @throws ProtocolError `Storage` if the folder cannot be read or holds no such ledger
+ * @tier advanced
  */
 export function readFormat0Ledger(folder: string, files: Files = nodeFiles): Format0Ledger {
   let ledger: Format0Ledger | undefined;

@@ -32,6 +32,7 @@ export function automerge(): Library | undefined {
  * Loads Automerge and its WebAssembly, unless the application has. `AutomergeLedger` does so itself when it needs them.
  *
  * @throws ProtocolError `InvalidState` if the package cannot be loaded, as in a bundle
+ * @tier advanced
  */
 export function loadAutomerge(): void {
   try {

@@ -21,6 +21,7 @@ import { unknownRecord } from "./other-formats.ts";
  */
 type FileFault = "Torn" | "Damaged" | "Misplaced" | "Foreign" | "Missing" | "Unreadable" | "Stray";
 
+/** @tier advanced */
 export interface FileProblem {
   readonly file: string;
   readonly fault: FileFault;

@@ -5,7 +5,7 @@ import type { Quarantined } from "../quarantine.ts";
 import type { Fork } from "../session-index.ts";
 import type { FileProblem } from "./contents.ts";
 
-/** Two different events of one author for the same step and iteration. */
+/** Two different events of one author for the same step and iteration. @tier advanced */
 export interface Equivocation {
   readonly author: string;
   readonly step: string;
@@ -13,6 +13,7 @@ export interface Equivocation {
   readonly hashes: readonly string[];
 }
 
+/** @tier advanced */
 export interface SessionInspection {
   readonly session: string;
   /** Whether this is the account's own session, and not a protocol's. */
@@ -25,6 +26,7 @@ export interface SessionInspection {
   readonly forks: readonly Fork[];
 }
 
+/** @tier advanced */
 export interface EventInspection {
   readonly hash: string;
   readonly author: string;
@@ -35,6 +37,7 @@ export interface EventInspection {
   readonly epoch: number;
 }
 
+/** @tier advanced */
 export interface LedgerInspection {
   readonly account: string;
   readonly device: string;

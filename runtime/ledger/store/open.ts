@@ -22,13 +22,14 @@ import { type FileLength, encodeState, storedRefusal } from "./schema.ts";
 import { refuseDowngrade } from "./other-formats.ts";
 import { archiveFinished } from "../archive/retire.ts";
 
+/** @tier advanced */
 export interface OpenLedgerOptions {
   readonly roster: AccountRoster;
   /** Id of this device. */
   readonly device: string;
 }
 
-/** What was found in the folder. */
+/** What was found in the folder. @tier advanced */
 export interface OpenReport {
   /** Counts the times that the device opened its ledger, from 1. */
   readonly incarnation: number;
@@ -44,6 +45,7 @@ export interface OpenReport {
   readonly problems: readonly FileProblem[];
 }
 
+/** @tier advanced */
 export interface OpenLedger {
   readonly ledger: MemoryLedger;
   readonly report: OpenReport;
@@ -482,6 +484,7 @@ function ownContents(
  * Opens the ledger in a folder of the disk, as {@link openFolder} does.
  *
  * @throws ProtocolError as there
+ * @tier advanced
  */
 export function openLedger(folder: string, options: OpenLedgerOptions): OpenLedger {
   return openFolder(nodeFiles, folder, options);

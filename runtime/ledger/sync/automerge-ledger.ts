@@ -46,7 +46,7 @@ interface AutomergeLedgerOptions {
   readonly store?: WriteEvents;
 }
 
-/** A `MemoryLedger` that saves and loads Automerge documents. If you have a `Repo`, use `replicateWith` instead. */
+/** A `MemoryLedger` that saves and loads Automerge documents. If you have a `Repo`, use `replicateWith` instead. @tier advanced */
 export class AutomergeLedger extends MemoryLedger {
   readonly #device: string;
   /** Documents that could not be read here. They are saved as they came. */

@@ -3,7 +3,7 @@
 import { soon } from "../../time/wall-clock.ts";
 import { Inbox } from "./inbox.ts";
 
-/** Messages may be lost, but not altered: what is on top detects loss and repairs it. */
+/** Messages may be lost, but not altered: what is on top detects loss and repairs it. @tier advanced */
 export interface Channel {
   send(bytes: Uint8Array): void;
   /** Calls back for each message from now on. Returns how to stop. */
@@ -14,6 +14,7 @@ export interface Channel {
   onClose(handler: () => void): void;
 }
 
+/** @tier advanced */
 export interface InProcessOptions {
   /** Runs a delivery later: after the current task where not given. */
   readonly deliver?: (task: () => void) => void;
@@ -21,7 +22,7 @@ export interface InProcessOptions {
   readonly capacity?: number;
 }
 
-/** Two ends of one connection inside a process. Messages arrive in order, never within `send`. */
+/** Two ends of one connection inside a process. Messages arrive in order, never within `send`. @tier advanced */
 export function inProcessChannel(options: InProcessOptions = {}): readonly [Channel, Channel] {
   const { deliver = soon, capacity = 4096 } = options;
   const left = new Inbox();

@@ -35,12 +35,12 @@ const AFTER = 2;
 /** The kind of a value that is bytes, in the low bits under its length. */
 const BYTES = 7;
 
-/** A document of these events. Documents of one session after the other make one of both. */
+/** A document of these events. Documents of one session after the other make one of both. @tier advanced */
 export function documentOf(events: readonly { readonly bytes: Uint8Array }[]): Uint8Array {
   return joinBytes(events.map(({ bytes }) => changeOf(bytes)));
 }
 
-/** What a document holds. */
+/** What a document holds. @tier advanced */
 export interface DocumentReading {
   /** The bytes of its events, unread. */
   readonly events: readonly Uint8Array[];
@@ -54,6 +54,7 @@ export interface DocumentReading {
  * For a saved document in a browser, use `replicateWith(ledger, repo.import(saved))`.
  *
  * On Node, pass only bytes that you would give to `Automerge.load`: a stranger's may be a compression bomb.
+ * @tier advanced
  */
 export function readDocument(document: Uint8Array): DocumentReading {
   return readChunks(document, eventsInChunk);

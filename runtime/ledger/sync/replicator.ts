@@ -31,6 +31,7 @@ import { newerMessage } from "../../value/newer-message.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { batches } from "./batches.ts";
 
+/** @tier advanced */
 export interface ReplicatorOptions {
   /** Repeats the comparison, which is what finds events that were lost on the way. */
   readonly every?: {
@@ -41,6 +42,7 @@ export interface ReplicatorOptions {
   };
 }
 
+/** @tier advanced */
 export interface Replicator {
   /** Compares all events with the peer's; each side sends what the other lacks. */
   reconcile(): void;
@@ -54,6 +56,7 @@ export interface Replicator {
  *
  * @param peer device id of the peer, as the transport authenticated it
  * @throws ProtocolError `InvalidInput` for a name that is no device id, or an interval below 1
+ * @tier advanced
  */
 export function replicate(
   ledger: MemoryLedger,

@@ -5,7 +5,7 @@ import type { Channel } from "./channel.ts";
 import { MAX_FRAME_BYTES } from "./sync-frames.ts";
 import { Inbox } from "./inbox.ts";
 
-/** What is used of a socket of `node:net` or `node:tls`. */
+/** What is used of a socket of `node:net` or `node:tls`. @tier advanced */
 export interface ByteSocket {
   write(bytes: Uint8Array): unknown;
   on(event: "data", listener: (bytes: Uint8Array) => void): unknown;
@@ -21,6 +21,7 @@ const HEAD = 4;
  * Carries messages over a socket that is connected. Nothing is encrypted, and nobody is asked who they are: events
  * are signed, but whoever listens can read them. Use TLS where that matters. Why a connection broke, the socket's own
  * `error` event says.
+ * @tier advanced
  */
 export function socketChannel(socket: ByteSocket): Channel {
   const inbox = new Inbox();

@@ -22,6 +22,7 @@ import { nextMessages, peersDeadline } from "./peers-deadline.ts";
 /**
  * Stands for an action of a contract that a person performs. Each call becomes a prompt in `run.prompts()`. Pass it as
  * the action, or as its `run`; do not call it.
+ * @tier everyday
  */
 export const ask: (context: unknown) => never = /* @__PURE__ */ Object.assign(
   (): never => {

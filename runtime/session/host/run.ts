@@ -12,12 +12,12 @@ import type { Progress } from "../observe/progress.ts";
 import type { FollowedRun } from "../observe/progress.ts";
 import type { Outcome } from "../run/outcome-type.ts";
 
-/** The outcomes of the roles that a device played. */
+/** The outcomes of the roles that a device played. @tier advanced */
 export type OutcomesByRole<Scripts extends ScriptsByRole> = {
   readonly [Role in keyof Scripts]?: Outcome<Scripts[Role]>;
 };
 
-/** This device's options for a session. `About` is what `onOrphan` learns beside the orphan. */
+/** This device's options for a session. `About` is what `onOrphan` learns beside the orphan. @tier advanced */
 export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
   /** Cancels this device's roles. A string reason is written to the ledger, where every participant can read it. */
   readonly signal?: AbortSignal;
@@ -61,7 +61,7 @@ export type RunOptions<Result> = Pick<
   readonly progress?: Progress | undefined;
 };
 
-/** The options of a new session: its params, its participants, and this device's own options. */
+/** The options of a new session: its params, its participants, and this device's own options. @tier advanced */
 export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
   Inputs,
   Result,
@@ -78,7 +78,7 @@ export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
   readonly pace?: number;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
 
-/** A session that this device is running. */
+/** A session that this device is running. @tier everyday */
 export interface SessionRun<Result> extends Pick<FollowedRun, "events"> {
   readonly session: Session;
   /**
@@ -92,6 +92,6 @@ export interface SessionRun<Result> extends Pick<FollowedRun, "events"> {
   readonly cancel: (reason?: string) => void;
 }
 
-/** What `start` and `join` return: a {@link SessionRun} with its prompts. */
+/** What `start` and `join` return: a {@link SessionRun} with its prompts. @tier everyday */
 export interface PromptingRun<Result, Asked = Prompt, Known = Values, Entry = HistoryEntry>
   extends SessionRun<Result>, FollowedRun<Asked, Known, Entry> {}

@@ -3,7 +3,7 @@ import { isError } from "../../../dsl/support/built-ins.ts";
 import type { Session } from "../../event/session.ts";
 import type { Orphan } from "./orphan.ts";
 
-/** A failed role that cannot tell yet whether its steps must be undone. */
+/** A failed role that cannot tell yet whether its steps must be undone. @tier everyday */
 export interface Doubt {
   readonly session: Session;
   readonly role: string;
@@ -18,7 +18,7 @@ export interface Doubt {
   readonly settle: (decision: "keep" | "undo") => void;
 }
 
-/** The doubt that an error with the reason `InDoubt` reports; `undefined` for any other value. */
+/** The doubt that an error with the reason `InDoubt` reports; `undefined` for any other value. @tier everyday */
 export function doubtOf(error: unknown): Doubt | undefined {
   const holder: Partial<Error> & { readonly doubt?: Doubt } = isError(error) ? error : {};
   return holder.doubt;

@@ -17,6 +17,7 @@ export type ActionEnd =
 /**
  * An action whose answer is in no result, so that the application must undo or record its side effect. After a crash,
  * or if the handler throws, it is reported again, with the same `idempotencyKey`.
+ * @tier everyday
  */
 export type Orphan = ActionEnd & {
   /** For a step of a called choreography, this and `role` are the outermost caller's. */

@@ -5,7 +5,7 @@ import type { WakeCondition } from "../../task.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { warnOnce } from "../../warning.ts";
 
-/** One thing that a role did on this device. Notices contain no payloads. */
+/** One thing that a role did on this device. Notices contain no payloads. @tier everyday */
 export type Notice = NoticePlace &
   /** `diverged`: the action answered differently than before a restart, and this is why it was not journalled. `undone`: it was the step's `undo` that ran. */
   (
@@ -35,7 +35,7 @@ export type Notice = NoticePlace &
     | { readonly kind: "aborted"; readonly reason: string }
   );
 
-/** Where and when a notice arose. */
+/** Where and when a notice arose. @tier advanced */
 export interface NoticePlace {
   readonly session: string;
   readonly protocol: string;
@@ -46,7 +46,7 @@ export interface NoticePlace {
   readonly epoch: number;
 }
 
-/** Receives each notice synchronously. */
+/** Receives each notice synchronously. @tier everyday */
 export type Observer = (notice: Notice) => void;
 
 interface NoticesHooks {

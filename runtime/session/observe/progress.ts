@@ -9,7 +9,7 @@ import { activityOf, busiest } from "./activity.ts";
 import type { Activity } from "./activity.ts";
 import type { Notice } from "./notices.ts";
 
-/** How a run of `connect` stands with its server. For any other run, both are false. */
+/** How a run of `connect` stands with its server. For any other run, both are false. @tier everyday */
 export interface RunConnection {
   /** The server's `store` has the session or the seat in its room, and every message that this side can send for now. */
   readonly isStored: boolean;

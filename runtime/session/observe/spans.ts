@@ -3,7 +3,7 @@ import { getOrMake } from "../../get-or-make.ts";
 import { runEnds } from "./notice-runs.ts";
 import type { Notice, Observer } from "./notices.ts";
 
-/** The methods that are needed of an `@opentelemetry/api` span. */
+/** The methods that are needed of an `@opentelemetry/api` span. @tier advanced */
 export interface SpanLike {
   updateName(name: string): unknown;
   addEvent(name: string, attributes?: Attributes): unknown;
@@ -13,12 +13,12 @@ export interface SpanLike {
 
 type Attributes = Record<string, string | number | string[]>;
 
-/** The method that is needed of a tracer. */
+/** The method that is needed of a tracer. @tier advanced */
 export interface TracerLike<Span extends SpanLike, Context> {
   startSpan(name: string, options?: { attributes?: Attributes }, context?: Context): Span;
 }
 
-/** The parts of `@opentelemetry/api` that nest spans. */
+/** The parts of `@opentelemetry/api` that nest spans. @tier advanced */
 export interface TracingApi<Span extends SpanLike, Context> {
   readonly context: { active(): Context };
   readonly trace: { setSpan(context: Context, span: Span): Context };
@@ -31,6 +31,7 @@ const ERROR = 2;
  * An `observe` function that records spans.
  *
  * @param api the `@opentelemetry/api` module
+ * @tier everyday
  */
 export function spansTo<Span extends SpanLike, Context>(
   tracer: TracerLike<Span, Context>,

@@ -37,12 +37,13 @@ import type { Joining, OutcomesByRole, PromptingRun, Starting } from "../host/ru
 import { declineOn, invitationsOn, joinOn } from "./joining.ts";
 import { ServedVersions, versionsOf } from "./versions.ts";
 
+/** @tier advanced */
 export interface AgentOptions extends HostOptions {
   /** Makes the signer for events whose authorization is `"threshold"`, for example with `countersigning`. */
   readonly group?: (agent: DeviceAgent) => Group;
 }
 
-/** Runs sessions for one device of an account. Applications usually use `Home`, which wraps it. */
+/** Runs sessions for one device of an account. Applications usually use `Home`, which wraps it. @tier advanced */
 export class DeviceAgent {
   readonly #options: AgentOptions;
   /** @internal */

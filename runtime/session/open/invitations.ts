@@ -22,7 +22,7 @@ import { paramsFault } from "./arguments.ts";
 import { isStillAwaited } from "./late-join.ts";
 import { versionFor } from "./versions.ts";
 
-/** A session in which this device has a role that is not running. */
+/** A session in which this device has a role that is not running. @tier advanced */
 export interface Invitation<Params, Who extends Participants, Device, Result, Actions = unknown> {
   /** The version that the session runs, if this device serves it. */
   readonly protocol: Protocol<Params, Who, Device, Result, unknown, Actions>;
@@ -83,7 +83,7 @@ export interface InvitationsOptions<
   ) => void;
 }
 
-/** The invitations to one protocol. Iterate it, or call `next`. */
+/** The invitations to one protocol. Iterate it, or call `next`. @tier advanced */
 export class Invitations<Params, Who extends Participants, Device, Result, Actions = unknown> {
   readonly #protocol: Protocol<Params, Who, Device, Result, unknown, Actions>;
   readonly #options: InvitationsOptions<Params, Who, Device, Result, Actions>;

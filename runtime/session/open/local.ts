@@ -12,7 +12,7 @@ import { replicate } from "../../ledger/sync/replicator.ts";
 import { wallClock } from "../../time/wall-clock.ts";
 import { DeviceAgent } from "./agent.ts";
 
-/** Connected devices for trying a protocol out, with real keys and a real clock. Nothing is stored. */
+/** Connected devices for trying a protocol out, with real keys and a real clock. Nothing is stored. @tier everyday */
 export function localAgents<const Names extends readonly string[]>(
   ...names: Names
 ): { readonly [At in keyof Names]: DeviceAgent };

@@ -21,6 +21,7 @@ import { withCurrentDefaults } from "./version-params.ts";
  *
  * @param earlier newest first
  * @throws ProtocolError `InvalidInput` for a protocol with another name
+ * @tier everyday
  */
 export function withVersions<
   Params,

@@ -25,6 +25,7 @@ import type { Stages } from "./stages.ts";
 import { Stepper } from "./stepper.ts";
 import type { ExecutedInstruction } from "./stepper.ts";
 
+/** @tier advanced */
 export interface ContextOptions extends RoleOptions {
   /** The context of the calling session. Its abort also ends this one. */
   readonly around?: ProtocolContext;
@@ -50,6 +51,7 @@ function callerOf({ around }: ContextOptions): Stages | undefined {
  *
  * @throws ProtocolError `Timeout`, `Infeasible`, `Rejected`, `Aborted`, `ActionFailed` or an action's own error, after
  *   writing the protocol's abort event; `InvalidInput` for a script of another choreography, or a role without a device
+ * @tier advanced
  */
 export function runScript<const S extends Script>(
   options: ContextOptions & { readonly script: S },
@@ -57,7 +59,7 @@ export function runScript<const S extends Script>(
   return drive(scriptTask<S>({ ...options, renewKey }, callerOf(options)));
 }
 
-/** One role in one session: performs its script's instructions on a ledger and a clock. See docs/reference/runtime.md. */
+/** One role in one session: performs its script's instructions on a ledger and a clock. See docs/reference/runtime.md. @tier advanced */
 export class ProtocolContext<Result = Outcome> {
   readonly options: ContextOptions & { readonly secret: RoleSecret };
   readonly guards: Guards;

@@ -5,7 +5,7 @@ import type { AnyEvent, PayloadOf } from "../../../dsl/model/event.ts";
 import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
 import type { Facts } from "../../interpreter/instruction.ts";
 
-/** What a role ends with. */
+/** What a role ends with. @tier advanced */
 export interface Outcome<S extends Script = Script> {
   /** The choreography's result. */
   readonly result: ResultOf<S>;
@@ -15,7 +15,7 @@ export interface Outcome<S extends Script = Script> {
   readonly blamed: readonly Blame[];
 }
 
-/** The values that the role of script `S` ends with, by label. Those of a branch that was not taken are `undefined`. */
+/** The values that the role of script `S` ends with, by label. Those of a branch that was not taken are `undefined`. @tier advanced */
 export type FactsOf<S extends Script> = ScriptBody extends S["steps"]
   ? Facts
   : {
@@ -24,7 +24,7 @@ export type FactsOf<S extends Script> = ScriptBody extends S["steps"]
         | (L extends LabelOf<Always<S["steps"][number]>> ? never : undefined);
     };
 
-/** The result of script `S`: the value under the label of its `Return`. */
+/** The result of script `S`: the value under the label of its `Return`. @tier advanced */
 export type ResultOf<S extends Script> = ScriptBody extends S["steps"]
   ? unknown
   :

@@ -4,7 +4,7 @@ import { drive, settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { Request } from "./guards.ts";
 
-/** An instruction with its result. Both can hold the role's secrets. */
+/** An instruction with its result. Both can hold the role's secrets. @tier advanced */
 export interface ExecutedInstruction {
   readonly instruction: Request;
   readonly result: InstructionResult;

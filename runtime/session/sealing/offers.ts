@@ -56,6 +56,7 @@ export function offeredBy(ledger: Ledger, device: string): readonly Offered[] {
  * The sealing keys for a new session of these scripts; `undefined` if no step is sealed.
  *
  * @throws ProtocolError `InvalidState` if a device with a sealed step has published no key
+ * @tier advanced
  */
 export function sealingKeysFor(
   scripts: readonly Script[],

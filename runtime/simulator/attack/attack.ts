@@ -18,12 +18,13 @@ import { raceMutations } from "./races.ts";
 import { openWorld, runSession } from "./world.ts";
 import type { WorldOptions } from "./world.ts";
 
+/** @tier advanced */
 export interface AttackOptions extends WorldOptions {
   /** Selects the attack with this exact name, or else all attacks whose name contains it. */
   readonly only?: string;
 }
 
-/** The outcome of one attack. */
+/** The outcome of one attack. @tier advanced */
 export interface AttackReport extends Judgement {
   /**
    * The attack's name, made of the role, mutation, step and variant:
@@ -38,6 +39,7 @@ export interface AttackReport extends Judgement {
  * Runs every built-in attack on every role of the protocol, each in a fresh simulation.
  * @throws ProtocolError `InvalidInput` if `only` matches no attack, or if the session fails even
  * without an attack
+ * @tier advanced
  */
 export async function attack(
   trial: Trial,

@@ -39,6 +39,7 @@ import { hostingIn, placeIn } from "../world/host.ts";
 /**
  * A run as in production, plus the orphans and errors that its device would pass to `onOrphan` and
  * `onError`.
+ * @tier everyday
  */
 export interface FleetRun<
   Result,

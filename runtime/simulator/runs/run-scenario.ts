@@ -25,12 +25,13 @@ import type { TraceStep } from "./trace.ts";
 import type { End, Setting, Trial } from "../trial.ts";
 import type { Begun } from "../world/begin-trial.ts";
 
-/** A property that a run violates, with a description of the violation. */
+/** A property that a run violates, with a description of the violation. @tier advanced */
 export interface Broken {
   readonly property: string;
   readonly what: string;
 }
 
+/** @tier advanced */
 export interface Report {
   /** The scenario that was run, with each `aim.step` resolved to a label. */
   readonly scenario: Scenario;
@@ -57,9 +58,10 @@ export interface Report {
   };
 }
 
+/** @tier advanced */
 export type RunScenario = (scenario: Scenario) => Promise<Report>;
 
-/** Callbacks that observe a run while it is in progress. */
+/** Callbacks that observe a run while it is in progress. @tier advanced */
 export interface Onlooker {
   /**
    * Called for each thing that a role does. `written` is the event that it wrote, and `iteration`
@@ -83,6 +85,7 @@ export interface Onlooker {
 /**
  * Returns a runner that runs each scenario twice, and reports a violation of `determinism` if the
  * traces differ.
+ * @tier advanced
  */
 export function runTwice(trial: Trial): RunScenario {
   return async (scenario) => {
@@ -107,6 +110,7 @@ const MAX_WAIT = 10 * 365 * 86_400;
  * Runs one session of a trial under a scenario's faults, and reports the outcomes and any violated
  * properties.
  * @throws ProtocolError `InvalidInput`, or the trial's own error, if the session cannot start
+ * @tier everyday
  */
 export async function runScenario(
   trial: Trial,

@@ -2,7 +2,7 @@
 import type { NetworkOptions } from "../world/network.ts";
 import type { StrategyName } from "../world/strategies.ts";
 
-/** The kinds of fault that the simulator can inject. */
+/** The kinds of fault that the simulator can inject. @tier advanced */
 export const faultKinds = [
   /** The device loses power, and with it all data that was not synced to disk. */
   "crash",
@@ -28,9 +28,10 @@ export const faultKinds = [
   "delay",
 ] as const;
 
+/** @tier advanced */
 export type FaultKind = (typeof faultKinds)[number];
 
-/** Makes a fault begin at a step, instead of at an epoch. */
+/** Makes a fault begin at a step, instead of at an epoch. @tier advanced */
 export interface Aim {
   /**
    * The label of a step that sends an event, or an index into the sorted labels, modulo their
@@ -48,6 +49,7 @@ export interface Aim {
   readonly deadlines?: number;
 }
 
+/** @tier advanced */
 export interface DeviceFault {
   readonly kind: FaultKind;
   readonly devices: readonly string[];
@@ -69,6 +71,7 @@ export interface DeviceFault {
   readonly aim?: Aim;
 }
 
+/** @tier everyday */
 export interface Scenario {
   readonly seed: number | string;
   readonly devices: readonly string[];
@@ -92,7 +95,7 @@ export function byzantineIn({ faults }: Scenario): ReadonlySet<string> {
   return new Set(faults.flatMap(({ kind, devices }) => (kind === "corrupt" ? devices : [])));
 }
 
-/** Returns the devices that are honest and have no permanent fault. All their roles must end. */
+/** Returns the devices that are honest and have no permanent fault. All their roles must end. @tier advanced */
 export function healthyIn(scenario: Scenario): readonly string[] {
   const lasting = scenario.faults.filter(
     ({ kind, until, aim }) =>

@@ -5,6 +5,7 @@ import type { Scenario } from "./scenario.ts";
 import { stepInWords } from "./trace.ts";
 import type { End, Trial } from "../trial.ts";
 
+/** @tier advanced */
 export interface Series {
   readonly runs: number;
   /** The number of roles with each outcome: a result, or a kind of abort. */
@@ -20,6 +21,7 @@ export interface Series {
   readonly broken: readonly BrokenRuns[];
 }
 
+/** @tier advanced */
 export interface BrokenRuns extends Broken {
   readonly runs: number;
   readonly first: Report;
@@ -28,6 +30,7 @@ export interface BrokenRuns extends Broken {
 /**
  * Runs the scenarios in order, and aggregates their outcomes, coverage and violations.
  * @param done called after each run, with the number of runs so far
+ * @tier advanced
  */
 export async function runSeries(
   trial: Trial,

@@ -14,6 +14,7 @@ const SEEDS_TRIED = 4;
  * Searches for a smaller scenario that violates the same property as `first`, and returns the
  * report of the smallest found.
  * @param tries the maximum number of runs
+ * @tier advanced
  */
 export async function shrink(
   { property, first }: Pick<BrokenRuns, "property" | "first">,

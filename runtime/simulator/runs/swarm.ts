@@ -18,7 +18,7 @@ const SOON = 4;
  */
 const STEP_INDICES = 2520;
 
-/** Fixes parts of a generated scenario. Omitted fields are chosen at random. */
+/** Fixes parts of a generated scenario. Omitted fields are chosen at random. @tier advanced */
 export interface SwarmLimits {
   readonly devices?: number;
   readonly threshold?: number;
@@ -34,6 +34,7 @@ export interface SwarmLimits {
 /**
  * Generates a random scenario from a seed. At most `devices - threshold` devices fail permanently,
  * so a quorum always remains, and fewer than `threshold` are Byzantine.
+ * @tier everyday
  */
 export function swarm(seed: number, limits: SwarmLimits = {}): Scenario {
   const chance = new Chance(seed, "swarm");

@@ -22,6 +22,7 @@ export interface DeviceOptions {
   readonly disk?: SimulatedDisk;
 }
 
+/** @tier advanced */
 export class SimulatedDevice {
   readonly keys: Device;
   readonly time: SimulatedTimeSource;

@@ -2,6 +2,7 @@
 import type { Simulation } from "./simulation.ts";
 import type { End, Trial } from "../trial.ts";
 
+/** @tier advanced */
 export class ProtocolExecutor {
   readonly simulation: Simulation;
 

@@ -7,6 +7,7 @@ import { encodeFrame, readFrame } from "../../ledger/sync/sync-frames.ts";
 import { Chance } from "./chance.ts";
 import type { Happening, SimulationScheduler } from "./scheduler.ts";
 
+/** @tier advanced */
 export interface NetworkOptions {
   /** The minimum and maximum delay of a message, in epochs. Defaults to no delay. */
   readonly latency?: readonly [number, number];
@@ -21,6 +22,7 @@ export interface NetworkOptions {
   readonly capacity?: number;
 }
 
+/** @tier advanced */
 export interface NetworkStats {
   readonly sent: number;
   readonly delivered: number;

@@ -4,7 +4,7 @@
  */
 import type { DueOrder, TimeSource } from "../../time/time-source.ts";
 
-/** A piece of work that the scheduler can run next. */
+/** A piece of work that the scheduler can run next. @tier advanced */
 export interface Happening {
   readonly kind: "resume" | "deliver" | "timer" | "fault";
   /** The device, or the link between two devices, that the work belongs to. */
@@ -14,6 +14,7 @@ export interface Happening {
 /**
  * A scheduling strategy. `pick` gets at least two choices, oldest first, and returns the index of
  * the one to run.
+ * @tier advanced
  */
 export interface Strategy {
   pick(choices: readonly Happening[]): number;
@@ -34,6 +35,7 @@ interface Moment {
   readonly deadlines: Planned[];
 }
 
+/** @tier advanced */
 export class SimulationScheduler {
   readonly #strategy: Strategy;
   /** The pending work, grouped and sorted by epoch. */
@@ -126,7 +128,7 @@ interface Planning {
   readonly isIdle?: boolean;
 }
 
-/** One device's clock: the simulation's time plus an adjustable offset. */
+/** One device's clock: the simulation's time plus an adjustable offset. @tier advanced */
 export class SimulatedTimeSource implements TimeSource {
   readonly #scheduler: SimulationScheduler;
   readonly #device: string;

@@ -42,6 +42,7 @@ import { SimulatedTimeSource, SimulationScheduler } from "./scheduler.ts";
 import type { Strategy } from "./scheduler.ts";
 import { strategies } from "./strategies.ts";
 
+/** @tier advanced */
 export interface SimulationOptions extends HostHooks {
   /** Orders the work that is due in the same epoch. Defaults to `in-order`. */
   readonly strategy?: Strategy;
@@ -87,6 +88,7 @@ interface Link {
 /** The epochs between two anti-entropy syncs of a pair of replicas, which recover lost messages. */
 const SYNC_EVERY = 3;
 
+/** @tier advanced */
 export class Simulation {
   readonly seed: number | string;
   readonly scheduler: SimulationScheduler;

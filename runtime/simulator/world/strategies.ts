@@ -62,6 +62,7 @@ function byPriority(seed: number | string, depth: number): Strategy {
   };
 }
 
+/** @tier advanced */
 export const strategyNames = [
   "in-order",
   "random",
@@ -70,9 +71,10 @@ export const strategyNames = [
   "priority-3",
 ] as const;
 
+/** @tier advanced */
 export type StrategyName = (typeof strategyNames)[number];
 
-/** The built-in scheduling strategies by name, each as a function of a seed. */
+/** The built-in scheduling strategies by name, each as a function of a seed. @tier advanced */
 export const strategies: Readonly<Record<StrategyName, (seed: number | string) => Strategy>> =
   Object.freeze({
     "in-order": () => inOrder,

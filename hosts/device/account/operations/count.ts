@@ -14,7 +14,7 @@ import type { AccountContext } from "../context.ts";
 import { noQuorumError } from "../helpers.ts";
 import { silentVoters, upgradedVoters } from "../voting.ts";
 
-/** Options of `Home.count`. */
+/** Options of `Home.count`. @tier everyday */
 export interface CountOptions extends CallOptions {
   /** Reserves this many consecutive values, at most 2^20. */
   readonly size?: number;

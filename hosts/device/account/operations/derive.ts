@@ -15,7 +15,7 @@ import type { DeviceChoice } from "../options.ts";
 import { askPolicy } from "../policy.ts";
 import { contextFor, ownShare } from "../share-holders.ts";
 
-/** Options of `Home.derive`. */
+/** Options of `Home.derive`. @tier everyday */
 export interface DeriveOptions extends ApprovalOptions, DeviceChoice {
   /** The devices that take part and learn the key, including this one. By default, the share holders that are online. */
   readonly devices?: readonly string[];

@@ -22,7 +22,7 @@ import type { AccountContext } from "../context.ts";
 import { KEY_ID_BYTES } from "../secrets/data-keys.ts";
 import type { Rewrap } from "./rewrap.ts";
 
-/** Options of `Home.encrypt` and `Home.decrypt`. */
+/** Options of `Home.encrypt` and `Home.decrypt`. @tier everyday */
 export interface EncryptionOptions extends CallOptions {
   /** Associated data, such as a record's id. `decrypt` needs the same value. */
   readonly context?: string;

@@ -36,13 +36,13 @@ import { formatOf, requireFormat } from "../../../../runtime/ledger/format-suppo
 import type { Encryption } from "./encrypt.ts";
 import type { Signing } from "./sign.ts";
 
-/** Options of `Home.offerLink`. */
+/** Options of `Home.offerLink`. @tier advanced */
 export interface LinkOfferOptions extends ApprovalOptions {
   /** When the offer expires: a duration from now such as `"1h"`, or a Unix time in seconds. Defaults to `"1d"`. */
   readonly until?: number | Duration;
 }
 
-/** The result of `Home.offerLink`. Send it to the other account; it holds no secret. */
+/** The result of `Home.offerLink`. Send it to the other account; it holds no secret. @tier advanced */
 export interface OfferedLink {
   /** The encoded, signed offer. */
   readonly offer: Uint8Array;
@@ -50,7 +50,7 @@ export interface OfferedLink {
   readonly publicKey: Uint8Array;
 }
 
-/** The other account's offer and key, with this account's offer. */
+/** The other account's offer and key, with this account's offer. @tier advanced */
 export interface LinkOffers extends OfferedLink {
   /** The `offer` that `offerLink` returned on this device. */
   readonly own: Uint8Array;

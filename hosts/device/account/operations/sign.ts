@@ -37,7 +37,7 @@ import { recipientKeys } from "../secrets/recipients.ts";
 import { contextFor, ownShare } from "../share-holders.ts";
 import type { Encryption } from "./encrypt.ts";
 
-/** Options of `Home.sign`. */
+/** Options of `Home.sign`. @tier everyday */
 export interface SignOptions extends ApprovalOptions, DeviceChoice {
   /** The devices to ask. By default, all share holders: the first to approve sign. */
   readonly devices?: readonly string[];
