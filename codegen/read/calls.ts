@@ -3,7 +3,7 @@ import { Node } from "ts-morph";
 import type { CallExpression, Expression, PropertyName } from "ts-morph";
 import type { AmountCode } from "../../dsl/model/global.ts";
 import { optionFault } from "../../dsl/chain/build.ts";
-import { lacking, missingOption } from "../../dsl/check/needed.ts";
+import { lacking, missingOption } from "../../dsl/check/required-options.ts";
 import { readCode, refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";
 

@@ -4,7 +4,7 @@ import type { CallExpression, Expression } from "ts-morph";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import type { Abort, AmountCode, Branch, GlobalStep, Parallel } from "../../dsl/model/global.ts";
 import { ProtocolError, everyone } from "../../dsl/index.ts";
-import { sharedUndo, sharedWithout } from "../../dsl/check/needed.ts";
+import { sharedUndo, sharedWithout } from "../../dsl/check/required-options.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import { readCallee } from "./callee.ts";

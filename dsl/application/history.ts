@@ -1,13 +1,15 @@
-/** Type level: the entries of a session's history, from the steps of its contract. */
+/** The types of a session's message history, computed from the steps of its contract. */
 import type { AnyEvent, PayloadOf } from "../model/event.ts";
 import type { ProtocolFromGeneratedFolder } from "../model/hints.ts";
 import type { PassedTo } from "../model/actions-option.ts";
 import type { ActionsOfRole, StepsOfContract } from "../projection/actions-type.ts";
 
 /**
- * Whether a message has counted. Only `counted` says that it has.
+ * The state of a message in a session's history. Only `counted` means that the protocol has
+ * accepted it for good.
  *
- * - `early`: `service.answer` has stored it, and its step has not been reached. Only a service lists it.
+ * - `early`: `service.answer` has stored it, and its step has not been reached. Only a service
+ *   lists it.
  * - `sent`: no receiver's verdict is known here.
  * - `provisional`: it has counted in a race's block or an optional call that is still open.
  * - `discarded`: that block has lost, or that call has failed.
@@ -29,15 +31,21 @@ export interface HistoryEntry<
   Value = unknown,
   Role extends string = string,
 > {
-  /** The sender. Inside a call, it is the caller's role that plays it. */
+  /** The sender's role. For a step inside a call, this is the caller's name for that role. */
   readonly role: Role;
   /** The step's label. Inside a call it follows the call's label, as in `"Pay.Bill"`. */
   readonly step: Step;
-  /** The iteration of the innermost loop around the step, as its action has it. Outside a loop it is 0. */
+  /**
+   * The iteration of the innermost loop around the step, as its action reads it. Outside a loop it
+   * is 0.
+   */
   readonly turn: number;
-  /** When it was sent, by the sender's clock, in whole seconds. */
+  /** The time at which the message was sent, by the sender's clock, in whole seconds. */
   readonly at: Date;
-  /** The schema's output. That of a sealed step is `undefined` where the host cannot decrypt it. */
+  /**
+   * The payload, as its schema outputs it. It is `undefined` for a sealed message that this host
+   * cannot decrypt.
+   */
   readonly value: Value;
   readonly status: MessageStatus;
   /** The sender's id among the session's participants. */
@@ -52,7 +60,10 @@ export type HistoryEntryOf<
   Role extends keyof PassedTo<P> = keyof PassedTo<P>,
 > = HistoryIn<Pick<PassedTo<P>, Role>>;
 
-/** An entry for each message that a role of the option `actions` sends or receives. @tier internal */
+/**
+ * The union of the history entries for the messages that the roles in `Actions` send or receive.
+ * @tier internal
+ */
 export type HistoryIn<Actions> = unknown extends Actions
   ? HistoryEntry
   : [keyof Actions] extends [never]
@@ -66,7 +77,10 @@ type KnownTo<OfRole> =
       : EntriesOf<G, Role, "", never>
     : HistoryEntry;
 
-/** `Outer` maps a callee's roles to those of the outermost contract, for which it is `never`. */
+/**
+ * The history entries of `Role` in the contract `G`. Inside a call, `Outer` maps the callee's roles
+ * to those of the outermost contract. At the top level it is `never`.
+ */
 type EntriesOf<G, Role, Prefix extends string, Outer> = EntryAt<
   StepsOfContract<G>["sites"],
   StepsOfContract<G>["declared"],
@@ -99,7 +113,10 @@ type Concerns<Step, Role> = Step extends { readonly verb: "broadcast" | "collect
       : false
     : false;
 
-/** A call keeps its callee's steps only if that is a contract. */
+/**
+ * The history entries of `Role` inside a call. They are untyped unless the callee is a contract,
+ * since only then does the call's type keep its steps.
+ */
 type InCall<Callee, Players, Role, Prefix extends string, Outer> = {
   [As in keyof Players]: Players[As] extends Role
     ? unknown extends Callee

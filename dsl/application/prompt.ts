@@ -1,4 +1,6 @@
-/** Type level: the prompts and the known values of a run, from the actions that its roles pass. */
+/**
+ * The types of a run's prompts and known values, computed from the `actions` that its roles pass.
+ */
 import type { ProtocolFromGeneratedFolder } from "../model/hints.ts";
 import type { PassedTo } from "../model/actions-option.ts";
 import type { KnownByEntry } from "../projection/actions-type.ts";
@@ -13,15 +15,19 @@ export interface Prompt<
 > {
   /** The step's label. Inside a call it follows the call's label, as in `"Pay.Bill"`. */
   readonly step: Step;
-  /** The role that is asked, as `actions` names it. */
+  /** The role that must answer, by its key in `actions`. */
   readonly role: Role;
   /** What an action would get at this step. Its `idempotencyKey` identifies the prompt, also after a restart. */
   readonly context: Context;
-  /** Of a choice: the branches that it takes as an answer. A loop's last iteration lacks those that would exceed `atMost`, and a branch closes at its first message's date. */
+  /**
+   * For a choice, the branches that are valid answers. A loop's last iteration lacks those that
+   * would exceed `atMost`, and a branch closes at its first message's date.
+   */
   readonly branches?: readonly Branch[];
   /**
-   * When the first peer may stop waiting, in milliseconds like `Date.now()`. A restart does not move it. It is
-   * `undefined` if no peer waits for this role's next message and the session does not expire.
+   * The time at which the first peer may stop waiting, in milliseconds like `Date.now()`. A restart
+   * does not move it. It is `undefined` if no peer waits for this role's next message and the
+   * session does not expire.
    */
   readonly deadline: number | undefined;
   /** Fires when the prompt closes: it is answered, its step or session is over, or the device closes. */
@@ -39,14 +45,20 @@ export type PromptOf<
   Role extends keyof PassedTo<P> = keyof PassedTo<P>,
 > = PromptsIn<Pick<PassedTo<P>, Role>>;
 
-/** A prompt for each action in the option `actions`. @tier internal */
+/**
+ * The union of the prompt types for all actions in `Actions`.
+ * @tier internal
+ */
 export type PromptsIn<Actions> = unknown extends Actions
   ? Prompt
   : {
       [R in keyof Actions & string]: PromptsAmong<NonNullable<Actions[R]>, R, "">;
     }[keyof Actions & string];
 
-/** The first message of a branch has no prompt of its own if it is empty: the role's choice is the question. */
+/**
+ * The prompts for one role's `Entries`. An empty message that opens a branch has none, because the
+ * choice is already the question.
+ */
 type PromptsAmong<Entries, Role extends string, Prefix extends string> = {
   [L in keyof Entries & string]: undefined extends Entries[L]
     ? L extends BranchesIn<Entries>
@@ -59,7 +71,10 @@ type BranchesIn<Entries> = ReturnedBy<Entries[keyof Entries & `${string} | ${str
 
 type ReturnedBy<Entry> = Entry extends (context: never) => infer Returned ? Returned : never;
 
-/** An optional entry is an empty message, a call, or a step for which the role passes no action. */
+/**
+ * The prompts for an optional entry of `actions`: one for an empty message, those of the callee for
+ * a call, and none for a step that takes no action.
+ */
 type OptionalPrompt<Entry, Role extends string, Step extends string> = Entry extends (
   context: infer Context,
 ) => unknown
@@ -92,14 +107,17 @@ type StepPrompt<
     }
   : Prompt<Step, Context, Answer, Role>;
 
-/** By label, the values that the roles of the option `actions` may come to know. @tier internal */
+/**
+ * The values that the roles in `Actions` may learn during a session, by label. Each is optional.
+ * @tier internal
+ */
 export type ValuesIn<Actions> = unknown extends Actions
   ? Values
   : Merged<
       { [R in keyof Actions]-?: KnownByEntry<ValueOf<NonNullable<Actions[R]>>> }[keyof Actions]
     >;
 
-/** Values by label, of a choreography that is no contract. */
+/** Untyped step values by label, for a choreography that is not a contract. */
 export type Values = Readonly<Record<string, unknown>>;
 
 type ValueOf<T> = T[keyof T];

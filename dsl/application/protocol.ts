@@ -1,6 +1,6 @@
 /**
- * A choreography as an application has it: one value to start sessions by, and to be invited by.
- * `aura generate` writes it beside the scripts of the roles.
+ * `Protocol`, the compiled form of a choreography, which `aura generate` writes beside the roles'
+ * scripts. An application uses it to start sessions and to accept invitations.
  */
 import type { Collected } from "../model/action.ts";
 import type { AmountFunction, Delay } from "../model/amount.ts";
@@ -21,17 +21,26 @@ export interface Protocol<
   Actions = unknown,
 > {
   readonly name: string;
-  /** Digest of the choreography, hex: devices with different ones do not share a session. */
+  /**
+   * The hex hash that identifies this version of the choreography. Devices with different digests
+   * cannot share a session.
+   */
   readonly digest: string;
   readonly roles: Readonly<Record<string, "one" | "many">>;
   readonly scripts: Readonly<Record<string, Script>>;
-  /** By it each device checks the parameters of a session; absent where the choreography has their type alone. */
+  /**
+   * The schema with which each device validates a session's parameters. Absent if the choreography
+   * declares only their type.
+   */
   readonly params?: PayloadSchema<Params>;
   /** Earlier versions whose sessions this one also serves; set by `withVersions`. */
   readonly earlier?: readonly Protocol<Params, Who, Device, Result, unknown, Actions>[];
   /** @internal */
   readonly versions?: Versions;
-  /** Type level: what a session is about, who takes part, what a device brings, and what comes of it. */
+  /**
+   * A phantom property that carries the types of the params, participants, private inputs, result
+   * and actions.
+   */
   readonly "~types"?: {
     readonly params: Params;
     readonly participants: Who;
@@ -42,15 +51,25 @@ export interface Protocol<
   };
 }
 
-/** How one application serves several versions. `withVersions` sets it, so that other programs do not load its code. @tier advanced */
+/**
+ * Adapters that let one application serve several versions of a protocol. `withVersions` supplies
+ * them, so that other programs do not load their code.
+ * @tier advanced
+ */
 export interface Versions {
-  /** The actions for the version with these scripts. With `params`, they get those in place of the session's. */
+  /**
+   * Returns the actions for the version that has these `scripts`. If `params` is given, the actions
+   * receive it instead of the session's params.
+   */
   readonly actionsFor: (
     scripts: Readonly<Record<string, Script>>,
     actions: unknown,
     params?: unknown,
   ) => unknown;
-  /** An earlier version's params with the current defaults, given them as parsed and as sent. */
+  /**
+   * Returns an earlier version's params with the current version's defaults added. It takes them
+   * both as parsed and as sent.
+   */
   readonly paramsFor: (parsed: unknown, sent: unknown) => unknown;
 }
 
@@ -68,9 +87,10 @@ export type ProtocolOf<G, Uncounted extends string = never> = ProtocolWith<
 >;
 
 /**
- * What `returns` gives. A call that gets it in place of its protocol is refused, and still infers the protocol's types,
- * so that the functions in its options give no further errors. `in out` spares the compiler from comparing those types.
- * The name begins that error, long before its advice.
+ * The type of a finished choreography. Passing one where its generated protocol is expected is a
+ * compile error that starts with this name. The protocol's types are still inferred from `~types`,
+ * so the call's other options cause no further errors. `in out` saves the compiler from comparing
+ * those types.
  * @tier internal
  */
 export interface ChoreographyNotProtocol<
@@ -82,14 +102,17 @@ export interface ChoreographyNotProtocol<
 > extends Choreography<H, Facts, Steps, Declared, Result> {
   readonly "~types"?: {
     readonly params: H["params"];
-    readonly participants: WhoPlays<H["common"]>;
+    readonly participants: ParticipantsIn<H["common"]>;
     readonly device: Brought<H["own"]>;
     readonly result: ValueUnder<Declared, Result>;
     readonly actions: ActionsIn<ChoreographyType<H, Facts, Steps, Declared, Result>, never>;
   };
 }
 
-/** Type level: marks a protocol that has the code of one role only. @tier internal */
+/**
+ * A phantom marker on a protocol that contains the code of only one role.
+ * @tier internal
+ */
 export interface OnlyFor<Role> {
   readonly "~role"?: Role;
 }
@@ -137,7 +160,7 @@ type ProtocolWith<G, Actions> =
   G extends ChoreographyType<infer H, unknown, unknown, infer Declared, infer Result>
     ? Protocol<
         H["params"],
-        WhoPlays<H["common"]>,
+        ParticipantsIn<H["common"]>,
         Brought<H["own"]>,
         ValueUnder<Declared, Result>,
         H["input"],
@@ -150,14 +173,22 @@ type ProtocolWith<G, Actions> =
       }
     : never;
 
-type WhoPlays<Context> = Context extends { readonly participants: infer Who extends Participants }
+type ParticipantsIn<Context> = Context extends {
+  readonly participants: infer Who extends Participants;
+}
   ? Who
   : never;
 
-/** What a device brings to a session, by what its actions are given. @tier internal */
+/**
+ * The type of a device's private inputs, read from the `device` field of an action's context.
+ * @tier internal
+ */
 export type Brought<Context> = Context extends { readonly device: infer Device } ? Device : never;
 
-/** What is known under the label `L` at the end: `undefined` of a choreography that returns nothing. */
+/**
+ * The type of the value under the label `L`, or `undefined` if `L` is not a step, as in
+ * `returns("nothing")`.
+ */
 type ValueUnder<Declared, L> = L extends keyof Declared
   ? Declared[L] extends infer E extends AnyEvent
     ? "~gathered" extends keyof E

@@ -1,6 +1,7 @@
 /**
- * Type level: one protocol for several versions of it. A comparison is between objects, as in `{ is: A } extends
- * { is: B }`, because the compiler defers one between type parameters.
+ * The types of `withVersions`, which serves several versions of a protocol as one. Comparisons wrap
+ * their operands, as in `{ is: A } extends { is: B }`, because the compiler defers a comparison of
+ * bare type parameters.
  */
 import type { Awaitable, Verdict } from "../model/action.ts";
 import type { BeforeEmpty, Undone } from "../projection/actions-type.ts";
@@ -32,7 +33,7 @@ type TypesOf<Version> =
     ? Types<Params, Who, Device, Result, Input, Actions>
     : never;
 
-/** `Earlier`, or the sentence that says why it cannot be served together with `Current`. */
+/** `Earlier`, or an error message if that version cannot be served together with `Current`. */
 export type EarlierVersion<Current, Earlier> = [Fault<TypesOf<Current>, TypesOf<Earlier>>] extends [
   never,
 ]
@@ -52,23 +53,29 @@ type Fault<Now, Then> =
             ? "the result of this version does not fit the current one"
             : SharesInputs<Device, Took> extends false
               ? "a private input has another type in this version"
-              : `the action of '${Clash<Actions, Passed>}' returns another type in this version`
+              : `the action of '${ConflictingLabels<Actions, Passed>}' returns another type in this version`
       : never
     : never;
 
-/** A field that the earlier params lack gets the current schema's default. */
+/**
+ * `true` if the current version accepts an earlier version's params (`Had` as parsed, `Sent` as
+ * sent). A missing field is allowed if the current schema has a default for it.
+ */
 type TakesParams<Params, Input, Had, Sent> =
   Fits<Had, Params> extends true
     ? true
     : unknown extends Input
       ? false
-      : Fits<[Sent, Had], [Input, Lacking<Params>]>;
+      : Fits<[Sent, Had], [Input, DeepOptional<Params>]>;
 
-/** The `object` turns off the compiler's refusal of a value that has none of the fields. */
-type Lacking<T> = T extends readonly (infer Item)[]
-  ? readonly Lacking<Item>[]
+/**
+ * `T` with all fields optional, at any depth. The `object` disables the compiler's weak type check,
+ * which rejects a value that has none of the fields.
+ */
+type DeepOptional<T> = T extends readonly (infer Item)[]
+  ? readonly DeepOptional<Item>[]
   : T extends object
-    ? object & { readonly [K in keyof T]?: Lacking<T[K]> }
+    ? object & { readonly [K in keyof T]?: DeepOptional<T[K]> }
     : T;
 
 type SharesInputs<Now, Then> =
@@ -82,8 +89,11 @@ type SharesInputs<Now, Then> =
 
 type Run = (context: never) => unknown;
 
-/** The labels at which no function can give what both versions take, in calls too. */
-type Clash<Now, Then> = {
+/**
+ * The labels, including those inside calls, whose actions must return different types in the
+ * versions `Now` and `Then`.
+ */
+type ConflictingLabels<Now, Then> = {
   [L in keyof (Now | Then) & string]: [AnswerOf<Now[L]>] extends [never]
     ? [Nested<Now[L]>, Nested<Then[L]>] extends [infer A, infer B]
       ? [A] extends [never]
@@ -92,7 +102,7 @@ type Clash<Now, Then> = {
           ? [AnswerOf<Then[L]>] extends [never]
             ? never
             : L
-          : Clash<A, B>
+          : ConflictingLabels<A, B>
       : never
     : [AnswerOf<Then[L]>] extends [never]
       ? [Nested<Then[L]>] extends [never]
@@ -109,21 +119,30 @@ type AnswerOf<One> = One extends (context: never) => infer Answer
     : Awaited<Answer>
   : never;
 
-/** The entries of a role, or of a call. */
+/**
+ * `One` if it is a nested table of actions (for a role or a call), and `never` if it is a single
+ * action.
+ */
 type Nested<One> = One extends string | undefined | Run
   ? never
   : "accept" extends keyof One
     ? never
     : One;
 
-/** The private inputs of all versions together. `Inline` are the current version's, unless it is a contract. */
+/**
+ * The intersection of the private inputs of all `Versions`. `Inline` is the current version's
+ * `device` type, unless that version is a contract.
+ */
 export type DeviceOfAll<Versions, Inline> = Versions extends readonly [infer First, ...infer Others]
   ? AddedInputs<TypesOf<First>["device"], Inline> & DeviceOfAll<Others, Inline>
   : Versions extends readonly []
     ? unknown
     : AddedInputs<TypesOf<Versions[number & keyof Versions]>["device"], Inline>;
 
-/** An input that an inline version has dropped is optional, since programs for release 0.2 start sessions without it. */
+/**
+ * The private inputs that an earlier version adds. An input that an inline current version has
+ * dropped is optional, since programs for release 0.2 start sessions without it.
+ */
 type AddedInputs<Earlier, Inline> =
   Fits<Earlier, Inline> extends false
     ? Earlier
@@ -133,15 +152,24 @@ type AddedInputs<Earlier, Inline> =
         ? unknown
         : Partial<Earlier>;
 
-/** The actions that serve all versions. `Given` is what every action gets in any of them, as `{ params, device }`. */
+/**
+ * The type of an `actions` option that serves all `Versions`. `Given` is the `{ params, device }`
+ * that every action receives in any version.
+ */
 export type ActionsOfAll<Versions, Given> = [Contracts<Versions>] extends [never]
   ? unknown
   : ByRole<Contracts<Versions>, Given, unknown extends TypesOf<Versions>["actions"] ? true : false>;
 
-/** The protocol of one role takes only that role's actions, even if an earlier version has all roles. */
+/**
+ * Restricts `Actions` to the role `Own`. A single-role protocol takes only that role's actions,
+ * even if an earlier version has all roles.
+ */
 export type OfOwn<Actions, Own> = string extends Own ? Actions : OfRoles<Actions, Own>;
 
-/** It matches `actions` alone, so that the compiler also resolves it for a protocol whose other types are generic. */
+/**
+ * The `actions` types of the versions that are contracts. It matches only `actions`, so that it
+ * also resolves for a protocol whose other types are generic.
+ */
 type Contracts<Version> = Version extends {
   readonly "~types"?: { readonly actions?: infer Actions };
 }
@@ -150,7 +178,10 @@ type Contracts<Version> = Version extends {
     : Actions
   : never;
 
-/** Below, `All` is a union with one member for each version. */
+/**
+ * The keys that any member of `All` has. Here and below, `All` is a union with one member per
+ * version.
+ */
 type KeysIn<All> = All extends unknown ? keyof All : never;
 
 type NeededIn<All> = All extends unknown
@@ -159,16 +190,29 @@ type NeededIn<All> = All extends unknown
 
 type At<All, K> = All extends unknown ? All[K & keyof All] : never;
 
-/** `T`. Versions have no short name, so the compiler prints the sentence in its place, as it does for `NoView`. @tier internal */
+/**
+ * A copy of `T` that carries an explanation. The merged types have no short name, so errors print
+ * `_Sentence` instead, as with `NoView`.
+ * @tier internal
+ */
 export type ActionsByRole<_Sentence extends string, T> = { readonly [R in keyof T]: T[R] };
 
-/** The same for one role's actions. @tier internal */
+/**
+ * One role's actions, with an explanation (`_Sentence`) that the compiler prints in errors.
+ * @tier internal
+ */
 export type OneActionPerStep<_Sentence extends string, T> = { readonly [L in keyof T]: T[L] };
 
-/** The same for an action's context. @tier internal */
+/**
+ * An action's context, with an explanation (`_Sentence`) that the compiler prints in errors.
+ * @tier internal
+ */
 export type KnownAtStep<_Sentence extends string, T> = { readonly [K in keyof T]: T[K] };
 
-/** `HasInline`: a version has all its code, so its type does not say what a role knows at a step. */
+/**
+ * Merges the `actions` types of all versions, role by role. `HasInline` is true if some version is
+ * not a contract, so that its type does not say what a role knows at a step.
+ */
 type ByRole<All, Given, HasInline> = ActionsByRole<
   "actions lists, under the name of each role that is played here, the functions that any version leaves out of that role's steps, and it has nothing for other roles",
   { readonly [R in NeededIn<All>]: Entries<Nested<At<All, R>>, Given, HasInline> } & {
@@ -180,7 +224,10 @@ type ByRole<All, Given, HasInline> = ActionsByRole<
   }
 >;
 
-/** The condition keeps this alias's name out of messages. */
+/**
+ * Merges one role's actions across versions. The condition only keeps this alias's name out of
+ * error messages.
+ */
 type Entries<All, Given, HasInline> = HasInline extends unknown
   ? OneActionPerStep<
       "a role passes one action for each of its steps that has no payload, action or decide in one of the versions, under the label of that step, and passes no action for any other step",
@@ -237,16 +284,16 @@ type ActionParts<Context, Answer, Accept> = {
 
 type ContextOf<One> = One extends (context: infer Context) => unknown ? Context : never;
 
-/** A function, or the sentence that refuses one. */
+/** The `accept` member of an entry: a function type, or the error message that forbids one. */
 type AcceptIn<One> = One extends string ? never : At<One, "accept">;
 
 type ChecksIn<One> = Extract<AcceptIn<One>, (payload: never, context: never) => unknown>;
 
 type Check<All, Given, HasInline> = (
-  // An inline version's type does not say what its payload is.
+  // The type of a version with inline code does not expose its payloads.
   payload: HasInline extends true ? unknown : ArgumentsOf<All>[0],
   context: Known<
-    ArgumentsOf<All>[1] | (HasInline extends true ? Untold<ArgumentsOf<All>[1]> : never),
+    ArgumentsOf<All>[1] | (HasInline extends true ? WithoutStepValues<ArgumentsOf<All>[1]> : never),
     Given
   >,
 ) => Awaitable<Verdict>;
@@ -258,9 +305,11 @@ type ArgumentsOf<Accept> = Accept extends (
   ? [Payload, Context]
   : never;
 
-type Untold<Context> = Omit<Context, Capitalize<string> | "turn" | "last">;
+type WithoutStepValues<Context> = Omit<Context, Capitalize<string> | "turn" | "last">;
 
-/** What only some versions know is optional. */
+/**
+ * Merges an action's contexts across versions. A value that only some versions have is optional.
+ */
 type Known<All, Given> = KnownAtStep<
   "the values that the role knows here in some version: the earlier steps that it sent, received or computed, and turn and last if it sees every iteration",
   { readonly [K in keyof All & string]: K extends keyof Given ? All[K] & Given[K] : All[K] } & {

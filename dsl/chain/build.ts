@@ -11,7 +11,7 @@ import {
   pinWithEvent,
   sharedUndo,
   sharedWithout,
-} from "../check/needed.ts";
+} from "../check/required-options.ts";
 import { passedAction, standardAbort } from "../model/contract.ts";
 import { ProtocolError } from "../errors/errors.ts";
 import type { Branch, Callee, GlobalStep, GlobalType } from "../model/global.ts";

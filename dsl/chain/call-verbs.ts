@@ -13,7 +13,7 @@ import type {
   StepAfter,
 } from "../model/global-type.ts";
 import type { CallMarks, WithMember } from "../model/call-marks.ts";
-import type { Lacking } from "../check/needed.ts";
+import type { Lacking } from "../check/required-options.ts";
 import type { IfContract } from "../projection/actions-type.ts";
 import type { Brought } from "../application/protocol.ts";
 import type { Everyone } from "../model/role.ts";

@@ -35,7 +35,7 @@ import type {
   StepAfter,
   WaitStep,
 } from "../model/global-type.ts";
-import type { LackingOf, SharedWithout } from "../check/needed.ts";
+import type { LackingOf, SharedWithout } from "../check/required-options.ts";
 import type { AnySchema } from "../model/hints.ts";
 import type { ChoreographyNotProtocol } from "../application/protocol.ts";
 import type { Everyone } from "../model/role.ts";

@@ -3,7 +3,7 @@
  * see.
  */
 import type { Accept, Awaitable, Collected, View, ViewMark } from "../model/action.ts";
-import type { DeadlineFaultOr, Lacking } from "../check/needed.ts";
+import type { DeadlineFaultOr, Lacking } from "../check/required-options.ts";
 import type { AnyEvent, InputOf, PayloadOf } from "../model/event.ts";
 import type { AnyFacts, HeadType, OfPin } from "../model/global-type.ts";
 import type { UnknownOption, WrittenAs } from "../model/hints.ts";

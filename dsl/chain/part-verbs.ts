@@ -20,7 +20,7 @@ import type {
   StepAfter,
   TurnInside,
 } from "../model/global-type.ts";
-import type { Lacking, SharedWithout } from "../check/needed.ts";
+import type { Lacking, SharedWithout } from "../check/required-options.ts";
 import type { IsDeferred } from "../projection/merge-type.ts";
 import type { Everyone } from "../model/role.ts";
 import type { PartRest, SessionRest } from "../session/expect-type.ts";

@@ -2,7 +2,7 @@
  * Compile-time checks of races, written `first ( A || B )`. `check/races.ts` applies the same rules
  * to values.
  */
-import type { DeadlineFaultOr } from "../check/needed.ts";
+import type { DeadlineFaultOr } from "../check/required-options.ts";
 import type { Nil, SimpleStep, Snoc } from "../model/global-type.ts";
 import type { ActsIn } from "../projection/project-type.ts";
 import type { SessionRest } from "../session/expect-type.ts";

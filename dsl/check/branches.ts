@@ -1,4 +1,7 @@
-/** Whether every choice is told by its decider, and every label stands for one event. */
+/**
+ * The rules of choices: the decider sends first in each branch, a label shared by branches means
+ * the same event, and every role's branches can be merged.
+ */
 import { amountText, sameEvent } from "../model/code.ts";
 import { allSteps, isEventStep, ownerOf } from "../model/global.ts";
 import type { Branch, Choice, GlobalStep, GlobalType, Steps } from "../model/global.ts";
@@ -89,16 +92,20 @@ export const branchRules = Object.freeze({
 export function checkBranches<Code>(steps: Steps<Code>): readonly Problem<Code>[] {
   const all = allSteps(steps);
   const choices = all.filter((step) => step.verb === "choice");
-  return [...choices.flatMap(decidedElsewhere), ...twoMeanings(all)];
+  return [...choices.flatMap(checkDeciderSendsFirst), ...checkSharedLabels(all)];
 }
 
-/** The others learn of a decision by the decider's own event, so it comes first in each branch. */
-function decidedElsewhere<Code>(choice: Choice<Code>): readonly Problem<Code>[] {
+/**
+ * Checks that each branch opens with an event of the decider, since that is how the other roles
+ * learn the decision (AURA1303).
+ */
+function checkDeciderSendsFirst<Code>(choice: Choice<Code>): readonly Problem<Code>[] {
   if (choice.by === everyone) return [];
-  if (choice.only !== undefined) return choice.branches.flatMap((each) => untold(choice, each));
+  if (choice.only !== undefined)
+    return choice.branches.flatMap((each) => checkMemberBroadcastsFirst(choice, each));
   return choice.branches.flatMap((branch) => {
     const first = firstStep(branch.steps);
-    if (first === undefined || tells(first, choice.by)) return [];
+    if (first === undefined || revealsDecision(first, choice.by)) return [];
     const owner = ownerOf(first);
     const begins = owner === undefined ? first.verb : `${first.verb} of '${owner}'`;
     const fault: Fault<Code> = {
@@ -112,15 +119,19 @@ function decidedElsewhere<Code>(choice: Choice<Code>): readonly Problem<Code>[] 
   });
 }
 
-/** The rest of the family has to learn the decision too, so the member that made it broadcasts first. */
-function untold<Code>(
+/**
+ * Checks a branch of a choice that one family member decides. That member must broadcast first,
+ * because the rest of its family has to learn the decision too.
+ */
+function checkMemberBroadcastsFirst<Code>(
   choice: Choice<Code>,
   { label, steps: [first] }: Branch<Code>,
 ): readonly Problem<Code>[] {
   const { by, only } = choice;
   if (first === undefined) return [];
   const isTold = first.verb === "broadcast" && first.by === by && first.onTimeout === undefined;
-  // Live functions cannot be compared. The interpreter lets the decider write this step in any case.
+  // Live functions cannot be compared, so they pass this test. The interpreter lets the decider
+  // send this step in any case.
   if (isTold && amountText(first.only) === amountText(only)) return [];
   const fault: Fault<Code> = {
     code: "AURA1303",
@@ -134,27 +145,30 @@ function untold<Code>(
   return [problemAt(first, fault)];
 }
 
-/** A choice or recursion at the head begins as its own first step does. */
+/** Returns the first step of `steps`, looking inside a loop that opens them. */
 function firstStep<Code>(steps: Steps<Code>): GlobalStep<Code> | undefined {
   const [first] = steps;
   return first?.verb === "rec" ? firstStep(first.steps) : first;
 }
 
-function tells<Code>(step: GlobalStep<Code>, decider: string): boolean {
+function revealsDecision<Code>(step: GlobalStep<Code>, decider: string): boolean {
   switch (step.verb) {
     case "broadcast":
     case "send":
     case "abort":
     case "choice":
-      // The branches of a choice at the head are judged for themselves.
+      // If the first step is itself a choice, its branches are checked separately.
       return step.by === decider;
     default:
       return false;
   }
 }
 
-/** C1: where a label comes again in another branch, it is the same event of the same author. */
-function twoMeanings<Code>(all: readonly GlobalStep<Code>[]): readonly Problem<Code>[] {
+/**
+ * Checks that a label which occurs in several branches has the same verb, author and event in each
+ * (C1, AURA1307).
+ */
+function checkSharedLabels<Code>(all: readonly GlobalStep<Code>[]): readonly Problem<Code>[] {
   const first = new Map<string, GlobalStep<Code>>();
   return all.flatMap((step) => {
     if (step.verb === "again" || step.verb === "abort") return [];
@@ -211,7 +225,7 @@ export function checkMerges<Code>(
   });
 }
 
-/** The role's local type in one branch, by itself. */
+/** Returns the text of `role`'s local type for one branch alone, to show in a merge error. */
 function localIn<Code>({ steps }: Branch<Code>, role: string, global: GlobalType<Code>): string {
   const { body } = projection({ ...global, steps }, role);
   if (body === undefined) return "…";

@@ -1,4 +1,7 @@
-/** Whether a nested choreography gets the roles that it needs, and comes to an end. */
+/**
+ * The rules of calls (C16): every role of the callee is mapped to a suitable role of the caller,
+ * and calls are not recursive.
+ */
 import { calleesIn, roleKind } from "../model/global.ts";
 import type { Acquire, Call, Release, RolesOf } from "../model/global.ts";
 import { callOptionFaults, callOptionRules } from "./call-options.ts";
@@ -85,7 +88,8 @@ function passedFaults<Code>(
     const todo = `Name one of: ${Object.keys(global.roles).join(", ")}`;
     return [{ code: "AURA1104", what, todo, role: ours }];
   }
-  // A device alone can play a family of one; a family cannot play a single device.
+  // A single device can play a family, as its only member. A family can play a single-device role
+  // only with `each`.
   if (needed === "many" || kind === "one" || ("each" in step && step.each === ours)) return [];
   const what = `one device plays '${theirs}' of ${callee.name}, and '${ours}' is a family`;
   const each = `, or add each: "${ours}", atLeast and within for a session with each member`;

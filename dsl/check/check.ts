@@ -1,7 +1,7 @@
 /**
- * The rules of the language by value: what the compiler refuses through the types, refused again
- * for a program that was not type-checked, and for the generator, which reads source text; and
- * the rules that types cannot see.
+ * The entry point of the well-formedness checks on a global type. They repeat the compile-time
+ * rules, for the generator and for programs that were not type-checked, and add the rules that
+ * types cannot express.
  */
 import { delaysIn } from "../delay/delays.ts";
 import type { GlobalType } from "../model/global.ts";
@@ -20,25 +20,27 @@ import { problemAt, textOrder } from "./problem.ts";
 import type { Problem } from "./problem.ts";
 import { checkRaces } from "./races.ts";
 import { checkRecursion } from "./recursion.ts";
-import { headFaults, roleFaults } from "./roles.ts";
+import { headerFaults, roleFaults } from "./roles.ts";
 import { countFaults, timeFaults } from "./time.ts";
 
 /**
- * The rules that `global` breaks, in the order of its text; empty where it is well formed. What
- * follows a step out of order in its block is not judged: one mistake gives one problem.
- *
- * @param projectRole what a role does in `global`; a caller that needs it too can keep it here
+ * Returns the rule violations in `global`, in source order, or an empty list if it is well formed.
+ * After a step that is out of order, the rest of its block is skipped, so that one mistake gives
+ * one problem.
+ * @param projectRole projects `global` onto a role; a caller that also needs the projections can
+ * cache them here
  * @tier internal
  */
 export function checkGlobal<Code>(
   global: GlobalType<Code>,
   projectRole: ProjectRole<Code> = (role) => projection(global, role),
 ): readonly Problem<Code>[] {
-  const head = headFaults<Code>(global).map((fault) => problemAt<Code>("head", fault));
+  const headerProblems = headerFaults<Code>(global).map((fault) => problemAt<Code>("head", fault));
   const read = readSession(global);
-  if ("problem" in read) return Object.freeze([...head, read.problem]);
-  // Without roles every step names one that is not there: that is said once.
-  if (Object.keys(global.roles).length === 0) return Object.freeze(head);
+  if ("problem" in read) return Object.freeze([...headerProblems, read.problem]);
+  // Without any roles, every step would report an unknown role, so report only the header's
+  // problem.
+  if (Object.keys(global.roles).length === 0) return Object.freeze(headerProblems);
   const order = checkOrder(global.steps, read.session);
   const single = [...order.judged].flatMap((step) =>
     [
@@ -49,7 +51,7 @@ export function checkGlobal<Code>(
     ].map((fault) => problemAt(step, fault)),
   );
   const known = checkKnowledge(global, order.judged, order.complete);
-  const found = [...head, ...order.problems, ...single, ...known];
+  const found = [...headerProblems, ...order.problems, ...single, ...known];
   const all =
     order.problems.length > 0 ? found : [...found, ...checkWhole(global, found, projectRole)];
   const text = textOrder(global.steps);
@@ -57,7 +59,7 @@ export function checkGlobal<Code>(
   return Object.freeze(all.toSorted((a, b) => placeOf(a) - placeOf(b)));
 }
 
-/** The rules about all steps together, where each is at its place. */
+/** Runs the checks that span several steps. They assume that the steps match the session type. */
 function checkWhole<Code>(
   global: GlobalType<Code>,
   found: readonly Problem<Code>[],
@@ -74,5 +76,8 @@ function checkWhole<Code>(
   return [...whole, ...outsiders, ...late, ...checkMerges(global, projectRole)];
 }
 
-/** What is wrong with roles, looks, branches or calls, so that nobody can say what a role does. */
+/**
+ * Matches the codes of errors in roles, `check` steps, branches, calls and quorums, after which
+ * projection is meaningless.
+ */
 const unprojectable = /^AURA(?:11|120[45]|13|150|17)/;

@@ -1,4 +1,7 @@
-/** Where a commit point has no single meaning: one device must decide it, and the session must not go on without it. */
+/**
+ * The rules of commit points: a single device must send one, and the session must not be able to
+ * continue without it.
+ */
 import { allSteps, calleesIn, isEventStep, roleKind } from "../model/global.ts";
 import type { GlobalStep, RolesOf, Steps } from "../model/global.ts";
 import type { Fault } from "./problem.ts";
@@ -29,7 +32,7 @@ export const commitRules = /* @__PURE__ */ Object.freeze({
   },
 } as const);
 
-/** These steps, with those of the choreographies that they call. */
+/** Returns all of `steps`, including nested steps and those of their callees. */
 function stepsWithin(steps: Steps<unknown>): Steps<unknown> {
   return [steps, ...calleesIn(steps).map((callee) => callee.steps)].flatMap(allSteps);
 }

@@ -1,4 +1,7 @@
-/** Steps that take the head's `within` although no script can say how late their author may be (C11). */
+/**
+ * Reports steps that use the header's `within` although a receiver cannot compute how late their
+ * author may be (C11, AURA1607).
+ */
 import type { Delays } from "../delay/delays.ts";
 import { allSteps } from "../model/global.ts";
 import type { Steps } from "../model/global.ts";

@@ -1,4 +1,7 @@
-/** The rules of the language by number: one row a rule, whoever refuses by it. */
+/**
+ * The catalogue of the language's rules, by AURA code. The run-time checks, the generator and
+ * `aura explain` share it.
+ */
 import { branchRules } from "./branches.ts";
 import { callRules } from "./calls.ts";
 import { commitRules } from "./commits.ts";
@@ -17,13 +20,13 @@ import { timeRules } from "./time.ts";
 export interface Diagnostic {
   /** The rule's number in the list of well-formedness conditions, C1 to C17, or its name. */
   readonly rule: string;
-  /** What the rule says, in a sentence. */
+  /** The rule, stated in one sentence. */
   readonly title: string;
-  /** Why it is a rule and what to do, for `aura explain`. */
+  /** The reason for the rule and how to fix a violation, as `aura explain` prints it. */
   readonly explanation: string;
 }
 
-/** Rules about what is read from files. */
+/** The rules that the generator checks while it reads source files. */
 const sourceRules = Object.freeze({
   AURA1801: {
     rule: "source",
@@ -123,7 +126,7 @@ export const diagnostics = Object.freeze({
 /** The code of a rule: `AURA1001`. @tier internal */
 export type DiagnosticCode = keyof typeof diagnostics;
 
-/** Whether `code` is the code of a rule. @tier internal */
+/** @tier internal */
 export function isDiagnosticCode(code: string): code is DiagnosticCode {
   return Object.hasOwn(diagnostics, code);
 }

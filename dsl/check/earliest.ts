@@ -1,12 +1,18 @@
-/** A lower bound on when each role finishes some steps. Messages, and spans that are not literals, take no time. */
+/**
+ * Computes a lower bound on the time at which each role finishes some steps. Messages, and sleeps
+ * whose length is not a literal, count as instantaneous.
+ */
 import { numberOf } from "../model/code.ts";
 import { isEventStep, partsOf, receiversOf, rolesAt } from "../model/global.ts";
 import type { GlobalStep, Steps } from "../model/global.ts";
 
-/** Epochs, by role. */
+/** A time in epochs for each role. */
 type Times = ReadonlyMap<string, number>;
 
-/** `undefined` if no path reaches the end of the steps. */
+/**
+ * Returns each role's earliest finishing time, given its start time, or `undefined` if no path
+ * reaches the end of `steps`.
+ */
 export function earliestEnds(steps: Steps<unknown>, starts: Times): Times | undefined {
   let now: Times | undefined = starts;
   for (const step of steps) now &&= after(step, now);

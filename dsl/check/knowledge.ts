@@ -1,4 +1,7 @@
-/** Whether what a step looks for, combines or returns is known there, and to whom it must be. */
+/**
+ * The rules of data flow: a step that a `check`, `pins`, `combines` or `returns` names must be
+ * available there, to the roles that need it.
+ */
 import { sameCode } from "../model/code.ts";
 import { allSteps, canBeMissing, isEventStep, receiversOf } from "../model/global.ts";
 import type { Broadcast, Check, GlobalStep, GlobalType, Local, Steps } from "../model/global.ts";
@@ -74,7 +77,10 @@ export const knowledgeRules = Object.freeze({
   },
 } as const);
 
-/** The rules of knowledge that the steps in `judged` break; with `complete`, the result's too. */
+/**
+ * Checks the data-flow rules for the steps in `judged`. If the chain is `complete`, it also checks
+ * the result.
+ */
 export function checkKnowledge<Code>(
   global: GlobalType<Code>,
   judged: ReadonlySet<GlobalStep<Code>>,
@@ -117,14 +123,17 @@ function pinFaults<Code>(
   const fact = known.get(pins);
   const isQuorum = fact?.collected === true && fact.view && !fact.optional;
   if (isQuorum && Object.keys(roles).every((role) => fact.audience.includes(role))) {
-    return fact.inBranch ? unlikeCollects(pins, steps) : [];
+    return fact.inBranch ? differingCollectFaults(pins, steps) : [];
   }
   const what = `'${pins}' is not an M-of-N collect that everyone knows here`;
   return [{ code: "AURA1207", what, todo: "Name one that comes before the pin" }];
 }
 
-/** A pin after a choice is judged by one quorum and one `accept`, whichever branch was taken. */
-function unlikeCollects<Code>(label: string, steps: Steps<Code>): readonly Fault<Code>[] {
+/**
+ * Checks that all branches collect `label` with the same options. A pin after the choice is
+ * validated with one quorum and one `accept`, whichever branch was taken.
+ */
+function differingCollectFaults<Code>(label: string, steps: Steps<Code>): readonly Fault<Code>[] {
   const also = allSteps(steps).flatMap((step) =>
     step.verb === "collect" && step.label === label ? [step] : [],
   );

@@ -1,7 +1,7 @@
 /**
- * How far apart in time roles can be at one place of a choreography, with nobody at fault: a
- * matrix of the greatest differences (Dill, "Timing assumptions and verification of finite-state
- * concurrent systems", 1989).
+ * Upper bounds on how far each role can lag behind each other role at one point of a choreography,
+ * when no device is faulty. It is a difference-bound matrix (Dill, "Timing assumptions and
+ * verification of finite-state concurrent systems", 1989).
  */
 export class Lags {
   readonly #behind: ReadonlyMap<string, ReadonlyMap<string, number>>;
@@ -10,20 +10,20 @@ export class Lags {
     this.#behind = behind;
   }
 
-  /** All roles start at once. */
+  /** Returns the initial matrix, in which all roles start at the same time. */
   static none(roles: readonly string[]): Lags {
     return new Lags(new Map(roles.map((a) => [a, new Map(roles.map((b) => [b, 0]))])));
   }
 
   /**
-   * The most epochs by which `a` can be later than `b`. With `a` and `b` one family: by which one
-   * member can be later than another.
+   * Returns the maximum number of epochs by which `a` can lag behind `b`. If both are the same
+   * family, it is the lag between two of its members.
    */
   behind(a: string, b: string): number {
     return this.#behind.get(a)?.get(b) ?? 0;
   }
 
-  /** After `roles` slept for `span`. */
+  /** Returns the lags after `roles` have slept for `span` epochs. */
   sleep(roles: readonly string[], span: number): Lags {
     return this.#map((a, b, lag) => {
       if (roles.includes(a) === roles.includes(b)) return lag;
@@ -32,8 +32,9 @@ export class Lags {
   }
 
   /**
-   * After `roles` waited together each for its span at most, and perhaps in vain. They see the event, or
-   * its absence, alike; who does not wait with them can be ahead by all of it.
+   * Returns the lags after `roles` have waited for an optional event of `author`, each for at most
+   * `spanOf(role)`. They all see the event or all time out. A role that does not wait can gain the
+   * whole timeout on them.
    */
   mayTimeOut(roles: readonly string[], author: string, spanOf: (role: string) => number): Lags {
     return this.#map((a, b, lag) => {
@@ -44,8 +45,8 @@ export class Lags {
   }
 
   /**
-   * After `role` received an event of `author`: it goes on at the later of its own time and the
-   * author's; of a family, at that of its last member.
+   * Returns the lags after `role` has received an event of `author`. It continues at the later of
+   * its own time and the author's, which for a family is that of its slowest member.
    */
   receive(role: string, author: string): Lags {
     const own = this.behind(role, author);
@@ -57,17 +58,23 @@ export class Lags {
     });
   }
 
-  /** After one member of `family` received an event of `author`, and the others ran ahead. */
+  /**
+   * Returns the lags after one member of `family` has received an event of `author`, while the
+   * other members did not wait.
+   */
   receiveAtOne(family: string, author: string): Lags {
     return this.#map((a, b, lag) => (a === family ? Math.max(lag, this.behind(author, b)) : lag));
   }
 
-  /** After one member of `family` waited in vain for `span`, and the others ran ahead. */
+  /**
+   * Returns the lags after one member of `family` has timed out after `span` epochs, while the
+   * other members did not wait.
+   */
   timeOutAtOne(family: string, span: number): Lags {
     return this.#map((a, b, lag) => (a === family && b === family ? lag + span : lag));
   }
 
-  /** Either of two ways led here. */
+  /** Joins two control-flow paths, by taking the larger bound for each pair of roles. */
   or(other: Lags | undefined): Lags {
     if (other === undefined) return this;
     return this.#map((a, b, lag) => Math.max(lag, other.behind(a, b)));
@@ -79,7 +86,7 @@ export class Lags {
     );
   }
 
-  /** After `times` more of what has changed since `before`. */
+  /** Extrapolates a loop: adds the growth since `before` another `times` times. */
   grownSince(before: Lags, times: number): Lags {
     return this.#map((a, b, lag) => {
       const growth = lag - before.behind(a, b);

@@ -1,4 +1,7 @@
-/** Waits that are too short though nobody is at fault (C11), over all turns, calls and blocks. */
+/**
+ * Finds deadlines that can expire although no device is faulty, because the sender may still be
+ * sleeping or waiting (C11, AURA1602). It propagates `Lags` through loops, calls and blocks.
+ */
 import { numberOf } from "../model/code.ts";
 import { delaysIn } from "../delay/delays.ts";
 import type { Delays } from "../delay/delays.ts";
@@ -28,22 +31,25 @@ import { Lags } from "./lags.ts";
 import { problemAt } from "./problem.ts";
 import type { Problem } from "./problem.ts";
 
-/** A choreography whose steps are walked: the one that is checked, or one that it calls. */
-interface Played {
+/** The context of the walk within one choreography: the one being checked, or a callee. */
+interface WalkContext {
   readonly roles: readonly string[];
-  /** Its role → the role that plays it in what is checked. */
+  /** Maps each role of this choreography to the role that plays it in the outermost one. */
   readonly players: Readonly<Record<string, string>>;
-  /** What was known where each recursion that is around goes again. */
+  /** The lags at the `again` steps of each enclosing loop, by the loop's label. */
   readonly agains: Map<string, Lags>;
-  /** The name of what is called. */
+  /** The callee's name. Absent for the outermost choreography. */
   readonly name?: string;
-  /** What a role adds to the head's `within` at the step that these labels lead to. */
+  /**
+   * Returns the epochs that `player` adds to the header's `within` at the step with the label path
+   * `path`.
+   */
   readonly delayAt: (path: readonly string[], player: string) => number;
 }
 
 /**
- * The waits that are too short though nobody is faulty. Only what is certain is told: spans that
- * are not written as numbers count as nothing, and messages as immediate.
+ * Returns a problem for each deadline that is too short even without faults. It reports only
+ * certain cases: amounts that are not literals count as 0, and messages as instantaneous.
  */
 export function checkLateness<Code>(
   global: Pick<GlobalType<Code>, "roles" | "steps">,
@@ -52,30 +58,34 @@ export function checkLateness<Code>(
   const roles = Object.keys(global.roles);
   const players = Object.fromEntries(roles.map((role) => [role, role]));
   const found: Found<Code> = new Map();
-  const delayAt: Played["delayAt"] = (path, player) => delays.at(path, player).literal();
+  const delayAt: WalkContext["delayAt"] = (path, player) => delays.at(path, player).literal();
   const selects = [global.steps, ...calleesIn(global.steps).map(({ steps }) => steps)]
     .flatMap((steps) => allSteps<unknown>(steps))
     .some((step) => "toOnly" in step);
   for (const follows of selects ? (["selected", "all"] as const) : (["all"] as const)) {
-    const played = { roles, players, agains: new Map(), delayAt };
-    new TimeWalk(follows, found).sequence(global.steps, Lags.none(roles), played);
+    const context = { roles, players, agains: new Map(), delayAt };
+    new TimeWalk(follows, found).sequence(global.steps, Lags.none(roles), context);
   }
   return [...found.values()].map(({ problem }) => problem);
 }
 
-/** By step, at its latest: a body that is walked again says it once. */
+/**
+ * The worst problem found for each step, so that a loop body that is walked repeatedly is reported
+ * once.
+ */
 type Found<Code> = Map<
   GlobalStep<Code>,
   { readonly late: number; readonly problem: Problem<Code> }
 >;
 
 /**
- * The members that a walk follows. Every `toOnly` may select the same member, who then keeps pace with its senders, so
- * only the `"selected"` walk judges those steps. The other members run ahead.
+ * The family members whose timing a walk tracks. Every `toOnly` may select the same member, which
+ * then keeps pace with its senders, so only the `"selected"` walk checks those steps. The other
+ * members run ahead.
  */
 type Follows = "selected" | "all";
 
-/** A failover fails after this many times its `within`. */
+/** A step with `failover` fails after this many times its `within`. */
 const FAILOVER_SPANS = 3;
 
 class TimeWalk<Code> {
@@ -87,66 +97,69 @@ class TimeWalk<Code> {
     this.found = found;
   }
 
-  /** How far the roles are apart after `steps`; `undefined` where no way comes to their end. */
-  sequence(steps: Steps<Code>, lags: Lags, played: Played): Lags | undefined {
+  /** Returns the lags after `steps`, or `undefined` if no path reaches their end. */
+  sequence(steps: Steps<Code>, lags: Lags, context: WalkContext): Lags | undefined {
     let now: Lags | undefined = lags;
-    for (const step of steps) now = now === undefined ? undefined : this.#after(step, now, played);
+    for (const step of steps) now = now === undefined ? undefined : this.#after(step, now, context);
     return now;
   }
 
-  #after(step: GlobalStep<Code>, lags: Lags, played: Played): Lags | undefined {
+  #after(step: GlobalStep<Code>, lags: Lags, context: WalkContext): Lags | undefined {
     switch (step.verb) {
       case "broadcast":
       case "send":
       case "collect":
       case "distribute":
-        return this.#received(step, lags, played);
+        return this.#received(step, lags, context);
       case "wait": {
-        const asleep = rolesAt(step.at, played.roles).map((role) => playerOf(role, played));
+        const asleep = rolesAt(step.at, context.roles).map((role) => playerOf(role, context));
         return lags.sleep(asleep, numberOf(step.epochs) ?? 0);
       }
       case "rec":
-        return this.#turns(step, lags, played);
+        return this.#loop(step, lags, context);
       case "again":
-        played.agains.set(step.label, lags.or(played.agains.get(step.label)));
+        context.agains.set(step.label, lags.or(context.agains.get(step.label)));
         return undefined;
       case "abort":
-        for (const role of played.roles) this.#judge(step, role, lags, played);
+        for (const role of context.roles) this.#checkDeadline(step, role, lags, context);
         return undefined;
       case "choice":
       case "parallel": {
-        const ends = partsOf(step).flatMap((part) => this.sequence(part.steps, lags, played) ?? []);
+        const ends = partsOf(step).flatMap(
+          (part) => this.sequence(part.steps, lags, context) ?? [],
+        );
         const end = ends.reduce<Lags | undefined>((all, each) => each.or(all), undefined);
         if (!isRace(step)) return end;
-        const arbiter = playerOf(step.first, played);
-        return rolesIn(step, played.roles).reduce(
-          (now, role) => now?.receive(playerOf(role, played), arbiter),
+        const arbiter = playerOf(step.first, context);
+        return rolesIn(step, context.roles).reduce(
+          (now, role) => now?.receive(playerOf(role, context), arbiter),
           end,
         );
       }
       case "call":
       case "acquire":
       case "release":
-        return this.#called(step, lags, played);
+        return this.#called(step, lags, context);
       default:
         return lags;
     }
   }
 
   /**
-   * Every turn can begin later than the one before. Where roles still fall apart after as many turns
-   * as there are pairs of them, they do so in most that are left: these are taken at once.
+   * Walks a loop until its lags reach a fixed point or its bound. If they still grow after as many
+   * iterations as there are pairs of roles, the growth is extrapolated over most of the remaining
+   * iterations.
    */
-  #turns(step: Rec<Code>, lags: Lags, played: Played): Lags | undefined {
+  #loop(step: Rec<Code>, lags: Lags, context: WalkContext): Lags | undefined {
     // The caller sets a callee's bound in the params, so only its first iteration is certain.
-    const unknown = played.name === undefined ? Infinity : 1;
+    const unknown = context.name === undefined ? Infinity : 1;
     const most = typeof step.atMost === "number" ? step.atMost : unknown;
-    const settled = played.roles.length ** 2 + 1;
+    const settled = context.roles.length ** 2 + 1;
     let start = lags;
     for (let turn = 1; ; turn += 1) {
-      const end = this.sequence(step.steps, start, played);
-      const again = played.agains.get(step.label);
-      played.agains.delete(step.label);
+      const end = this.sequence(step.steps, start, context);
+      const again = context.agains.get(step.label);
+      context.agains.delete(step.label);
       if (again === undefined || turn >= most) return end;
       const next = start.or(again);
       if (next.isSame(start)) return end;
@@ -156,21 +169,24 @@ class TimeWalk<Code> {
     }
   }
 
-  /** What is called takes its time, too, of those who play in it. */
+  /**
+   * Walks a callee's steps, since their time counts for the roles that take part. Problems inside
+   * are reported at the call.
+   */
   #called(
     step: Call<Code> | Acquire<Code> | Release<Code>,
     lags: Lags,
-    played: Played,
+    context: WalkContext,
   ): Lags | undefined {
     const { name, roles, steps } = step.callee;
-    // What is too short in itself is told where that choreography is checked.
+    // A callee with timing problems of its own is reported when that choreography is checked.
     if (checkLateness(step.callee).length > 0) return lags;
     const players = Object.fromEntries(
-      Object.entries(step.roles).map(([theirs, ours]) => [theirs, playerOf(ours, played)]),
+      Object.entries(step.roles).map(([theirs, ours]) => [theirs, playerOf(ours, context)]),
     );
     const inner = new TimeWalk<unknown>(this.#follows);
-    const delayAt: Played["delayAt"] = (path, player) =>
-      played.delayAt([step.label, ...path], player);
+    const delayAt: WalkContext["delayAt"] = (path, player) =>
+      context.delayAt([step.label, ...path], player);
     const own = { roles: Object.keys(roles), players, agains: new Map(), name, delayAt };
     const end = inner.sequence(steps, lags, own);
     for (const { late, problem } of inner.found.values()) {
@@ -178,36 +194,36 @@ class TimeWalk<Code> {
       this.found.set(step, { late, problem: problemAt(step, { ...problem, also: [] }) });
     }
     if (step.verb === "call" && step.each !== undefined)
-      return this.#collected({ step, by: step.each }, lags, played).or(end);
+      return this.#collected({ step, by: step.each }, lags, context).or(end);
     return end ?? ("onAbort" in step ? lags : undefined);
   }
 
-  /** A call with `each` is a wait for its family. */
+  /** Treats a call with `each` as a wait by the collecting roles for the family `by`. */
   #collected(
     { step, by }: { readonly step: Call<Code>; readonly by: string },
     lags: Lags,
-    played: Played,
+    context: WalkContext,
   ): Lags {
     const collectors = collectorsOf(step);
     if (step.onTimeout === undefined) {
       for (const role of collectors) {
-        this.#judge(step, role, lags, played, by);
-        this.#judgeLength(step, role, lags, played);
+        this.#checkDeadline(step, role, lags, context, by);
+        this.#checkCalleeLength(step, role, lags, context);
       }
       return lags;
     }
-    const waiting = collectors.map((role) => playerOf(role, played));
+    const waiting = collectors.map((role) => playerOf(role, context));
     return lags.sleep(waiting, numberOf(step.within) ?? 0);
   }
 
-  /** A collector's deadline must allow for the shortest run of the callee. */
-  #judgeLength(step: Call<Code>, collector: string, lags: Lags, played: Played): void {
-    const role = playerOf(collector, played);
+  /** Checks that the `within` of a call with `each` allows for the shortest run of the callee. */
+  #checkCalleeLength(step: Call<Code>, collector: string, lags: Lags, context: WalkContext): void {
+    const role = playerOf(collector, context);
     const cast = Object.entries(step.roles);
-    // A role that is ahead of the collector has begun earlier.
+    // A role that is ahead of the collector starts the callee earlier.
     const starts = cast.map(
       ([theirs, ours]) =>
-        [theirs, ours === collector ? 0 : -lags.behind(role, playerOf(ours, played))] as const,
+        [theirs, ours === collector ? 0 : -lags.behind(role, playerOf(ours, context))] as const,
     );
     const ends = earliestEnds(step.callee.steps, new Map(starts));
     const late = Math.max(
@@ -223,16 +239,16 @@ class TimeWalk<Code> {
     });
   }
 
-  #received(step: EventStep<Code>, lags: Lags, played: Played): Lags {
-    const receivers = receiversOf(step, played.roles);
-    const [author, ...waiting] = [step.by, ...receivers].map((role) => playerOf(role, played));
+  #received(step: EventStep<Code>, lags: Lags, context: WalkContext): Lags {
+    const receivers = receiversOf(step, context.roles);
+    const [author, ...waiting] = [step.by, ...receivers].map((role) => playerOf(role, context));
     if (author === undefined) return lags;
     const received = (before: Lags, roles = waiting): Lags =>
       roles.reduce((now, role) => now.receive(role, author), before);
     const spanOf = (role: string): number =>
-      (numberOf(step.within) ?? 0) + played.delayAt([step.label], role);
+      (numberOf(step.within) ?? 0) + context.delayAt([step.label], role);
     if ("toOnly" in step && this.#follows === "all") {
-      const family = playerOf(step.to, played);
+      const family = playerOf(step.to, context);
       if (step.onTimeout === undefined) return lags.receiveAtOne(family, author);
       return lags.mayTimeOut(waiting, author, spanOf).or(lags.timeOutAtOne(family, spanOf(family)));
     }
@@ -241,37 +257,37 @@ class TimeWalk<Code> {
       if ("failover" in step) {
         // The other roles cannot continue without the family's votes.
         const outsiders = receivers.filter((role) => role !== step.by);
-        for (const role of outsiders) this.#judge(step, role, lags, played);
+        for (const role of outsiders) this.#checkDeadline(step, role, lags, context);
         if (!("isHeadWithin" in step))
           return received(
             after,
             waiting.filter((role) => role !== author),
           );
       }
-      // With the head's within, the receivers wait for as long as the author can be late.
+      // With the header's `within`, the receivers wait for as long as the author can be late.
       return "isHeadWithin" in step ? received(after) : after;
     }
-    for (const role of receivers) this.#judge(step, role, lags, played);
+    for (const role of receivers) this.#checkDeadline(step, role, lags, context);
     return received(lags);
   }
 
-  #judge(
+  #checkDeadline(
     step: EventStep<Code> | Abort<Code> | Call<Code>,
     receiver: string,
     lags: Lags,
-    played: Played,
+    context: WalkContext,
     author = ownerOf(step) ?? "",
   ): void {
     if ("isHeadWithin" in step || "until" in step || "interrupts" in step) return;
     const spans = "failover" in step ? FAILOVER_SPANS : 1;
     const written = numberOf(step.within);
     const within = written === undefined ? undefined : spans * written;
-    const by = playerOf(author, played);
-    const role = playerOf(receiver, played);
+    const by = playerOf(author, context);
+    const role = playerOf(receiver, context);
     const late = lags.behind(by, role);
     if (within === undefined || late <= Math.max(within, this.found.get(step)?.late ?? 0)) return;
     const whose = by === role ? `another '${by}'` : `'${by}'`;
-    const where = played.name === undefined ? "" : ` of ${played.name}`;
+    const where = context.name === undefined ? "" : ` of ${context.name}`;
     const waits = `'${role}' waits ${within} epochs for '${step.label}'${where}, and ${whose}`;
     const fault = Number.isFinite(late)
       ? {
@@ -287,6 +303,6 @@ class TimeWalk<Code> {
   }
 }
 
-function playerOf(role: string, { players }: Played): string {
+function playerOf(role: string, { players }: WalkContext): string {
   return players[role] ?? role;
 }

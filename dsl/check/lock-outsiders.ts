@@ -1,11 +1,17 @@
-/** A role outside an `acquire` skips it, so only a later message tells it that the lock is held. */
+/**
+ * Checks that no role acts in a critical section before it knows that the lock is held (AURA1515).
+ * A role outside an `acquire` skips that step, so only a later message can tell it.
+ */
 import { isEventStep, receiversOf } from "../model/global.ts";
 import type { Acquire, Call, GlobalStep, GlobalType, Release, Steps } from "../model/global.ts";
 import { everyone } from "../model/role.ts";
 import { problemAt } from "./problem.ts";
 import type { Problem } from "./problem.ts";
 
-/** A role that cannot know yet that a lock is held. */
+/**
+ * A role that took no part in acquiring `lock`, and has not yet received a message that implies it
+ * is held.
+ */
 interface Outsider {
   readonly role: string;
   readonly lock: string;
@@ -27,10 +33,10 @@ export function checkLockOutsiders<Code>(global: GlobalType<Code>): readonly Pro
 }
 
 class OutsiderWalk<Code> {
-  /** The steps in which an outsider acts first. */
+  /** The violations found: each step in which an outsider acts too early. */
   readonly early = new Map<GlobalStep<Code>, Outsider>();
   readonly #roles: readonly string[];
-  /** A callee's own locks are checked where it is declared. */
+  /** False in a callee, whose own locks are checked where it is declared. */
   readonly #isRoot: boolean;
   readonly #agains = new Map<string, Outsiders>();
 
@@ -84,7 +90,10 @@ class OutsiderWalk<Code> {
     }
   }
 
-  /** Reports each outsider once. */
+  /**
+   * Records a violation if `actor` is an outsider, and removes it from the list so that it is
+   * reported once.
+   */
   #act(step: GlobalStep<Code>, actor: string, outsiders: Outsiders): Outsiders {
     const early = outsiders.find(({ role }) => role === actor);
     if (early !== undefined) this.early.set(step, early);
@@ -94,7 +103,8 @@ class OutsiderWalk<Code> {
   #lock(step: Acquire<Code> | Release<Code>, before: Outsiders): Outsiders {
     const players = Object.values(step.roles);
     if (step.verb === "release") return before.filter(({ lock }) => lock !== step.lock);
-    // Taking a second lock synchronizes its players.
+    // Acquiring a second lock synchronizes the roles that take part, so they all know if one of
+    // them does.
     const after = before.filter(
       ({ role, lock }) =>
         !players.includes(role) || players.every((each) => has(before, { role: each, lock })),

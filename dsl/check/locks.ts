@@ -1,6 +1,6 @@
 /**
- * Whether every lock is taken once and given back once on every path (C15), and whether locks are
- * always taken in one order, so that nobody waits for a lock of somebody who waits for his.
+ * The rules of locks (C15): each lock is acquired and released once on every path, and locks are
+ * always acquired in the same order, which prevents deadlock.
  */
 import { allSteps } from "../model/global.ts";
 import type {
@@ -97,7 +97,10 @@ export const lockRules = Object.freeze({
   },
 } as const);
 
-/** The locks that are held, in the order in which they were taken; `undefined` after the end. */
+/**
+ * The locks that are held, in the order of acquisition, each with its `acquire` step. `undefined`
+ * on a path that has jumped or aborted.
+ */
 type Held<Code> = ReadonlyMap<string, Acquire<Code>> | undefined;
 
 type Nested<Code> = Call<Code> | Acquire<Code> | Release<Code>;
@@ -117,11 +120,16 @@ export function checkLocks<Code>(steps: Steps<Code>): readonly Problem<Code>[] {
 
 class LockWalk<Code> {
   readonly problems: Problem<Code>[] = [];
-  /** Lock → the locks that are taken while it is held, each with the step that does. */
-  readonly #above = new Map<string, Map<string, GlobalStep<Code>>>();
-  /** What was held at the start of each recursion that is around. */
+  /**
+   * The lock-order graph. For each lock, the locks that are acquired while it is held, each with
+   * the step that does so.
+   */
+  readonly #order = new Map<string, Map<string, GlobalStep<Code>>>();
+  /** The locks held at the start of each enclosing loop, by the loop's label. */
   readonly #starts = new Map<string, Held<Code>>();
-  /** An acquire in one branch → those that take the same lock in the other branches. */
+  /**
+   * Maps an `acquire` in one branch to the steps that acquire the same lock in the other branches.
+   */
   readonly #alternatives = new Map<Acquire<Code>, readonly Acquire<Code>[]>();
 
   refuse(at: Part<Code>, fault: Fault<Code>): void {
@@ -145,15 +153,15 @@ class LockWalk<Code> {
       case "parallel":
         return this.#parallel(step, held);
       case "call":
-        this.#called(step, held);
-        if ((step.onAbort ?? step.each) === undefined && givesUp(step.callee.steps))
-          this.#keep(step, held);
+        this.#checkCallee(step, held);
+        if ((step.onAbort ?? step.each) === undefined && mayAbort(step.callee.steps))
+          this.#reportLeaks(step, held);
         return held;
       case "acquire":
-        this.#called(step, held);
+        this.#checkCallee(step, held);
         return this.#acquire(step, held);
       case "release":
-        this.#called(step, held);
+        this.#checkCallee(step, held);
         return this.#release(step, held);
       case "abort":
         return this.#leave(step, held, new Map(), "aborts");
@@ -162,8 +170,11 @@ class LockWalk<Code> {
     }
   }
 
-  /** What `step` calls can give the session up, and nobody could release after it. */
-  #keep(step: Call<Code>, held: NonNullable<Held<Code>>): void {
+  /**
+   * Reports each lock that is held across a call whose callee can abort, since nothing could
+   * release it afterwards.
+   */
+  #reportLeaks(step: Call<Code>, held: NonNullable<Held<Code>>): void {
     for (const [lock, taken] of held) {
       this.refuse(step, {
         code: "AURA1510",
@@ -174,7 +185,7 @@ class LockWalk<Code> {
     }
   }
 
-  /** Every way through a choice that comes to its end must hold the same locks there. */
+  /** Checks that all branches that reach the end of a choice hold the same locks there. */
   #choice(step: Choice<Code>, held: NonNullable<Held<Code>>): Held<Code> {
     const ends = step.branches
       .map((branch) => ({ branch, held: this.sequence(branch.steps, held) }))
@@ -192,7 +203,7 @@ class LockWalk<Code> {
         });
       }
     }
-    // One mistake gives one problem: go on with what all ways hold.
+    // Continue with the locks that every branch holds, so that one mistake gives one problem.
     const common = [...first.held].filter(([lock]) => others.every((end) => end.held.has(lock)));
     for (const [lock, taken] of common) {
       const all = ends.flatMap((end) => end.held.get(lock) ?? []);
@@ -270,21 +281,24 @@ class LockWalk<Code> {
       });
       return held;
     }
-    for (const lower of held.keys()) this.#rank(lower, step.lock, step);
+    for (const lower of held.keys()) this.#recordOrder(lower, step.lock, step);
     return new Map(held).set(step.lock, step);
   }
 
-  /** What `step` calls takes locks of its own, while those in `held` are held here. */
-  #called(step: Nested<Code>, held: NonNullable<Held<Code>>): void {
+  /**
+   * Checks the locks that the callee of `step` acquires against those in `held`, and adds their
+   * order to the graph.
+   */
+  #checkCallee(step: Nested<Code>, held: NonNullable<Held<Code>>): void {
     const inner = new LockWalk<unknown>();
     inner.sequence(step.callee.steps, new Map());
-    for (const [lower, locks] of inner.#above) {
-      for (const lock of locks.keys()) this.#rank(lower, lock, step);
+    for (const [lower, locks] of inner.#order) {
+      for (const lock of locks.keys()) this.#recordOrder(lower, lock, step);
     }
     for (const lock of locksIn(step.callee.steps)) {
       const taken = held.get(lock);
       if (taken === undefined) {
-        for (const lower of held.keys()) this.#rank(lower, lock, step);
+        for (const lower of held.keys()) this.#recordOrder(lower, lock, step);
         continue;
       }
       this.refuse(step, {
@@ -296,9 +310,12 @@ class LockWalk<Code> {
     }
   }
 
-  /** `step` takes `lock` while `lower` is held: nobody may take them the other way round. */
-  #rank(lower: string, lock: string, step: GlobalStep<Code>): void {
-    const opposite = this.#wayFrom(lock, lower, new Set());
+  /**
+   * Records that `step` acquires `lock` while `lower` is held, or reports it if that would close a
+   * cycle in the lock order.
+   */
+  #recordOrder(lower: string, lock: string, step: GlobalStep<Code>): void {
+    const opposite = this.#findPath(lock, lower, new Set());
     if (opposite !== undefined) {
       this.refuse(step, {
         code: "AURA1512",
@@ -308,17 +325,20 @@ class LockWalk<Code> {
       });
       return;
     }
-    const above = this.#above.get(lower) ?? new Map<string, GlobalStep<Code>>();
+    const above = this.#order.get(lower) ?? new Map<string, GlobalStep<Code>>();
     if (!above.has(lock)) above.set(lock, step);
-    this.#above.set(lower, above);
+    this.#order.set(lower, above);
   }
 
-  /** The first step of a way by which `to` is taken above `from`. */
-  #wayFrom(from: string, to: string, seen: Set<string>): GlobalStep<Code> | undefined {
+  /**
+   * Searches the lock-order graph for a path from `from` to `to`, and returns the step of its first
+   * edge.
+   */
+  #findPath(from: string, to: string, seen: Set<string>): GlobalStep<Code> | undefined {
     if (seen.has(from)) return undefined;
     seen.add(from);
-    for (const [lock, step] of this.#above.get(from) ?? []) {
-      if (lock === to || this.#wayFrom(lock, to, seen) !== undefined) return step;
+    for (const [lock, step] of this.#order.get(from) ?? []) {
+      if (lock === to || this.#findPath(lock, to, seen) !== undefined) return step;
     }
     return undefined;
   }
@@ -333,16 +353,19 @@ class LockWalk<Code> {
       });
       return held;
     }
-    this.#giveBack(step, taken);
+    this.#checkReleasers(step, taken);
     return new Map([...held].filter(([lock]) => lock !== step.lock));
   }
 
-  /** Who took part when the lock was taken holds it until it takes part in giving it back. */
-  #giveBack(step: Release<Code>, taken: Acquire<Code>): void {
-    const takers = new Set(Object.values(taken.roles));
-    const givers = new Set(Object.values(step.roles));
-    const left = [...takers].find((role) => !givers.has(role));
-    const odd = left ?? [...givers].find((role) => !takers.has(role));
+  /**
+   * Checks that the same roles take part in the release as in the acquire, and that the holder is
+   * the same.
+   */
+  #checkReleasers(step: Release<Code>, taken: Acquire<Code>): void {
+    const acquirers = new Set(Object.values(taken.roles));
+    const releasers = new Set(Object.values(step.roles));
+    const left = [...acquirers].find((role) => !releasers.has(role));
+    const odd = left ?? [...releasers].find((role) => !acquirers.has(role));
     if (odd === undefined) return this.#sameHolder(step, taken);
     this.refuse(step, {
       code: "AURA1513",
@@ -376,25 +399,28 @@ function holderOf<Code>({ callee, roles }: Nested<Code>): string | undefined {
   return holder === undefined ? undefined : roles[holder];
 }
 
-/** Whether some way through `steps` aborts, in what they call, too. */
-function givesUp(steps: Steps<unknown>): boolean {
+/**
+ * Returns whether `steps` contain an `abort`, directly or in a callee whose abort ends the caller
+ * too.
+ */
+function mayAbort(steps: Steps<unknown>): boolean {
   return allSteps(steps).some((step) => {
     if (step.verb === "abort") return true;
     return (
       step.verb === "call" &&
       (step.onAbort ?? step.each) === undefined &&
-      givesUp(step.callee.steps)
+      mayAbort(step.callee.steps)
     );
   });
 }
 
-/** The locks that `step` uses, and what it calls. */
+/** Returns the locks that `step` uses, including those of its callee. */
 function locksOf<Code>(step: GlobalStep<Code>): readonly string[] {
   const own = "lock" in step ? [step.lock] : [];
   return "callee" in step ? [...own, ...locksIn(step.callee.steps)] : own;
 }
 
-/** The locks that `steps` use, and what they call. */
+/** Returns the locks that `steps` use, including those of their callees. */
 function locksIn(steps: Steps<unknown>): ReadonlySet<string> {
   return new Set(allSteps(steps).flatMap(locksOf));
 }

@@ -1,4 +1,7 @@
-/** Whether a step is what the long form in the session says of it. */
+/**
+ * Checks that a step has the roles, event and quorum that its long form in the session type names,
+ * as in `Ask{app → server}`.
+ */
 import { eventName } from "../model/code.ts";
 import { isEventStep, ownerOf } from "../model/global.ts";
 import type { Collect, Distribute, GlobalStep } from "../model/global.ts";
@@ -61,7 +64,7 @@ export function longFormFaults<Code>(
   ];
 }
 
-/** The one role, or the family, that an event is for; what is for everyone has none. */
+/** Returns the role that a `send` or `distribute` addresses, or `undefined` for any other step. */
 function receiverOf<Code>(step: GlobalStep<Code>): string | undefined {
   return step.verb === "send" || step.verb === "distribute" ? step.to : undefined;
 }
@@ -78,9 +81,10 @@ function quorumFaults<Code>(
   step: GlobalStep<Code>,
   { quorum, label }: SessionStep,
 ): readonly Fault<Code>[] {
-  // A step of another verb has its own message.
+  // A step with the wrong verb is reported elsewhere.
   if (step.verb !== "collect" && step.verb !== "distribute" && !("each" in step)) return [];
-  if (quorum === undefined && step.atLeast === 1 && step.verb !== "call") return [fastest(step)];
+  if (quorum === undefined && step.atLeast === 1 && step.verb !== "call")
+    return [implicitAnyFault(step)];
   const wanted = quorum === "any" ? 1 : quorum;
   if (wanted === undefined || wanted === step.atLeast) return [];
   const says = quorum === "any" ? "any one" : "all";
@@ -94,8 +98,11 @@ function quorumFaults<Code>(
   ];
 }
 
-/** One of a family is whoever is fastest: a protocol that means that says so. */
-function fastest<Code>({ label, by }: Collect<Code> | Distribute<Code>): Fault<Code> {
+/**
+ * Returns the error for `atLeast: 1` without `any` in the session type. Continuing with whichever
+ * member is fastest must be explicit.
+ */
+function implicitAnyFault<Code>({ label, by }: Collect<Code> | Distribute<Code>): Fault<Code> {
   return {
     code: "AURA1703",
     what: `atLeast is 1, so '${label}' continues with the first member of '${by}' to answer`,

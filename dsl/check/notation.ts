@@ -1,4 +1,7 @@
-/** Whether the session notation can be read, and by which rule it cannot. */
+/**
+ * The syntax rules of session types. It turns the parser's errors into problems that also point at
+ * the offending step.
+ */
 import { goesOn, partsOf } from "../model/global.ts";
 import type { Branch, GlobalStep, GlobalType, Steps } from "../model/global.ts";
 import { NotationError } from "../session/faults.ts";
@@ -64,7 +67,7 @@ export const notationRules = Object.freeze({
   },
 } as const);
 
-/** The session of a choreography, or the problem that its notation has. */
+/** Parses a choreography's session type, and returns the tree or the syntax problem. */
 export function readSession<Code>({
   session: notation,
   steps,
@@ -80,7 +83,10 @@ export function readSession<Code>({
   }
 }
 
-/** The first part of `steps` that breaks the notation's rule; `undefined` where none does. */
+/**
+ * Returns the first step or branch in `steps` that has the same mistake as the session type, if
+ * there is one.
+ */
 function whereWritten<Code>(
   { rule }: NotationError,
   steps: Steps<Code>,
@@ -98,7 +104,7 @@ function whereWritten<Code>(
   }
 }
 
-/** The second of two branches that start alike. */
+/** Finds a branch that has the same first label as an earlier branch of its choice. */
 function twinBranch<Code>(steps: Steps<Code>): Branch<Code> | undefined {
   for (const step of steps) {
     const branches = step.verb === "choice" ? step.branches : [];
@@ -111,7 +117,7 @@ function twinBranch<Code>(steps: Steps<Code>): Branch<Code> | undefined {
   return undefined;
 }
 
-/** A jump to one of `open`, the recursions that no step has been taken in. */
+/** Finds an `again` that jumps to a loop in `open`, the loops in which no step has occurred yet. */
 function unguarded<Code>(
   steps: Steps<Code>,
   open: ReadonlySet<string>,
@@ -127,7 +133,7 @@ function unguarded<Code>(
   return undefined;
 }
 
-/** A step after one that always goes again or aborts. */
+/** Finds an unreachable step: one that follows a step which always jumps or aborts. */
 function unreached<Code>(steps: Steps<Code>): GlobalStep<Code> | undefined {
   for (const [index, step] of steps.entries()) {
     const before = steps[index - 1];

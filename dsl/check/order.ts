@@ -1,4 +1,4 @@
-/** Whether the steps are those that the session expects, in its order. */
+/** Checks that the steps of a chain match its session type, in order and in form. */
 import { canBeMissing, isEventStep } from "../model/global.ts";
 import type { Branch, Choice, GlobalStep, Parallel, Steps } from "../model/global.ts";
 import { wrongVerb } from "../session/faults.ts";
@@ -75,11 +75,14 @@ export const orderRules = Object.freeze({
   },
 } as const);
 
-/** What is out of order, and the steps that are in order, which alone other rules judge. */
+/**
+ * The result of comparing a chain with its session type. `judged` holds the steps that matched, and
+ * the other rules check only those.
+ */
 export interface Order<Code> {
   readonly problems: readonly Problem<Code>[];
   readonly judged: ReadonlySet<GlobalStep<Code>>;
-  /** Whether the chain itself is in order up to its end. */
+  /** True if the top-level steps match the session type through to its end. */
   readonly complete: boolean;
 }
 
@@ -94,7 +97,10 @@ class OrderWalk<Code> {
   readonly judged = new Set<GlobalStep<Code>>();
   #bound: readonly string[] = [];
 
-  /** One mistake gives one problem: what follows a step out of order is not judged by it. */
+  /**
+   * Compares `steps` with the session type's `items`, and returns whether they match. It stops at
+   * the first mismatch, so that one mistake gives one problem.
+   */
   sequence(steps: Steps<Code>, items: SessionTree, end: Part<Code>): boolean {
     for (const [index, step] of steps.entries()) {
       const fault = this.#placeFault(step, items[index], steps[index - 1]);
@@ -138,7 +144,7 @@ class OrderWalk<Code> {
     return item.kind === "step" ? verbFault(step, item) : kindFault(step, item);
   }
 
-  /** The step is at its place; now its marks, and what is inside it. */
+  /** Checks the marks, long form and nested parts of a step whose position and verb are right. */
   #inside(step: GlobalStep<Code>, item: SessionItem): void {
     this.judged.add(step);
     if (item.kind === "step") {
@@ -176,7 +182,7 @@ class OrderWalk<Code> {
     }
     const stray = parts.filter(({ label }) => !names.includes(label)).length;
     const missing = names.filter((name) => !parts.some(({ label }) => label === name));
-    // A misspelt branch is one mistake, not one too many and one too few.
+    // A misspelt branch was reported above as unknown, so do not also report it as missing.
     for (const name of missing.slice(stray)) {
       this.problems.push(
         problemAt(step, {

@@ -1,36 +1,46 @@
-/** A broken rule: which, where, and what to do. */
+/**
+ * `Problem`, the record of a rule violation in a choreography, and helpers to build and sort
+ * problems.
+ */
 import { partsOf } from "../model/global.ts";
 import type { Branch, GlobalStep, Steps } from "../model/global.ts";
 import { present } from "../support/defined-fields.ts";
 import type { DiagnosticCode } from "./diagnostics.ts";
 
-/** A part of a choreography: the very object of it, or a part that is no step. @tier internal */
+/**
+ * A location in a choreography: a step or a branch (by identity), the header, the session type, or
+ * the `returns` at the end.
+ * @tier internal
+ */
 export type Part<Code> = GlobalStep<Code> | Branch<Code> | "head" | "session" | "end";
 
-/** One broken rule. @tier internal */
+/**
+ * One rule violation, with its location and advice.
+ * @tier internal
+ */
 export interface Problem<Code> {
   readonly code: DiagnosticCode;
-  /** The part that breaks it. */
+  /** The location of the violation. */
   readonly at: Part<Code>;
-  /** Other parts that have to do with it. */
+  /** Related locations, such as the earlier step that this one conflicts with. */
   readonly also: readonly Part<Code>[];
-  /** The role that it is about. */
+  /** The role that the problem concerns. */
   readonly role?: string;
-  /** Label of the step or branch that breaks it. */
+  /** The label of the offending step or branch. */
   readonly step?: string;
-  /** What is wrong: a sentence without its full stop. */
+  /** The description of the problem, as a sentence without a full stop. */
   readonly what: string;
-  /** What to do: a sentence without its full stop. */
+  /** The advice for fixing it, as a sentence without a full stop. */
   readonly todo: string;
-  /** What the role would do in each of two branches, where it cannot tell them apart. */
+  /** For a merge conflict, the role's local type in each of the two branches, by branch label. */
   readonly locals?: Readonly<Record<string, string>>;
 }
 
-/** What there is to say of a part. */
+/** A `Problem` without its location. */
 export type Fault<Code> = Pick<Problem<Code>, "code" | "what" | "todo"> &
   Partial<Pick<Problem<Code>, "also" | "role" | "locals">>;
 
-/** The problem that `fault` is at `at`. */
+/** Builds a frozen `Problem` from `fault` and its location `at`. */
 export function problemAt<Code>(at: Part<Code>, fault: Fault<Code>): Problem<Code> {
   const { code, what, todo, role, locals, also = [] } = fault;
   const step = typeof at === "string" ? {} : { step: at.label };
@@ -44,7 +54,7 @@ export function problemAt<Code>(at: Part<Code>, fault: Fault<Code>): Problem<Cod
   });
 }
 
-/** Where each part stands in the text: the order in which problems are told. */
+/** Returns the position of each part in source order, by which problems are sorted. */
 export function textOrder<Code>(steps: Steps<Code>): ReadonlyMap<Part<Code>, number> {
   const order = new Map<Part<Code>, number>([
     ["head", 0],
@@ -63,7 +73,9 @@ export function textOrder<Code>(steps: Steps<Code>): ReadonlyMap<Part<Code>, num
   return order.set("end", order.size);
 }
 
-/** The name among `names` that is closest to `name`, if one is close. */
+/**
+ * Returns the entry of `names` that `name` most likely misspells, or `undefined` if none is close.
+ */
 export function nearest(name: string, names: readonly string[]): string | undefined {
   const ranked = names
     .map((each) => ({ each, distance: editDistance(name.toLowerCase(), each.toLowerCase()) }))
@@ -74,7 +86,7 @@ export function nearest(name: string, names: readonly string[]): string | undefi
     : undefined;
 }
 
-/** Levenshtein's distance, a row at a time. */
+/** Computes the Levenshtein distance, keeping one row of the table at a time. */
 function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (const [i, letter] of a.split("").entries()) {

@@ -80,7 +80,11 @@ export const raceRules = Object.freeze({
   },
 } as const);
 
-/** @param isMarked whether the session type has `first` here */
+/**
+ * Returns an error unless a parallel has an arbiter exactly when the session type marks it as a
+ * race.
+ * @param isMarked whether the session type has `first` here
+ */
 export function arbiterFault<Code>(
   { label, first }: Parallel<Code>,
   isMarked: boolean,
@@ -98,9 +102,9 @@ export function checkRaces<Code>(global: GlobalType<Code>): readonly Problem<Cod
     .filter(isRace)
     .filter(({ first }) => roleKind(first, global) === "one");
   const problems = races.flatMap((race) => [
-    ...unseen(race),
+    ...unseenEndings(race),
     ...unusableInterrupts(race),
-    ...unstoppable(race),
+    ...unstoppableSteps(race),
     ...readOutside(race, steps),
   ]);
   // A step in nested races is reported once.
@@ -149,7 +153,7 @@ function unusableInterrupts<Code>(race: Race<Code>): readonly Problem<Code>[] {
     });
 }
 
-function unseen<Code>(race: Race<Code>): readonly Problem<Code>[] {
+function unseenEndings<Code>(race: Race<Code>): readonly Problem<Code>[] {
   const { first: role, blocks } = race;
   return blocks.flatMap(({ label, steps }) =>
     lastSteps(steps)
@@ -174,7 +178,7 @@ function lastSteps<Code>(steps: Steps<Code>): Steps<Code> {
     : partsOf(last).flatMap((part) => lastSteps(part.steps));
 }
 
-function unstoppable<Code>(race: Race<Code>): readonly Problem<Code>[] {
+function unstoppableSteps<Code>(race: Race<Code>): readonly Problem<Code>[] {
   return allSteps([race]).flatMap((step) => {
     const called =
       "callee" in step ? calleesIn([step]).flatMap(({ steps }) => allSteps(steps)) : [];
@@ -213,7 +217,9 @@ function readOutside<Code>(race: Race<Code>, all: Steps<Code>): readonly Problem
   });
 }
 
-/** Several branches of a choice may repeat one race. */
+/**
+ * Returns a structural key of a race, which identifies its copies in several branches of a choice.
+ */
 function outlineOf(race: Race<unknown>): string {
   return JSON.stringify(
     [strideOf(race), race],

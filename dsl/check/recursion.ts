@@ -1,4 +1,4 @@
-/** Whether recursions are bounded, and every step can be reached. */
+/** The rules of loops (C17): each has a bound and an exit, and every step is reachable. */
 import { knowledgeIn } from "../model/knowledge.ts";
 import { canBeAmount } from "../model/amount.ts";
 import { amountText } from "../model/code.ts";
@@ -67,7 +67,10 @@ export const recursionRules = Object.freeze({
   },
 } as const);
 
-/** How recursions are left, and what follows them, the notation says. */
+/**
+ * Checks each loop's bound, exit and `last` option. The session type's parser has already checked
+ * jumps and reachability.
+ */
 export function checkRecursion<Code>(steps: Steps<Code>): readonly Problem<Code>[] {
   return allSteps(steps).flatMap((step) => {
     if (step.verb !== "rec") return [];
@@ -90,7 +93,10 @@ function exitFaults<Code>(rec: Rec<Code>): readonly Fault<Code>[] {
   return [{ code: "AURA1409", what, todo }];
 }
 
-/** Whether no path leaves the recursion, by its end, an abort or a jump to a recursion around it. */
+/**
+ * Returns whether no path leaves the loop, whether by reaching its end, by an abort or by a jump to
+ * an enclosing loop.
+ */
 export function isEndless<Code>(rec: Rec<Code>): boolean {
   const all = allSteps([rec]);
   const own = new Set(all.flatMap(({ verb, label }) => (verb === "rec" ? label : [])));
@@ -103,8 +109,8 @@ function lastFaults<Code>({ label, last = [], steps }: Rec<Code>): readonly Faul
   const all = allSteps(steps);
   const known = new Set(all.filter(isValue).map((step) => step.label));
   const { before } = knowledgeIn({ roles: {}, steps });
-  const ways = all.filter((step) => step.verb === "again" && step.label === label);
-  const kept = ways.map((again) => before.get(again));
+  const jumps = all.filter((step) => step.verb === "again" && step.label === label);
+  const kept = jumps.map((again) => before.get(again));
   return last.flatMap((name): readonly Fault<Code>[] => {
     if (!known.has(name)) {
       const what = `last names '${name}', which no step of 'rec ${label}' makes known`;
@@ -122,7 +128,7 @@ function lastFaults<Code>({ label, last = [], steps }: Rec<Code>): readonly Faul
   });
 }
 
-/** Whether a step makes something known under its label. */
+/** Returns whether a step defines a value under its label. */
 function isValue<Code>(step: GlobalStep<Code>): boolean {
   const silent = ["wait", "choice", "rec", "again", "parallel", "abort"];
   return !silent.includes(step.verb);

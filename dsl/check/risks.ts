@@ -1,4 +1,7 @@
-/** Warnings about locks and vetoes that may protect nothing, misleading steps, and streams that may fill the memory. The generator finds them. */
+/**
+ * The catalogue of warnings about locks and vetoes that may protect nothing, misleading steps, and
+ * streams that may exhaust memory. The checks themselves are in the generator.
+ */
 
 export const riskRules = /* @__PURE__ */ Object.freeze({
   AURA1430: {

@@ -1,4 +1,7 @@
-/** Whether the roles are declared, and of the kind that their steps need. */
+/**
+ * The rules of roles: names are valid, and each step names declared roles of the right kind (`one`
+ * or `many`).
+ */
 import { roleKind } from "../model/global.ts";
 import type { Broadcast, Distribute, GlobalStep, RolesOf, Send } from "../model/global.ts";
 import { everyone } from "../model/role.ts";
@@ -45,7 +48,7 @@ export const roleRules = Object.freeze({
   },
 } as const);
 
-export function headFaults<Code>({ roles }: RolesOf): readonly Fault<Code>[] {
+export function headerFaults<Code>({ roles }: RolesOf): readonly Fault<Code>[] {
   const names = Object.keys(roles);
   if (names.length === 0) {
     const what = "the choreography has no roles";
@@ -61,7 +64,7 @@ export function headFaults<Code>({ roles }: RolesOf): readonly Fault<Code>[] {
   });
 }
 
-/** What is wrong with the roles of one step; the steps inside it are judged for themselves. */
+/** Checks the roles that one step names. Its nested steps are checked separately. */
 export function roleFaults<Code>(step: GlobalStep<Code>, global: RolesOf): readonly Fault<Code>[] {
   switch (step.verb) {
     case "broadcast":
@@ -98,7 +101,7 @@ export function roleFaults<Code>(step: GlobalStep<Code>, global: RolesOf): reado
   }
 }
 
-/** Of a family, one member writes: `only` says who. */
+/** Checks that `by` is a single-device role, or a family with `only` to select one member. */
 function writerFault<Code>(
   { by, only }: { readonly by: string; readonly only?: Code },
   global: RolesOf,
@@ -151,7 +154,7 @@ function familyFaults<Code>(step: Distribute<Code>, global: RolesOf): readonly F
   return [...roleFault<Code>(step.by, "many", global), ...roleFault<Code>(step.to, "any", global)];
 }
 
-/** What is wrong with naming `role` where a role of `kind` must stand. */
+/** Checks that `role` is declared and is of the required `kind`. */
 function roleFault<Code>(
   role: string,
   kind: "one" | "many" | "any",

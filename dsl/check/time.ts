@@ -1,9 +1,12 @@
-/** Whether every wait ends (C10), and is one. */
+/**
+ * The rules of deadlines and counts: every wait has a valid, positive deadline (C10), and every
+ * quorum can be met.
+ */
 import { canBeAmount } from "../model/amount.ts";
 import { amountText, numberOf } from "../model/code.ts";
 import { isEventStep } from "../model/global.ts";
 import type { GlobalStep } from "../model/global.ts";
-import { lacking } from "./needed.ts";
+import { lacking } from "./required-options.ts";
 import type { Fault } from "./problem.ts";
 
 export const timeRules = Object.freeze({
@@ -74,7 +77,10 @@ export const timeRules = Object.freeze({
   },
 } as const);
 
-/** Any other text names a parameter. */
+/**
+ * Matches a string that was probably meant as a duration. Any other string is taken as a
+ * parameter's name.
+ */
 const LIKE_DURATION = /^-?[\d.][\d._]* ?(?:[a-zSMHDW]\w*)?$/;
 
 export const WRITE_DURATION = 'Write a whole number and s, m, h or d, as in "90s"';
@@ -83,7 +89,7 @@ export function isMisspeltDuration(text: string): boolean {
   return numberOf(text) === undefined && LIKE_DURATION.test(text);
 }
 
-/** What one step says of time. */
+/** Checks a step's deadline or sleep time, and the reason of an abort. */
 export function timeFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[] {
   // A program that was not type-checked can leave an option out.
   const isWait = isEventStep(step) || step.verb === "abort";

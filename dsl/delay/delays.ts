@@ -1,6 +1,8 @@
 /**
- * The head's `within` counts from when a step's author can act, but a receiver can only count from when it begins to
- * wait. So its wait is longer by a delay: a bound on how much later than itself the author can reach the step.
+ * Computes how much longer than the header's `within` each receiver must wait for a step. That
+ * `within` counts from when the author can act, but a receiver can only count from when it begins
+ * to wait. So it adds a "delay": a symbolic upper bound on how much later than itself the author
+ * can reach the step.
  */
 import { isDated } from "../model/dates.ts";
 import {
@@ -34,12 +36,18 @@ import type { Scope } from "./scope.ts";
 import { Span } from "./span.ts";
 
 type Time<Code> = Span<AmountCode<Code>>;
-type Apart<Code> = Drift<AmountCode<Code>>;
-type Calling = Extract<GlobalStep<unknown>, { readonly callee: Callee }>;
+type RoleDrift<Code> = Drift<AmountCode<Code>>;
+type CallStep = Extract<GlobalStep<unknown>, { readonly callee: Callee }>;
 
-/** What one role adds to its wait at all steps of one label, so that branches still merge and unfolded loops agree. */
+/**
+ * The delay that one role adds to its wait. It is shared by all steps with the same label, so that
+ * branches still merge and unfolded loops agree.
+ */
 export interface StepDelay<Code> {
-  /** The labels of the calls that lead to the step, then its own. In a callee, the delay adds to the callee's own. */
+  /**
+   * The labels of the calls that lead to the step, followed by its own label. For a step in a
+   * callee, `span` is added to the delay that the callee computes itself.
+   */
   readonly path: readonly string[];
   readonly role: string;
   readonly span: Time<Code>;
@@ -47,57 +55,78 @@ export interface StepDelay<Code> {
 
 export interface Delays<Code> {
   readonly all: readonly StepDelay<Code>[];
-  /** The role's whole delay at a step, with what the callees on the path add. */
+  /**
+   * Returns a role's total delay at a step, including the delays that the callees on `path` compute
+   * themselves.
+   */
   readonly at: (path: readonly string[], role: string) => Time<Code>;
 }
 
-/** How much later than its receivers the author of a message can reach it. */
+/** A record of how much later than its receivers the author of a message can reach that step. */
 export interface StepLag {
   readonly step: EventStep<unknown>;
   readonly path: readonly string[];
   readonly author: string;
   readonly isInLoop: boolean;
-  /** By receiver, what the literal amounts come to, in epochs of one second. */
+  /** For each receiver, the literal part of the author's lag, in epochs of one second. */
   readonly behind: ReadonlyMap<string, number>;
-  /** By receiver, the dates that the author may still be waiting for. */
+  /** For each receiver, the dates that the author may still be waiting for. */
   readonly dates: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Where the walk is. */
+/**
+ * The context of the walk at one position: the enclosing calls, loops and races, and where results
+ * are collected.
+ */
 interface Frame<Code> {
   readonly scope: Scope<Code>;
   readonly path: readonly string[];
-  /** Role here → the role that plays it in the walked choreography. */
+  /**
+   * Maps each role of the current callee to the role that plays it in the outermost choreography.
+   */
   readonly players: ReadonlyMap<string, string>;
-  /** The delay that the callees around this place give a step by themselves. */
+  /**
+   * Returns the delay that the enclosing callees already add to a step, regardless of their caller.
+   */
   readonly inherited: (path: readonly string[], role: string) => Time<Code>;
-  /** The drift at each `again`, by its label, at an abort step, and where the optional call around this place fails. */
-  readonly exits: Map<string, Apart<Code>>;
-  /** The players of that call. */
+  /**
+   * The drift at each early exit: at `again` (by loop label), at an abort (`ABORTED`), and where
+   * the enclosing optional call fails (`FAILED`).
+   */
+  readonly exits: Map<string, RoleDrift<Code>>;
+  /** The roles that take part in the enclosing optional call, if there is one. */
   readonly failing?: readonly string[];
-  /** In a block of a race: how long the blocks that do not interrupt can last. */
+  /** Inside a race, the longest time that its non-interrupting blocks can last. */
   readonly interruptible?: Time<Code>;
-  /** Absent while a loop's bound is being sought. */
+  /**
+   * Collects the delays. It is `undefined` in walks that only measure, such as the search for a
+   * loop's bound.
+   */
   readonly found: Map<string, StepDelay<Code>> | undefined;
-  /** Is filled along with `found`. */
+  /** Collects the lag at each message, whenever `found` is set too. */
   readonly lags?: StepLag[];
 }
 
 const FAILED = "(failed)";
 const ABORTED = "(aborted)";
-/** Roles that take no step, by which the length of a race's blocks is measured. */
+/**
+ * Pseudo-roles that take no steps. They keep the time at which a race began, so that the length of
+ * its blocks can be measured.
+ */
 const START = "(start)";
 const BLOCKS_START = "(start of the blocks)";
 
-/** Epochs that an arbiter has for its record if the head has no `within`. */
+/** The epochs that an arbiter has to record the winner, if the header has no `within`. */
 const RACE_MARGIN = 60;
 
-/** The delays of a well-formed choreography. */
+/** Computes the delays of a well-formed choreography. */
 export function delaysIn<Code>(global: Pick<GlobalType<Code>, "roles" | "steps">): Delays<Code> {
   return new DelayWalk<Code>().run(global, scopeOf(global.steps));
 }
 
-/** The lag at each message of a well-formed choreography and its callees, in the order of the text. */
+/**
+ * Returns the lag at each message of a well-formed choreography and its callees, in source order.
+ */
 export function lagsIn<Code>(
   global: Pick<GlobalType<Code>, "roles" | "steps">,
 ): readonly StepLag[] {
@@ -115,9 +144,12 @@ function scopeOf<Code>(steps: Steps<Code>): Scope<Code> {
 }
 
 class DelayWalk<Code> {
-  /** The result of the walk before. An optional step lasts as long as its delay allows, which changes later delays. */
+  /**
+   * The delays found in the previous round. An optional step lasts as long as its delay allows,
+   * which changes later delays, so the walk repeats until they are stable.
+   */
   #known: ReadonlyMap<string, StepDelay<Code>> = new Map();
-  readonly #callees = new Map<Calling, Delays<Code>>();
+  readonly #callees = new Map<CallStep, Delays<Code>>();
   readonly #inherited = new Map<string, Frame<Code>["inherited"]>();
 
   run(
@@ -143,7 +175,8 @@ class DelayWalk<Code> {
       const grown = [...found].filter(
         ([key, { span }]) => !span.isAtMost(this.#known.get(key)?.span ?? Span.of(0)),
       );
-      // Optional steps in a loop can lengthen each other without end.
+      // Optional steps in a loop can lengthen each other without bound. Mark the delays that still
+      // grow as not computable.
       if (round > timed.length)
         for (const [key, delay] of grown) found.set(key, { ...delay, span: unnamed(key) });
       isOpen = hasFeedback && grown.length > 0 && round <= timed.length;
@@ -165,87 +198,94 @@ class DelayWalk<Code> {
     return withDelay(own, this.#inherited.get(key)?.(path, role) ?? Span.of(0));
   }
 
-  /** `undefined` where no way leads to the end of the steps. */
+  /** Returns the drift after `steps`, or `undefined` if no path reaches their end. */
   #sequence(
     steps: Steps<unknown>,
-    drift: Apart<Code>,
+    drift: RoleDrift<Code>,
     frame: Frame<Code>,
-  ): Apart<Code> | undefined {
-    let now: Apart<Code> | undefined = drift;
+  ): RoleDrift<Code> | undefined {
+    let now: RoleDrift<Code> | undefined = drift;
     for (const step of steps) now &&= this.#after(step, now, frame);
     return now;
   }
 
   #after(
     step: GlobalStep<unknown>,
-    drift: Apart<Code>,
+    drift: RoleDrift<Code>,
     frame: Frame<Code>,
-  ): Apart<Code> | undefined {
-    if (isEventStep(step) || step.verb === "abort") return this.#written(step, drift, frame);
-    if ("callee" in step) return this.#called(step, drift, frame);
-    if (isRace(step)) return this.#raced(step, drift, frame);
+  ): RoleDrift<Code> | undefined {
+    if (isEventStep(step) || step.verb === "abort") return this.#afterMessage(step, drift, frame);
+    if ("callee" in step) return this.#afterCall(step, drift, frame);
+    if (isRace(step)) return this.#afterRace(step, drift, frame);
     switch (step.verb) {
       case "wait": {
-        const asleep = playing(rolesAt(step.at, [...frame.players.keys()]), frame);
+        const asleep = outerRoles(rolesAt(step.at, [...frame.players.keys()]), frame);
         return drift.sleep(asleep, lengthOf(step, step.epochs, frame));
       }
       case "rec":
-        return this.#turns(step, drift, frame);
+        return this.#afterLoop(step, drift, frame);
       case "again":
-        leave(
+        recordExit(
           frame,
           step.label,
           drift.map((_a, _b, span) => span.nextIteration(loopKey(step.label, frame.scope))),
         );
         // The loop fails here if it has no iteration left.
-        if (frame.failing !== undefined) leave(frame, FAILED, drift);
+        if (frame.failing !== undefined) recordExit(frame, FAILED, drift);
         return undefined;
       case "choice":
       case "parallel": {
         const start = step.verb === "choice" ? this.#withAborts(step, drift, frame) : drift;
         return partsOf(step)
           .flatMap((part) => this.#sequence(part.steps, start, frame) ?? [])
-          .reduce<Apart<Code> | undefined>((all, end) => end.or(all), undefined);
+          .reduce<RoleDrift<Code> | undefined>((all, end) => end.or(all), undefined);
       }
       default:
         return drift;
     }
   }
 
-  /** A role that gets no event in a branch that aborts waits for another branch meanwhile, so that wait covers the abort. */
-  #withAborts({ branches }: Choice<unknown>, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> {
+  /**
+   * Returns the drift at the start of a choice's branches. A role that gets no event in an aborting
+   * branch is waiting for another branch meanwhile, so that wait must last until the abort.
+   */
+  #withAborts(
+    { branches }: Choice<unknown>,
+    drift: RoleDrift<Code>,
+    frame: Frame<Code>,
+  ): RoleDrift<Code> {
     const roles = [...frame.players.keys()];
     return branches.reduce((start, { steps }) => {
-      const told = new Set(
+      const informed = new Set(
         steps.filter(isEventStep).flatMap((step) => [step.by, ...receiversOf(step, roles)]),
       );
-      const untold = playing(
-        roles.filter((role) => !told.has(role)),
+      const uninformed = outerRoles(
+        roles.filter((role) => !informed.has(role)),
         frame,
       );
-      if (untold.length === 0 || !allSteps(steps).some(({ verb }) => verb === "abort"))
+      if (uninformed.length === 0 || !allSteps(steps).some(({ verb }) => verb === "abort"))
         return start;
       const exits: Frame<Code>["exits"] = new Map();
       this.#sequence(steps, drift, { ...frame, exits, found: undefined });
       const aborted = exits.get(ABORTED) ?? start;
       return start.map((a, b, span) =>
-        untold.includes(b) ? span.max(aborted.behind(a, b)) : span,
+        uninformed.includes(b) ? span.max(aborted.behind(a, b)) : span,
       );
     }, drift);
   }
 
-  #written(
+  #afterMessage(
     step: Timed<never>["step"],
-    drift: Apart<Code>,
+    drift: RoleDrift<Code>,
     frame: Frame<Code>,
-  ): Apart<Code> | undefined {
+  ): RoleDrift<Code> | undefined {
     const roles = [...frame.players.keys()];
     const others = roles.filter((role) => role !== step.by);
-    const receivers = playing(step.verb === "abort" ? others : receiversOf(step, roles), frame);
-    const [author = step.by] = playing([step.by], frame);
+    const receivers = outerRoles(step.verb === "abort" ? others : receiversOf(step, roles), frame);
+    const [author = step.by] = outerRoles([step.by], frame);
     const path = [...frame.path, step.label];
     for (const role of "isHeadWithin" in step ? receivers : [])
-      this.#need({ path, role, span: drift.behind(author, role) }, frame);
+      this.#recordDelay({ path, role, span: drift.behind(author, role) }, frame);
     if (frame.lags !== undefined && frame.found !== undefined && step.verb !== "abort") {
       const behind = new Map(receivers.map((role) => [role, drift.behind(author, role).literal()]));
       const dates = new Map(
@@ -258,9 +298,9 @@ class DelayWalk<Code> {
       receivers.includes(role) ? withDelay(within, this.#delayAt(path, role)) : within;
     const timed = { step, author, receivers, within, patience };
     if (frame.failing !== undefined)
-      leave(frame, FAILED, afterFailure(drift, timed, frame.failing));
+      recordExit(frame, FAILED, afterFailure(drift, timed, frame.failing));
     if (step.verb !== "abort") return afterEvent(drift, timed);
-    leave(
+    recordExit(
       frame,
       ABORTED,
       drift.map((_, b) => drift.behind(author, b)),
@@ -268,7 +308,7 @@ class DelayWalk<Code> {
     return undefined;
   }
 
-  #need({ path, role, span }: StepDelay<Code>, { inherited, found }: Frame<Code>): void {
+  #recordDelay({ path, role, span }: StepDelay<Code>, { inherited, found }: Frame<Code>): void {
     const key = keyOf(path, role);
     this.#inherited.set(key, inherited);
     found?.set(key, {
@@ -278,12 +318,19 @@ class DelayWalk<Code> {
     });
   }
 
-  /** Any block may win, and the arbiter's record follows it. Each role waits for that as long as the block can take. */
-  #raced(race: Race<unknown>, drift: Apart<Code>, outer: Frame<Code>): Apart<Code> | undefined {
+  /**
+   * Returns the drift after a race. Any block may win, and the arbiter then records it, so each
+   * role's delay for that record covers the whole block.
+   */
+  #afterRace(
+    race: Race<unknown>,
+    drift: RoleDrift<Code>,
+    outer: Frame<Code>,
+  ): RoleDrift<Code> | undefined {
     const { label, first: by, blocks, margin = RACE_MARGIN } = race;
-    const [author = by] = playing([by], outer);
+    const [author = by] = outerRoles([by], outer);
     const frame = { ...outer, interruptible: this.#interruptible(race, author, drift, outer) };
-    const receivers = playing(
+    const receivers = outerRoles(
       rolesIn(race, [...frame.players.keys()]).filter((role) => role !== by),
       frame,
     );
@@ -296,7 +343,7 @@ class DelayWalk<Code> {
       if (length === undefined) continue;
       const path = [...frame.path, label, block.label];
       for (const role of receivers)
-        this.#need({ path, role, span: drift.behind(author, role).plus(length) }, frame);
+        this.#recordDelay({ path, role, span: drift.behind(author, role).plus(length) }, frame);
     }
     const step = {
       verb: "broadcast",
@@ -310,14 +357,20 @@ class DelayWalk<Code> {
     const record = { step, author, receivers, within, patience: () => within };
     return blocks
       .flatMap(({ steps }) => this.#sequence(steps, drift, frame) ?? [])
-      .reduce<Apart<Code> | undefined>((all, end) => afterEvent(end, record).or(all), undefined);
+      .reduce<RoleDrift<Code> | undefined>(
+        (all, end) => afterEvent(end, record).or(all),
+        undefined,
+      );
   }
 
-  /** How long the receivers of a race's interrupts can wait for them: until the other blocks have ended or aborted. */
+  /**
+   * Returns how long the receivers of a race's interrupts can wait for them, which is until the
+   * other blocks have ended or aborted.
+   */
   #interruptible(
     { blocks }: Race<unknown>,
     arbiter: string,
-    drift: Apart<Code>,
+    drift: RoleDrift<Code>,
     frame: Frame<Code>,
   ): Time<Code> {
     const others = blocks.filter((block) => !isInterrupting(block));
@@ -325,7 +378,7 @@ class DelayWalk<Code> {
     const lead = blocks
       .flatMap(interruptsOf)
       .filter(isEventStep)
-      .flatMap((step) => playing(receiversOf(step, [...frame.players.keys()]), frame))
+      .flatMap((step) => outerRoles(receiversOf(step, [...frame.players.keys()]), frame))
       .reduce<Time<Code>>((most, role) => most.max(drift.behind(arbiter, role)), Span.of(0));
     return others.reduce<Time<Code>>((longest, { steps }) => {
       const exits: Frame<Code>["exits"] = new Map();
@@ -341,7 +394,11 @@ class DelayWalk<Code> {
     }, Span.of(0));
   }
 
-  #turns(rec: Rec<unknown>, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> | undefined {
+  #afterLoop(
+    rec: Rec<unknown>,
+    drift: RoleDrift<Code>,
+    frame: Frame<Code>,
+  ): RoleDrift<Code> | undefined {
     const inner = { ...frame, scope: inLoop(rec, frame.scope) };
     const start = driftInLoop(drift.elsewhere(), {
       key: [...frame.path, rec.label].join(" "),
@@ -357,7 +414,11 @@ class DelayWalk<Code> {
     return end?.elsewhere();
   }
 
-  #called(step: Calling, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> | undefined {
+  #afterCall(
+    step: CallStep,
+    drift: RoleDrift<Code>,
+    frame: Frame<Code>,
+  ): RoleDrift<Code> | undefined {
     const scope = {
       ...frame.scope,
       calls: [...frame.scope.calls, step.label],
@@ -387,11 +448,11 @@ class DelayWalk<Code> {
     };
     const end = this.#sequence(step.callee.steps, drift, inner);
     const failed = inner.exits.get(FAILED);
-    if (failed !== undefined && !isOptional) leave(frame, FAILED, failed);
+    if (failed !== undefined && !isOptional) recordExit(frame, FAILED, failed);
     const after = isOptional ? (end?.or(failed) ?? failed) : end;
     if (step.verb !== "call" || step.within === undefined) return after?.elsewhere();
     // A collector continues at any time up to its deadline, and only then ends the other members' sessions.
-    const collectors = playing(collectorsOf(step), frame);
+    const collectors = outerRoles(collectorsOf(step), frame);
     const within = spanOf(step.within, frame.scope);
     const collected = drift.map((a, b, span) =>
       [...players.values()].includes(a)
@@ -402,7 +463,7 @@ class DelayWalk<Code> {
   }
 }
 
-/** How long a sleep or a message can take. */
+/** Returns the longest time that a sleep or a message step can take. */
 function lengthOf<Code>(
   step: GlobalStep<unknown>,
   amount: unknown,
@@ -412,16 +473,19 @@ function lengthOf<Code>(
   return ("interrupts" in step ? interruptible : undefined) ?? spanOf(amount, scope);
 }
 
-/** Both lengthen one wait, so each also follows the other's dates. */
+/**
+ * Adds a delay to a timeout. If either is relative to a date, the other is also added after that
+ * date.
+ */
 function withDelay<Code>(span: Time<Code>, delay: Time<Code>): Time<Code> {
   return delay.dates.length === 0 ? span.plus(delay) : delay.plus(span).max(span.plus(delay));
 }
 
-function leave<Code>({ exits }: Frame<Code>, exit: string, drift: Apart<Code>): void {
+function recordExit<Code>({ exits }: Frame<Code>, exit: string, drift: RoleDrift<Code>): void {
   exits.set(exit, drift.elsewhere().or(exits.get(exit)));
 }
 
-function playing<Code>(roles: readonly string[], { players }: Frame<Code>): readonly string[] {
+function outerRoles<Code>(roles: readonly string[], { players }: Frame<Code>): readonly string[] {
   return roles.map((role) => players.get(role) ?? role);
 }
 

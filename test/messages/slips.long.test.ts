@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { compile, openProject } from "../../codegen/compile.ts";
 import { optionFault } from "../../dsl/chain/build.ts";
-import { lacking } from "../../dsl/check/needed.ts";
+import { lacking } from "../../dsl/check/required-options.ts";
 import { writeExamples } from "../docs/compile.ts";
 import type { Workspace } from "../docs/compile.ts";
 import { complaints, sampledVersions } from "./compilers.ts";

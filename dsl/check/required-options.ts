@@ -1,6 +1,12 @@
-/** The options that each verb needs, and the sentence that says so where one is missing. */
+/**
+ * The required and mutually exclusive options of each verb, with the error messages that the
+ * compile-time and run-time checks share.
+ */
 
-/** For a step with an event, which has many options, the sentence names the one that is missing. */
+/**
+ * The advice for each required option of a message step. These steps have many options, so the
+ * error names only the missing one.
+ */
 const ofEvent = {
   by: "by, the role that sends",
   to: "to, the role that receives",
@@ -11,7 +17,7 @@ const ofEvent = {
   onTimeout: "onTimeout: 'absent', since the session marks the step with '?'",
 } as const;
 
-/** As the sentence names them. A step that the session marks with '?' says so itself, too. */
+/** The required options of the other verbs, as their error messages list them. */
 const needed = {
   local: "at, and action or result",
   wait: "at, and epochs or until",
@@ -26,7 +32,7 @@ const needed = {
 
 type Needed = typeof needed;
 
-/** The options that every step of a verb has. */
+/** The options that each verb always requires. */
 const required: Readonly<Record<string, readonly string[]>> = {
   broadcast: ["by", "within"],
   send: ["by", "to", "within"],
@@ -53,7 +59,7 @@ const substitutes: Readonly<Record<string, readonly string[]>> = {
 
 const what = "an option is missing";
 
-/** What is wrong where `option` of `verb` is missing, and what to do. */
+/** Returns the error for a step of `verb` that lacks the required `option`. */
 export function lacking(verb: string, option = "") {
   return {
     what,
@@ -61,19 +67,19 @@ export function lacking(verb: string, option = "") {
   };
 }
 
-/** What is wrong where an author writes the event of a pin, and what to do. */
+/** The error for a pin that also has `event` or `payload`. */
 export const pinWithEvent = Object.freeze({
   what: "the event of a pin is the runtime's",
   todo: "Leave event and payload out",
 });
 
-/** What is wrong where a step declares its message twice, and what to do. */
+/** The error for a step that has `schema` as well as `event` or `pins`. */
 export const eventWithSchema = Object.freeze({
   what: "a step with an event or with pins has its schema already",
   todo: "Leave schema out",
 });
 
-/** What is wrong where a recursion has a bound and is declared to have none, and what to do. */
+/** The error for a loop that has both `atMost` and `until`. */
 export const boundedStream = Object.freeze({
   what: "a recursion that runs until it is cancelled has no bound",
   todo: "Leave atMost out, or until",
@@ -95,7 +101,10 @@ const exclusive = {
 
 type Exclusive = typeof exclusive;
 
-/** What is wrong if a step has `until` or `interrupts` beside an option that it excludes. */
+/**
+ * Returns the error for a step that combines `until` or `interrupts` with an option that it
+ * excludes, or `undefined`.
+ */
 export function deadlineFault(
   given: readonly string[],
 ): { readonly what: string; readonly todo: string; readonly option: string } | undefined {
@@ -108,7 +117,10 @@ export function deadlineFault(
     )[0];
 }
 
-/** Type level: the same as one sentence, or `Else`. */
+/**
+ * The compile-time form of `deadlineFault`: its message as a string literal type, or `Else` if the
+ * options `Given` do not conflict.
+ */
 export type DeadlineFaultOr<Option extends keyof Exclusive, Given, Else> = [
   Given & keyof Exclusive[Option],
 ] extends [never]
@@ -119,7 +131,7 @@ type Exclusion<Reasons, Other, Option extends string> = Other extends keyof Reas
   ? `${Reasons[Other] & string}: leave out ${Other} or ${Option}`
   : never;
 
-/** What is wrong where a step at `everyone` has an `undo`, and what to do. */
+/** The error for a step at `everyone` that has an `undo`. */
 export const sharedUndo = Object.freeze({
   what: "what everyone computes has no side effect to undo",
   todo: "Move the action to the role that owns the side effect",
@@ -127,12 +139,15 @@ export const sharedUndo = Object.freeze({
 
 const shared = "what everyone computes stays in the choreography, so that all run the same code";
 
-/** What is wrong where a step of everyone leaves out `option`, its function. */
+/** Returns the error for a step at `everyone` that omits its function, `option`. */
 export function sharedWithout(option: "action" | "decide") {
   return { what: shared, todo: `Give this step its ${option}` };
 }
 
-/** The first option that `verb` needs and that is not among `given`; `"payload"` if that lacks its type. */
+/**
+ * Returns the first required option of `verb` that is not in `given`, or `"payload"` if the step
+ * has a payload without a `schema` or an `event`.
+ */
 export function missingOption(verb: string, given: readonly string[]): string | undefined {
   const has = (name: string): boolean => given.includes(name);
   if (has("payload") && !has("event") && !has("schema")) return "payload";
@@ -145,10 +160,13 @@ function entryOf<T>(table: Readonly<Record<string, T>>, verb: string): T | undef
   return Object.hasOwn(table, verb) ? table[verb] : undefined;
 }
 
-/** Type level: the same, as one sentence. */
+/** The compile-time error message for a step of `Verb` that lacks a required option. */
 export type Lacking<Verb extends keyof Needed> = `${typeof what}: give ${Verb} ${Needed[Verb]}`;
 
-/** The same for a step with an event, whose options meet the needs `Met`. If that is all of `Needs`, its payload has no type. */
+/**
+ * The compile-time error message for a message step whose options satisfy only `Met` of the
+ * requirements `Needs`. If all are satisfied, the remaining cause is a payload without a type.
+ */
 export type LackingOf<Needs, Met> =
   `${typeof what}: add ${(typeof ofEvent)[FirstUnmet<Needs, Met>]}`;
 
