@@ -1,6 +1,7 @@
 /**
- * Recomputes the keys that format 0 derived. Its PRF had other inputs than today's, so `derive` cannot return them. Each
- * device evaluates its own share, and the shared key is never reconstructed.
+ * Recomputes keys that were derived under format 0, for migration. That format's PRF had different
+ * inputs, so `derive` cannot return those keys. Each device evaluates its own share, and the shared
+ * key is never reconstructed.
  */
 import { ristretto255_oprf, x25519 } from "@noble/curves/ed25519.js";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -32,7 +33,11 @@ export interface Format0Request {
   readonly context: string;
 }
 
-/** One device's part of one derived key. Keep it secret: a threshold of them gives that key, though no other. @tier advanced */
+/**
+ * One device's partial result for one derived key. Keep it secret: a threshold of evaluations
+ * reveals that derived key, though no other.
+ * @tier advanced
+ */
 export interface Format0Evaluation {
   /** The share's index, from 1. */
   readonly identifier: number;
@@ -47,8 +52,8 @@ export interface Format0Evaluation {
 }
 
 /**
- * The id of a format 0 account, from the `device` records of all the devices that it was created with.
- *
+ * Computes the id of a format 0 account from the `device` records of all the devices that it was
+ * created with.
  * @throws ProtocolError `InvalidInput` if a store is of another format, or its `dkd-share` shows that devices are missing
  * @tier advanced
  */
@@ -95,8 +100,8 @@ export function evaluateFormat0Share(share: unknown, request: Format0Request): F
 }
 
 /**
- * The key that format 0 derived for the request, from the evaluations of at least a threshold of devices.
- *
+ * Combines the evaluations of at least a threshold of devices into the key that format 0 derived
+ * for the request.
  * @throws ProtocolError `InvalidInput` for too few evaluations, or one of another request or key
  * @tier advanced
  */
@@ -125,7 +130,8 @@ export function deriveFormat0Key(
       );
     }
   }
-  // Only a threshold of verifying shares interpolates to the group key.
+  // The threshold is not known here. The verifying shares interpolate to the group key only if
+  // there are enough of them.
   const shares = distinct.map(({ identifier, verifyingShare }) => ({
     identifier,
     element: verifyingShare,

@@ -20,23 +20,29 @@ const REPORT_AFTER_FAILURES = 10;
 /** Ephemeral messages are dropped while this much waits for a slow relay. */
 const MAX_BUFFERED_BYTES = 8 * 1024 * 1024;
 
-/** Replaces the stock adapter, which throws uncaught errors on bad messages and failed connections. */
+/**
+ * An automerge-repo network adapter over WebSocket. It replaces the stock adapter, which throws
+ * uncaught errors on bad messages and failed connections.
+ */
 export class RelaySocket extends NetworkAdapter {
   readonly #url: string;
   readonly #clock: TimeSource;
   readonly #onUnreachable: (error: unknown) => void;
-  /** The documents that this device has sent messages about. The Repo would store any other, too. */
+  /**
+   * The ids of the documents that this device has sent messages about. Messages about any other
+   * document are dropped, since the Repo would store it.
+   */
   readonly #documents = new Set<string | undefined>();
   readonly #changes = new Notifier();
   #socket: ReconnectingSocket | undefined;
-  /** The peer that has answered on this connection. */
+  /** The relay's peer id, once it has answered on this connection. */
   #relay: PeerId | undefined;
   #received = 0;
   #ready: Promise<void> | undefined;
   #isReady = false;
   #isClosed = false;
 
-  /** @param clock in milliseconds, whatever the account's epochs are */
+  /** @param clock a clock that counts milliseconds, whatever the length of the account's epochs */
   constructor(
     url: string,
     onUnreachable: (error: unknown) => void,
@@ -95,7 +101,7 @@ export class RelaySocket extends NetworkAdapter {
     for (const piece of inPieces(message)) socket.send(encode(piece));
   }
 
-  /** Returns whether the message was valid. */
+  /** Handles one message from the relay. Returns false if the message is invalid. */
   receiveMessage(bytes: Uint8Array): boolean {
     const message = readRelayMessage(bytes);
     if (message === undefined || this.#socket === undefined) return false;
@@ -107,7 +113,8 @@ export class RelaySocket extends NetworkAdapter {
       this.#changes.notify();
       this.emit("peer-candidate", { peerId: message.senderId, peerMetadata: {} });
     } else if ("documentId" in message && this.#documents.has(message.documentId)) {
-      // Attributed to the relay: the Repo would remember every other sender, and send its messages back.
+      // Attribute every message to the relay. Otherwise the Repo would remember each sender, and
+      // echo its messages back.
       this.#received += 1;
       const from = { senderId: this.#relay, sessionId: "relay", count: this.#received };
       this.emit("message", { ...message, ...from });
@@ -140,6 +147,6 @@ export class RelaySocket extends NetworkAdapter {
 }
 
 function encode(message: FromClientMessage): Uint8Array {
-  // A copy: the encoder returns a view of a buffer that it reuses.
+  // Copy the bytes, since the encoder returns a view of a buffer that it reuses.
   return new Uint8Array(cbor.encode(message));
 }

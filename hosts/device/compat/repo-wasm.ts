@@ -4,7 +4,11 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { requireModule } from "../../../runtime/platform/node/index.ts";
 import { loadAutomerge } from "../../wire/automerge-wasm.ts";
 
-/** @throws ProtocolError `InvalidState` in a bundle with two copies, unless the application has initialised its own */
+/**
+ * Initialises both this package's Automerge and automerge-repo's.
+ * @throws ProtocolError `InvalidState` in a bundle with two copies, unless the application has
+ * initialised its own
+ */
 export async function loadRepoAutomerge(): Promise<void> {
   await loadAutomerge();
   let cause: unknown;

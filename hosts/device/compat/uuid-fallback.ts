@@ -1,6 +1,7 @@
 /**
- * Servers built on automerge-repo 1.x ignore a document whose id is not a valid UUID. Channel ids are hashes, and
- * existing accounts must keep them. So the version bits are set only for as long as the server answers no other id.
+ * A workaround for sync servers built on automerge-repo 1.x, which ignore a document whose id is
+ * not a valid UUID. Channel ids are hashes that existing accounts must keep, so they are turned
+ * into UUIDs only while the server answers no other id.
  */
 import type { Repo } from "@automerge/automerge-repo/slim";
 import bs58check from "bs58check";
@@ -11,7 +12,11 @@ import { SwitchingClient } from "../transport/switching-client.ts";
 const WAIT_MS = 2000;
 const PROBE = bs58check.encode(new Uint8Array(16).fill(1));
 
-/** @param clock in milliseconds */
+/**
+ * Wraps a client so that it switches to UUID document ids if the server does not answer the plain
+ * ones within two seconds.
+ * @param clock a clock that counts milliseconds
+ */
 export function withUuidFallback(
   plain: RelayClient,
   { networkSubsystem }: Repo,
@@ -27,7 +32,8 @@ export function withUuidFallback(
   const client = new SwitchingClient({ ...plain, close });
   const useUuids = (): void => {
     state = "uuids";
-    // By chance, all ids so far may have looked like UUIDs.
+    // Request one id that is certainly not a UUID, since all ids so far may have looked like UUIDs
+    // by chance. An answer switches back.
     plain.log(PROBE);
     client.switchTo({
       ...plain,
@@ -49,7 +55,9 @@ export function withUuidFallback(
   return client;
 }
 
-/** RFC 9562, section 5.4. */
+/**
+ * Sets the version and variant bits of a UUID version 4 in a document id (RFC 9562, section 5.4).
+ */
 function asUuid(id: string): string {
   return bs58check.encode(
     bs58check

@@ -1,4 +1,7 @@
-/** A card: a device's name, its public keys for other parties and its inbox address, signed. */
+/**
+ * Contact cards. A card is a signed text with a device's name, its public keys for sessions with
+ * other accounts, and its inbox address.
+ */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
@@ -11,17 +14,23 @@ import { VERSION, binary, readAs } from "../../wire/encoding.ts";
 
 /** A device of another account, identified by its card. @tier everyday */
 export interface Contact {
-  /** Its name in sessions, errors and receipts: the device name and the start of the fingerprint. */
+  /**
+   * The contact's name in sessions, errors and receipts: the device name and the start of the
+   * fingerprint.
+   */
   readonly id: string;
-  /** Chosen by its owner, so it proves nothing. */
+  /** The device's name. Its owner chose it, so it proves nothing. */
   readonly name: string;
   /** Identifies the device: 32 hex digits of its key's hash, in groups of four. */
   readonly fingerprint: string;
-  /** Its card, to pass to `contact`. */
+  /** The text of the contact's card, to pass to `contact`. */
   readonly card: string;
 }
 
-/** Absent in a session of this device's own account. */
+/**
+ * Identifies the other parties of a session with contacts. Both fields are absent in a session of
+ * this device's own account.
+ */
 export interface FromContact {
   /** The contact that started the session. Absent if this device started it, and in a session of its account. */
   readonly contact?: Contact;
@@ -40,7 +49,10 @@ export type Card = Contact & CardBody;
 
 export const CARD_PREFIX = "aura-card:";
 const CARD_LABEL = "aura/card/v1";
-/** Bounds the work on a message that repeats a card. */
+/**
+ * The most copies of a card that are tried in one pasted message, which bounds the signature
+ * checks.
+ */
 const MAX_COPIES = 4;
 const INBOX_URL = /^wss?:\/\/[^\s?#@]{1,500}\/inbox-[0-9a-f]{16}(?:-[0-9a-f]{32}){2}$/;
 const shape = v.object({
@@ -89,17 +101,18 @@ export function signCard(fields: CardBody, secretKey: Uint8Array): string {
   return CARD_PREFIX + base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
-/** Reads a card that a device sent or stored. */
+/** Parses and verifies a card that a device sent or stored. */
 export function parseCard(text: string): Card {
   return leadingCard(text) ?? refuse();
 }
 
-/** Reads a card that a user pasted. */
+/** Finds and verifies the card in text that a user pasted. */
 export function findCard(message: string): Card {
   const leading = leadingCard(message);
   if (leading !== undefined) return leading;
   const codes = codesIn(message, CARD_PREFIX);
-  // A card begins with its signature. An altered card counts: it may be the one that was meant.
+  // Tell cards apart by their first characters, which belong to the signature. An altered card
+  // counts too, since it may be the intended one.
   if (new Set(codes.map((words) => words.join("").slice(0, 16))).size > 1)
     refuse("the text holds more than one card");
   const found = codes.slice(0, MAX_COPIES).map((words) => readWords(words, cardOf));

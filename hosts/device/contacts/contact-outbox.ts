@@ -1,10 +1,12 @@
 /**
- * Sends one session's events to one party's inbox, in order. Third parties' events go along with this device's own, so that
- * the receiver has their causal past and can detect equivocation. After a restart, everything is sent again.
+ * Sends one session's events to one contact's inbox, in order. Third parties' events are included
+ * with this device's own, so that the receiver has their causal past and can detect equivocation.
+ * After a restart, everything is sent again.
  *
- * A relay that is restored from a backup loses acknowledged messages, and closes its connections. On reconnecting, the
- * parties therefore compare counts, and send again what the other lacks. A repetition holds one event, so it fits where
- * the original did, and it gives way to new events.
+ * A relay that is restored from a backup loses acknowledged messages and closes its connections. On
+ * reconnecting, the parties therefore compare event counts and retransmit what the other lacks.
+ * Each retransmission holds one event, so that it fits wherever the original did, and new events go
+ * first.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { CONTINUED } from "../../../runtime/event/continued.ts";
@@ -19,23 +21,26 @@ import { inSeconds } from "../../wire/seconds.ts";
 import type { Card } from "./card.ts";
 import { RETRY_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
-import { patientPause } from "./inbox-connections.ts";
+import { idleBackoff } from "./inbox-connections.ts";
 import type { InboxUser } from "./inbox-connections.ts";
 import { writeMessage, writeRequest } from "./messages.ts";
 import type { Charter } from "./messages.ts";
-import { aborts, lacking, nextBatch, unbrokenCount, unconfirmed } from "./repetition.ts";
+import { aborts, lacking, nextBatch, unbrokenCount, unconfirmed } from "./retransmission.ts";
 
 interface OutboxOptions extends ContactsContext {
   readonly to: Card;
   readonly charter: Charter;
-  /** Grows with the ledger. */
+  /** The session's events in ledger order. This is a live array that grows with the ledger. */
   readonly events: readonly SignedEvent[];
   readonly dropped?: () => Dropped | undefined;
-  /** The index of the last event that must be delivered. */
+  /** Returns the index in `events` of the last event that must be delivered. */
   readonly lastDue: () => number;
-  /** The number of events that count as sent at first. */
+  /** The number of events to treat as already sent at the start. */
   readonly sent?: number;
-  /** Whether to watch the receiver's relay for a restore. */
+  /**
+   * Returns true while the receiver's relay must be watched for reconnections, which may mean that
+   * it has lost messages.
+   */
   readonly isWatching: () => boolean;
   readonly isAborted?: () => boolean;
   readonly onSent: () => void;
@@ -49,7 +54,7 @@ function isFull(error: unknown): boolean {
 }
 
 export class ContactOutbox {
-  /** Settles when the current attempt is over. */
+  /** The send loop, while it is running. */
   sending: Promise<void> | undefined;
   readonly #options: OutboxOptions;
   readonly #changes = new Notifier();
@@ -63,25 +68,37 @@ export class ContactOutbox {
   readonly #onReconnect = (): void => {
     if (this.#sent > 0 || this.#askedAt !== undefined) this.resynchronise();
   };
-  /** The number of events that an earlier process may have sent. */
+  /**
+   * The number of events that existed when this outbox was created, which an earlier process may
+   * already have sent.
+   */
   #inherited: number;
   /** The number of events that the relay has acknowledged. */
   #sent: number;
-  /** The positions of the events to send again, in order. */
-  #repeats = new Set<number>();
-  /** The request that is due. One that compares also tells how many events this device has sent. */
+  /** The indexes of the events to retransmit, in order. */
+  #retransmissions = new Set<number>();
+  /**
+   * The request for missing events that is waiting to be sent. With `compares`, it also says how
+   * many events this device has sent.
+   */
   #request: { readonly compares: boolean } | undefined;
-  /** How many of the receiver's events this device had at its last request. */
+  /** The number of the receiver's events that this device had when it last sent a request. */
   #askedAt: number | undefined;
-  /** Whether the receiver has sent a request. It then has the invitation, and asks for what it lacks. */
+  /**
+   * True once the receiver has sent a request, which shows that it has the invitation and will ask
+   * for any events that it lacks.
+   */
   #canAsk = false;
   #failures = 0;
-  /** After a failure: the last event that was due. Only a later one ends the pause early. */
+  /**
+   * The value of `lastDue()` at the last failure. Sending pauses until a timer fires or a later
+   * event becomes due.
+   */
   #pausedAt: number | undefined;
   #cancelTimer: (() => void) | undefined;
-  #isHurried = false;
+  #isDraining = false;
   #isClosed = false;
-  /** The causes that `onError` has been told. */
+  /** The kinds of failure already reported to `onError`. Each is reported once. */
   readonly #reported = new Set<"full" | "unreachable">();
 
   constructor(options: OutboxOptions) {
@@ -91,15 +108,18 @@ export class ContactOutbox {
   }
 
   get isEmpty(): boolean {
-    return !this.#hasNews() && this.#repeats.size === 0;
+    return !this.#hasNewEvents() && this.#retransmissions.size === 0;
   }
 
-  /** Whether no request waits either. */
+  /** True if there are no events, retransmissions or requests left to send. */
   get isIdle(): boolean {
     return !this.#hasWork();
   }
 
-  /** Whether no event of the receiver has arrived since the last request, which its relay may thus have lost. */
+  /**
+   * True if no event of the receiver has arrived since this device's last request, so that its
+   * relay may have lost the request.
+   */
   get isAsking(): boolean {
     return this.#askedAt !== undefined && this.#askedAt === this.#received();
   }
@@ -108,24 +128,29 @@ export class ContactOutbox {
     return this.#askedAt !== undefined;
   }
 
-  /** The number of events, from the first, that may be dropped. All may, if a stream has left the receiver behind. */
+  /**
+   * The number of leading events that need no further delivery and may be dropped from the ledger.
+   * It is `Infinity` if the receiver has fallen too far behind a stream.
+   */
   get delivered(): number {
     const { events, device } = this.#options;
-    const count = Math.min(this.#sent, ...this.#repeats);
+    const count = Math.min(this.#sent, ...this.#retransmissions);
     const ends = events
       .slice(count)
       .filter(({ type, author }) => type === CONTINUED && author === device.id);
     const isLeftBehind = new Set(ends.map(({ session }) => session)).size > WINDOW + 2;
-    // A repetition that is under way has its position.
-    return isLeftBehind ? Infinity : this.#repeats.size === 0 ? count : 0;
+    // Allow no drop while retransmissions are pending, since they refer to events by index.
+    return isLeftBehind ? Infinity : this.#retransmissions.size === 0 ? count : 0;
   }
 
-  /** The events at these positions were dropped. */
+  /**
+   * Adjusts the stored indexes after the events at the indexes `gone` were dropped from the ledger.
+   */
   shift(gone: readonly number[]): void {
     const shifted = (count: number): number => count - gone.filter((at) => at < count).length;
     this.#sent = shifted(this.#sent);
     this.#inherited = shifted(this.#inherited);
-    this.#repeats.clear();
+    this.#retransmissions.clear();
     this.#pausedAt = undefined;
   }
 
@@ -137,19 +162,27 @@ export class ContactOutbox {
     if (this.#hasWork() && this.#pausedAt !== lastDue()) this.sending ??= this.#sendAll();
   }
 
-  /** Makes up for messages that a relay may have lost, in both directions. */
+  /**
+   * Recovers from messages that a relay may have lost, by retransmitting unconfirmed events and
+   * asking the receiver to compare counts.
+   */
   resynchronise(): void {
     const { events, to } = this.#options;
     const sent = events.slice(0, this.#sent);
-    this.#repeat(this.#canAsk ? aborts(sent) : unconfirmed(sent, to.id));
+    this.#retransmit(this.#canAsk ? aborts(sent) : unconfirmed(sent, to.id));
     this.request(true);
   }
 
-  /** Sends again what a receiver lacks that has so many of this device's events. */
+  /**
+   * Answers the receiver's request by retransmitting the events that it lacks, given that it has
+   * `has` of this device's events.
+   */
   answer(has: number): void {
     const { events, device } = this.#options;
     this.#canAsk = true;
-    this.#repeat(lacking(events.slice(0, this.#sent), device.id, has, this.#options.dropped?.()));
+    this.#retransmit(
+      lacking(events.slice(0, this.#sent), device.id, has, this.#options.dropped?.()),
+    );
     this.#resume();
   }
 
@@ -160,10 +193,13 @@ export class ContactOutbox {
     this.#resume();
   }
 
-  /** Gives unsent events a moment to leave, whatever pause a failure has called for, and closes. */
+  /**
+   * Tries for a few seconds to send the unsent events, even during the pause after a failure, and
+   * then closes.
+   */
   async drain(): Promise<void> {
     const time = inSeconds(this.#options.clock);
-    this.#isHurried = !this.#isPatient();
+    this.#isDraining = !this.#isLowPriority();
     this.#request = undefined;
     this.#changes.notify();
     this.#resume();
@@ -188,7 +224,7 @@ export class ContactOutbox {
     this.flush();
   }
 
-  #hasNews(): boolean {
+  #hasNewEvents(): boolean {
     return this.#options.lastDue() >= this.#sent;
   }
 
@@ -196,18 +232,21 @@ export class ContactOutbox {
     return !this.#isClosed && (!this.isEmpty || this.#request !== undefined);
   }
 
-  /** Whether all that is left has probably been delivered before, so that an unreachable relay is dialled rarely. */
-  #isPatient(): boolean {
+  /**
+   * Returns true if everything left to send has probably been delivered before. An unreachable
+   * relay is then retried with a long backoff, and not reported.
+   */
+  #isLowPriority(): boolean {
     const { lastDue, isAborted } = this.#options;
-    return !this.#hasNews() || (isAborted?.() === true && lastDue() < this.#inherited);
+    return !this.#hasNewEvents() || (isAborted?.() === true && lastDue() < this.#inherited);
   }
 
   #received(): number {
     return unbrokenCount(this.#options.events, this.#options.to.id, this.#options.dropped?.());
   }
 
-  #repeat(due: readonly number[]): void {
-    this.#repeats = new Set([...due, ...this.#repeats]);
+  #retransmit(due: readonly number[]): void {
+    this.#retransmissions = new Set([...due, ...this.#retransmissions]);
   }
 
   async #sendAll(): Promise<void> {
@@ -225,8 +264,8 @@ export class ContactOutbox {
     } catch (error) {
       this.#report(error);
       this.#pausedAt = due;
-      pause = this.#isPatient() ? patientPause(this.#failures++) : RETRY_SECONDS;
-      if (this.#isPatient()) void this.#disconnect();
+      pause = this.#isLowPriority() ? idleBackoff(this.#failures++) : RETRY_SECONDS;
+      if (this.#isLowPriority()) void this.#disconnect();
     }
     this.sending = undefined;
     if (this.#isClosed) return;
@@ -236,21 +275,24 @@ export class ContactOutbox {
     onSent();
   }
 
-  /** Sends the most urgent message. One that does not fit lets the others pass, and is thrown afterwards. */
+  /**
+   * Sends the most urgent message: new events, then retransmissions, then the request. If the inbox
+   * is too full for one, it tries the others before throwing.
+   */
   async #sendNext(logs: LogClient): Promise<void> {
     const refusals: unknown[] = [];
     const note = (error: unknown): void => {
       if (!isFull(error)) throw error;
       refusals.push(error);
     };
-    if (this.#hasNews()) {
+    if (this.#hasNewEvents()) {
       await this.#sendBatch(logs).catch(note);
       if (refusals.length === 0) return;
-      this.#repeat(aborts(this.#options.events));
+      this.#retransmit(aborts(this.#options.events));
     }
-    while (this.#repeats.size > 0) {
+    while (this.#retransmissions.size > 0) {
       const before = refusals.length;
-      await this.#sendRepetition(logs).catch(note);
+      await this.#sendRetransmission(logs).catch(note);
       if (refusals.length === 0) return;
       if (refusals.length > before) break;
     }
@@ -260,19 +302,21 @@ export class ContactOutbox {
 
   async #sendBatch(logs: LogClient): Promise<void> {
     const { events, isAborted } = this.#options;
-    // The receiver's own events are included: they tell a restored copy that it is behind.
+    // The batch includes the receiver's own events, which show a receiver that was restored from a
+    // backup that it is behind.
     const { batch, count } = nextBatch(events.slice(this.#sent), isAborted?.() === true);
     await this.#sendEvents(logs, batch, this.#sent);
     this.#sent += count;
   }
 
-  async #sendRepetition(logs: LogClient): Promise<void> {
+  async #sendRetransmission(logs: LogClient): Promise<void> {
     const { events, isAborted } = this.#options;
-    const [at = 0] = this.#repeats;
-    // A receiver that has lost the opening ignores the abort, and would then carry the session out.
+    const [at = 0] = this.#retransmissions;
+    // Do not retransmit the opening of an aborted session. A receiver that lacks the opening
+    // ignores the abort, and would then run the session.
     const event = at === 0 && isAborted?.() === true ? undefined : events[at];
     if (event !== undefined) await this.#sendEvents(logs, [event.bytes], at);
-    this.#repeats.delete(at);
+    this.#retransmissions.delete(at);
   }
 
   async #sendEvents(logs: LogClient, batch: readonly Uint8Array[], from: number): Promise<void> {
@@ -288,8 +332,9 @@ export class ContactOutbox {
     const { charter, events, device } = this.#options;
     const request = this.#request;
     if (request === undefined) return;
-    // The count must arrive after the repetitions, or the receiver would ask for them.
-    const isLast = this.#repeats.size === 0;
+    // Include the `sent` count only after all retransmissions, or the receiver would request them
+    // again.
+    const isLast = this.#retransmissions.size === 0;
     const sent = unbrokenCount(events.slice(0, this.#sent), device.id, this.#options.dropped?.());
     const counts = { has: this.#received(), ...(request.compares && isLast ? { sent } : {}) };
     const abort = this.#options.isAborted?.() === true ? { aborted: true } : {};
@@ -302,7 +347,10 @@ export class ContactOutbox {
     return logs.append(channel, message, "until-truncated");
   }
 
-  /** A message is composed only once it can leave, so that a cancellation travels with the order that it cancels. */
+  /**
+   * Waits for a connection to the inbox. Messages are composed only afterwards, so that a session
+   * cancelled meanwhile sends its abort together with its earlier events.
+   */
   async #connect(): Promise<LogClient> {
     const { to, connections } = this.#options;
     const connection = connections.use(to.inbox, this.#user);
@@ -312,10 +360,13 @@ export class ContactOutbox {
       return () => stops.forEach((stop) => stop?.());
     };
     const isDown = (): boolean => client.logs?.()?.isConnected() === false;
-    const givesUp = (): boolean => connection.failure !== undefined && this.#isPatient();
+    const shouldStopWaiting = (): boolean =>
+      connection.failure !== undefined && this.#isLowPriority();
     if (isDown() && connection.failure !== undefined) this.#report(connection.failure);
-    await waitUntil(() => !isDown() || this.#isHurried || this.#isClosed || givesUp(), { watch });
-    if (isDown() && !this.#isHurried && givesUp()) throw connection.failure;
+    await waitUntil(() => !isDown() || this.#isDraining || this.#isClosed || shouldStopWaiting(), {
+      watch,
+    });
+    if (isDown() && !this.#isDraining && shouldStopWaiting()) throw connection.failure;
     const logs = client.logs?.();
     if (logs === undefined || this.#isClosed) throw new Error("the server has no inboxes");
     if (isDown()) logs.revive();
@@ -327,11 +378,14 @@ export class ContactOutbox {
     await connections.release(to.inbox, this.#user).catch((error: unknown) => this.#report(error));
   }
 
-  /** A repetition or a request that cannot leave is no news: usually nothing was lost. */
+  /**
+   * Reports a full or unreachable inbox to `onError`, once. Failures of retransmissions and
+   * requests are not reported, since usually nothing was lost.
+   */
   #report(cause: unknown): void {
     const { to, onError } = this.#options;
     const state = isFull(cause) ? "full" : "unreachable";
-    if (this.#isClosed || this.#reported.has(state) || this.#isPatient()) return;
+    if (this.#isClosed || this.#reported.has(state) || this.#isLowPriority()) return;
     this.#reported.add(state);
     const todo = isFull(cause)
       ? "Ask the contact to open its devices, or to have its relay quota raised"

@@ -9,13 +9,19 @@ import type { InboxConnections } from "./inbox-connections.ts";
 import type { RelayWatches } from "./relay-watches.ts";
 
 export interface ContactsContext {
-  /** With its name and keys as a party. */
+  /**
+   * This device, with the name and keys that it uses towards contacts instead of those of its
+   * account.
+   */
   readonly device: Device;
-  /** In seconds, whatever the account's epochs are. */
+  /** The sessions' time in seconds, whatever the length of the account's epochs. */
   readonly time: TimeSource;
-  /** Bounds the waits for the network, even if `time` stands still. */
+  /**
+   * The clock for network timeouts, which keeps running even if the application's `time` stands
+   * still.
+   */
   readonly clock: TimeSource;
-  /** Of all inboxes. */
+  /** Reports whether any of this device's inboxes has unread messages. */
   readonly backlog: Backlog;
   readonly files: SessionFiles;
   readonly limits: typeof LIMITS;
@@ -28,7 +34,10 @@ export interface ContactsContext {
 }
 
 const MIB = 1024 * 1024;
-/** What others can make this device store. Beyond the first two, the oldest sessions that it has not joined are archived. */
+/**
+ * Limits on the storage that contacts can make this device use. Above `unsolicited` sessions or
+ * `unsolicitedBytes`, the oldest sessions that it has not joined are archived.
+ */
 export const LIMITS: Readonly<
   Record<"unsolicited" | "unsolicitedBytes" | "bytesPerParty", number>
 > = {
@@ -38,5 +47,8 @@ export const LIMITS: Readonly<
 };
 
 export const RETRY_SECONDS = 10;
-/** How long an invitation waits for an answer, and a finished session for the other parties. */
+/**
+ * Seconds that an invitation waits for an answer, and a finished session for the other parties,
+ * before it is archived.
+ */
 export const PATIENCE_SECONDS: number = 30 * 86_400;

@@ -1,4 +1,7 @@
-/** One encrypted file per session, in `open/` and later in `archive/`: a header, then its events. */
+/**
+ * Stores each session with contacts in one encrypted file, first in `open/` and later in
+ * `archive/`. A file has a header, followed by the session's events.
+ */
 import * as v from "valibot";
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -17,7 +20,7 @@ import type { Charter } from "./messages.ts";
 
 export interface StoredSession {
   readonly charter: Charter;
-  /** The second at which this device learned of it. */
+  /** The time, in seconds, at which this device learned of the session. */
   readonly since: number;
   readonly events: readonly Uint8Array[];
   readonly dropped?: Dropped | undefined;

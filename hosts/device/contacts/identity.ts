@@ -1,10 +1,16 @@
-/** A device as other parties know it. Its keys derive from the device's secret, and sign nothing in the account. */
+/**
+ * The identity that a device shows to contacts. Its keys derive from the device's secret key, and
+ * sign nothing within the account.
+ */
 import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { identify } from "./card.ts";
 
-/** The key store has this record once the device has given out a card. */
+/**
+ * The name of the key store record that lists this device's inbox relays. It exists once the device
+ * has given out a card.
+ */
 export const INBOXES_RECORD = "inboxes";
 
 export function partySecret(

@@ -1,4 +1,7 @@
-/** A device's connections to the inboxes of its contacts. All sessions with one contact share one. */
+/**
+ * Pools a device's connections to its contacts' inboxes, so that all sessions with one contact
+ * share a connection.
+ */
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { backoff } from "../../../runtime/time/backoff.ts";
 import { connectClient } from "../network/connect.ts";
@@ -11,8 +14,11 @@ export interface InboxUser {
   readonly onError: (error: unknown) => void;
 }
 
-/** Seconds until an unreachable relay is dialled again, if nothing new waits to be sent to it. */
-export function patientPause(failures: number, max = 600): number {
+/**
+ * Returns the seconds to wait before reconnecting to an unreachable relay, when nothing new is
+ * waiting to be sent to it.
+ */
+export function idleBackoff(failures: number, max = 600): number {
   return backoff(failures, { first: 5, max });
 }
 
@@ -51,7 +57,7 @@ export class InboxConnections {
     return connection;
   }
 
-  /** Closes the connection after its last user. */
+  /** Removes a user of a connection, and closes the connection if that was its last user. */
   async release(url: string, user: InboxUser): Promise<void> {
     const connection = this.#open.get(url);
     if (connection?.users.delete(user) !== true || connection.users.size > 0) return;

@@ -11,16 +11,22 @@ interface InboxReaderOptions extends Pick<
   "access" | "time" | "clock" | "onError"
 > {
   readonly url: string;
-  /** The account's connection, if it leads to the same relay. A second one would double the idle traffic. */
+  /**
+   * The account's own connection, if it leads to the same relay. Reusing it avoids doubling the
+   * idle traffic.
+   */
   readonly shared?: NegotiatedClient | undefined;
   readonly channel: string;
-  /** Rejects if the message could not be stored. It is then read again later. */
+  /** Handles and stores one message. If it rejects, the message is read again later. */
   readonly take: (message: Uint8Array) => Promise<void>;
-  /** Called when the backlog may have been read. */
+  /** Called whenever the inbox's backlog may have become fully read. */
   readonly onRead: () => void;
-  /** Called once per connection, when its backlog is stored. The relay may have lost messages before it. */
+  /**
+   * Called once per connection, after the backlog is stored. The relay may have lost messages while
+   * disconnected, so sessions resynchronise then.
+   */
   readonly onCaughtUp: () => void;
-  /** The backlogs of all inboxes, which this one joins. */
+  /** The set of all inboxes' backlogs, to which this reader adds its own. */
   readonly group: Set<RelayBacklog>;
 }
 
@@ -33,9 +39,9 @@ export class InboxReader {
   readonly #client: Promise<NegotiatedClient | void>;
   #logs: LogClient | undefined;
   #cursor = "";
-  /** Whether the latest read has reached the end of the inbox. */
+  /** True if the latest read has reached the end of the inbox. */
   #isCurrent = false;
-  /** Received, and not stored yet. */
+  /** Pages of messages that have been received but not yet stored. */
   readonly #pages: Page[] = [];
   #unsubscribe: (() => void) | undefined;
   readonly #stops: (() => void)[] = [];
@@ -69,7 +75,7 @@ export class InboxReader {
 
   async #connect(): Promise<NegotiatedClient> {
     const { url, access } = this.#options;
-    // The account's own connection reports an outage.
+    // Connection errors are ignored here, since the account's own connection reports outages.
     const client = await (this.shared ??
       connectClient(url, { ...access, onError: () => undefined }));
     const logs = (this.#logs = client.logs?.());
@@ -90,7 +96,8 @@ export class InboxReader {
     this.#cancelRetry?.();
     this.#isCurrent = false;
     this.#unsubscribe = this.#logs?.read(this.#options.channel, this.#cursor, (page) => {
-      // Live messages do not prolong the wait, because anyone with the card can send them.
+      // Live messages do not count as backlog. Otherwise anyone with the card could delay sessions
+      // by sending messages.
       const isBacklog = !this.#isCurrent || !page.isCurrent;
       this.#cursor = page.cursor;
       this.#isCurrent = page.isCurrent;
@@ -124,7 +131,8 @@ export class InboxReader {
       if (isBacklog) this.#backlog.notePiece();
       await take(message);
     }
-    // A message that stays is recognised when it is read again.
+    // Ignore a failure to delete. A message that stays is recognised as a duplicate when it is read
+    // again.
     if (!this.#isClosed && messages.length > 0)
       this.#logs?.truncate(channel, cursor).catch(() => undefined);
   }

@@ -1,13 +1,19 @@
-/** Keeps inbox messages, unchanged, that cannot be dealt with yet. At the relay, one would block the whole inbox. */
+/**
+ * Stores on disk the inbox messages that cannot be handled yet. Left at the relay, one such message
+ * would block the whole inbox.
+ */
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import { writeWhole } from "../../../runtime/platform/files.ts";
 import type { Files } from "../../../runtime/platform/files.ts";
 import { stored } from "../disk/storage.ts";
 
-/** Anyone with the card can send them. Beyond either limit, the oldest are deleted. */
+/**
+ * Limits on the stored messages, which anyone with this device's card can send. Above either limit,
+ * the oldest are deleted.
+ */
 const MAX_MESSAGES = 1000;
 const MAX_BYTES = 32 * 1024 * 1024;
-/** Serial number, size and hash. */
+/** The file name of a stored message: its serial number, size and hash. */
 const NAME = /^\d{12}-\d+-[0-9a-f]{64}$/;
 
 export class KeptMessages {
@@ -19,7 +25,7 @@ export class KeptMessages {
     this.#folder = folder;
   }
 
-  /** In the order of arrival. */
+  /** Returns the names of the stored messages, in order of arrival. */
   names(): readonly string[] {
     return this.#use(() => {
       this.#files.makeFolder(this.#folder);
@@ -30,7 +36,7 @@ export class KeptMessages {
     });
   }
 
-  /** Returns its name. */
+  /** Stores a message, unless it is already stored, and returns its name. */
   add(message: Uint8Array): string {
     const names = this.names();
     const hash = sha256Hex(message);

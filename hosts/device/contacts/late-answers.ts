@@ -1,35 +1,47 @@
-/** Answers a party's request independently of the session's end: with an archived session's events, or by confirming an abort. */
+/**
+ * Answers contacts' requests even after a session has ended, by sending an archived session's
+ * events or confirming an abort.
+ */
 import { ContactOutbox } from "./contact-outbox.ts";
 import type { Card } from "./card.ts";
 import { PATIENCE_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
 import type { KeptMessages } from "./kept-messages.ts";
-import { lacking } from "./repetition.ts";
+import { lacking } from "./retransmission.ts";
 import { lastDue } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
-/** Beyond it, the oldest answer is dropped. Its party requests it again when it next connects. */
+/**
+ * The most answers in progress. Above it the oldest is dropped, and its contact repeats the request
+ * when it next connects.
+ */
 const MAX_ANSWERS = 256;
 
 interface Answer {
   readonly outbox: ContactOutbox;
-  /** The name of the kept request. */
+  /** The name under which the request is stored in `KeptMessages`. */
   request?: string | undefined;
 }
 
 export class LateAnswers {
   readonly #context: ContactsContext;
   readonly #requests: KeptMessages;
-  /** By session and party, oldest first. */
+  /** The answers in progress, keyed by session and contact, oldest first. */
   readonly #answers = new Map<string, Answer>();
 
-  /** @param requests keeps a request until its answer has left, because a party that stays connected asks only once */
+  /**
+   * @param requests stores each request until its answer has been sent, because a contact that
+   * stays connected asks only once
+   */
   constructor(context: ContactsContext, requests: KeptMessages) {
     this.#context = context;
     this.#requests = requests;
   }
 
-  /** @param has the number of this device's events that the party has */
+  /**
+   * Sends a contact the events of an archived session that it lacks.
+   * @param has the number of this device's events that the contact has
+   */
   send(stored: StoredPartyLedger, to: Card, has: number, request: Uint8Array): void {
     const { device, time } = this.#context;
     const { events } = stored.party;
@@ -43,7 +55,7 @@ export class LateAnswers {
     answer.outbox.answer(has);
   }
 
-  /** Tells the party that this device has the abort. */
+  /** Tells a contact that this device knows of the session's abort. */
   confirm(stored: StoredPartyLedger, to: Card): void {
     this.#answerTo(stored, to).outbox.request();
   }

@@ -1,6 +1,9 @@
 /**
- * Inbox messages. Events are encrypted under the session's key. That key travels in the charter, which the starter signs
- * and each sender seals to a receiver it has not heard from: a third party's events can overtake the starter's.
+ * Encodes and encrypts the messages that contacts send to each other's inboxes. Events are
+ * encrypted under the session's key, which travels in the *charter*.
+ *
+ * The session's starter signs the charter. Every sender seals it to a receiver that it has not
+ * heard from, since a third party's events can arrive before the starter's.
  */
 import * as v from "valibot";
 import type { RandomBytes } from "../../../dsl/model/action.ts";
@@ -16,10 +19,13 @@ import { VERSION, binary, readAs } from "../../wire/encoding.ts";
 import { readEvents } from "../../wire/ledger.ts";
 import { parseCard } from "./card.ts";
 
-/** Who takes part in a session, where they are reached, and its encryption key. */
+/**
+ * The starter's signed description of a session with contacts: its id, the parties' cards and its
+ * encryption key.
+ */
 export interface Charter {
   readonly session: string;
-  /** The starter's comes first. */
+  /** The parties' cards, with the starter's first. */
   readonly cards: readonly string[];
   readonly key: Uint8Array;
   readonly signature: Uint8Array;
@@ -30,18 +36,24 @@ export interface Message {
   readonly charter?: Uint8Array | undefined;
   readonly events: Uint8Array;
   readonly request?: Uint8Array | undefined;
-  /** The whole message. */
+  /** The whole encoded message, as received. */
   readonly bytes: Uint8Array;
 }
 
-/** Asks the receiver for those of its events that the sender lacks. */
+/** Asks the receiver to retransmit those of its events that the sender lacks. */
 export interface EventRequest {
   readonly by: string;
   /** The number of the receiver's events that the sender has, up to the first gap. */
   readonly has: number;
-  /** The number of its own events that the sender has sent. A receiver that has fewer asks in turn, without this field. */
+  /**
+   * The number of its own events that the sender has sent. A receiver that has fewer replies with a
+   * request that omits this field.
+   */
   readonly sent?: number | undefined;
-  /** Whether the sender knows that the session is aborted. If it gives `sent` too, a receiver that knows it says so. */
+  /**
+   * True if the sender knows that the session is aborted. If `sent` is present too, a receiver that
+   * also knows replies to confirm it.
+   */
   readonly aborted?: boolean | undefined;
 }
 
@@ -66,7 +78,9 @@ const requestShape = v.object({
   aborted: v.optional(v.boolean()),
 });
 
-/** Names a session at relays and on disk. */
+/**
+ * Returns the hash of a session's id that identifies the session in inbox messages and file names.
+ */
 export function tagOf(session: string): string {
   return toHex(labelled("aura/party/tag/v1", session));
 }
@@ -80,7 +94,10 @@ export function signCharter(
   return { ...body, signature: signatures.sign(signing.secretKey, labelled(LABEL, encode(body))) };
 }
 
-/** @param recipient the sealing key of a receiver that may lack the charter */
+/**
+ * Encodes an inbox message with encrypted events.
+ * @param recipient the sealing key of a receiver that may lack the charter, which is then included
+ */
 export async function writeMessage(
   charter: Charter,
   events: readonly Uint8Array[],
@@ -99,7 +116,10 @@ export async function writeMessage(
   return encode({ ...message, charter: sealed });
 }
 
-/** A release that knows no requests reads it as a message without events. */
+/**
+ * Encodes a request for missing events. A release that predates requests reads it as a message
+ * without events.
+ */
 export function writeRequest(charter: Charter, request: EventRequest, sender: Device): Uint8Array {
   const message = withEvents(charter, [], sender);
   return encode({ ...message, request: encrypt(charter, request, sender) });
@@ -117,8 +137,9 @@ function encrypt({ session, key }: Charter, value: unknown, sender: Device): Uin
 }
 
 /**
- * A secret function of everything that is encrypted, as in SIV (RFC 5297). A repeated message is then the same bytes,
- * which an inbox stores once, and different plaintexts never share a nonce or an ephemeral key.
+ * Derives randomness from the sender's secret key and the plaintext, as in SIV (RFC 5297). A
+ * retransmitted message then has the same bytes, which an inbox stores once, and different
+ * plaintexts never share a nonce or an ephemeral key.
  */
 function derivedEntropy({ signing }: Device, use: string, ...inputs: Uint8Array[]): RandomBytes {
   const info = labelled(use, ...inputs);
@@ -148,7 +169,10 @@ export async function charterIn(
     : undefined;
 }
 
-/** None if the message does not decrypt: anyone can write to an inbox. */
+/**
+ * Decrypts a message's events. Returns none if decryption fails, since anyone can write to an
+ * inbox.
+ */
 export function eventsIn({ tag, events }: Message, { key }: Charter): readonly SignedEvent[] {
   try {
     return readEvents(

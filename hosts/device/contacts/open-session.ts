@@ -1,4 +1,7 @@
-/** A session with contacts, from its first event until it is archived. */
+/**
+ * Manages one session with contacts from its first event until it is archived: sends its events to
+ * each party, recovers from lost messages, and decides when it is over.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { CONTINUED } from "../../../runtime/event/continued.ts";
@@ -12,7 +15,7 @@ import { PATIENCE_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
 import { ContactOutbox } from "./contact-outbox.ts";
 import type { EventRequest } from "./messages.ts";
-import { aborts, unbrokenCount } from "./repetition.ts";
+import { aborts, unbrokenCount } from "./retransmission.ts";
 import { lastDue } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
@@ -22,14 +25,22 @@ export class OpenSession {
   readonly #context: ContactsContext;
   readonly #off = new AbortController();
   readonly #outboxes = new Map<Card, ContactOutbox>();
-  /** The parties that were asked whether they have the abort, with their answers. */
+  /**
+   * The parties that were asked whether they know of the abort. The value is true once a party has
+   * confirmed it.
+   */
   readonly #hasAbort = new Map<Card, boolean>();
   readonly #onArchived: () => void;
   #cancelTimer: (() => void) | undefined;
   #isChecking = false;
-  /** It stays open for steps that are not undone or reported yet. */
+  /**
+   * True while the session must stay open because some side effects are not yet undone or reported.
+   */
   #isHeld = false;
-  /** Whether events may have been lost before this device joined. An invitation alone must not make it ask. */
+  /**
+   * True if events may have been lost before this device joined, so that it must request them on
+   * joining. An invitation alone must not make it send anything.
+   */
   #asksOnJoining = false;
   #wasJoined = false;
 
@@ -60,14 +71,14 @@ export class OpenSession {
           events,
           dropped: () => stored.party.dropped,
           lastDue: () => lastDue(stored, device.id, to),
-          // At its own relay, the device has a connection already.
+          // This device's own relay needs no watch, since the device is already connected to it.
           isWatching: () => relayOf(to.inbox) !== ownRelay && this.#needsWatching(to),
           isAborted: () => this.stored.isAborted,
           onSent: () => this.update(),
         }),
       );
     ledger.subscribe(({ type }) => {
-      // Not in the middle of an admission.
+      // Defer dropping events until the ledger has finished admitting this one.
       if (type === CONTINUED) void Promise.resolve().then(() => this.#dropPassed());
       this.update();
     });
@@ -84,12 +95,15 @@ export class OpenSession {
     return this.#off.signal;
   }
 
-  /** Whether this device has neither started nor joined it. */
+  /** True if this device has neither started nor joined the session. */
   get isUnsolicited(): boolean {
     return this.agent.playing.length === 0 && !this.stored.hasTakenPart;
   }
 
-  /** Call it when the handler has joined. A running role does not show that, because a decline runs one too. */
+  /**
+   * Records that the application's handler has joined. A running role does not imply that, because
+   * declining runs a role too.
+   */
   noteJoined(): void {
     this.#wasJoined = true;
     if (this.#asksOnJoining) this.resynchronise();
@@ -102,7 +116,7 @@ export class OpenSession {
         this.stored.isAborted &&
         !this.#hasAbort.has(to) &&
         this.#hasWritten(to) &&
-        this.#staysFor(to)
+        this.#mustStayOpenFor(to)
       ) {
         this.#hasAbort.set(to, false);
         outbox.request(true);
@@ -112,7 +126,10 @@ export class OpenSession {
     if (!this.#isChecking) this.#check().catch(this.#context.onError);
   }
 
-  /** Drops the old segments of streams, once they are delivered. A running role shows that the protocol is this device's too. */
+  /**
+   * Drops the old segments of streams once they are delivered. It does so only while a role is
+   * running, which shows that this device has the session's protocol.
+   */
   #dropPassed(): void {
     if (this.agent.playing.length === 0) return;
     const outboxes = [...this.#outboxes.values()];
@@ -120,18 +137,22 @@ export class OpenSession {
     if (gone.length > 0) for (const outbox of outboxes) outbox.shift(gone);
   }
 
-  /** Makes up for messages that this device's relay may have lost, in both directions. */
+  /** Recovers from messages that this device's relay may have lost, in both directions. */
   resynchronise(): void {
     this.#asksOnJoining = !this.#mayAsk();
     if (this.#asksOnJoining) return;
     for (const [to, outbox] of this.#outboxes) {
       if (!this.#hasEnded(to.id)) outbox.resynchronise();
-      // An end can arrive although earlier events were lost.
+      // A party's end record can arrive even though its earlier events were lost, so still request
+      // those.
       else if (!this.#isOver()) outbox.request();
     }
   }
 
-  /** Sends the events that the party lacks, and asks for those that this device lacks. */
+  /**
+   * Handles a party's request: sends the events that it lacks, and requests those that this device
+   * lacks.
+   */
   answer(to: Card, { has, sent = 0, aborted }: EventRequest): void {
     const outbox = this.#outboxes.get(to);
     outbox?.answer(has);
@@ -147,7 +168,10 @@ export class OpenSession {
     else outbox?.request();
   }
 
-  /** Ends the session without another event, because it could contradict one that this device has lost. */
+  /**
+   * Archives the session without writing another event, which could contradict an event that this
+   * device has lost.
+   */
   abandon(why: string): void {
     const error = new ProtocolError({
       code: "Aborted",
@@ -178,7 +202,7 @@ export class OpenSession {
     this.#context.files.removeOpen(this.stored.tag);
   }
 
-  /** Gives unsent events a moment to leave. */
+  /** Stops the session, after giving its unsent events a few seconds to be sent. */
   async close(): Promise<void> {
     this.#stop();
     await Promise.all([...this.#outboxes.values()].map((outbox) => outbox.drain()));
@@ -213,28 +237,34 @@ export class OpenSession {
     return this.#context.time.epoch() >= (this.stored.party.session?.expires ?? Infinity);
   }
 
-  /** Whether the party's relay could lose a message that the party would not ask for: an invitation, its abort, or a request. */
+  /**
+   * Returns true if the party's relay could lose a message that the party would never ask for: an
+   * invitation, an abort or a request.
+   */
   #needsWatching(to: Card): boolean {
-    if (this.stored.isAborted && this.#staysFor(to)) return true;
-    if (this.#outboxes.get(to)?.isAsking === true && (!this.#isOver() || this.#staysFor(to)))
+    if (this.stored.isAborted && this.#mustStayOpenFor(to)) return true;
+    if (this.#outboxes.get(to)?.isAsking === true && (!this.#isOver() || this.#mustStayOpenFor(to)))
       return true;
     if (this.#hasWritten(to) || lastDue(this.stored, this.#context.device.id, to) < 0) return false;
     return !this.#isExpired();
   }
 
   /**
-   * Whether a finished session stays open for this party, in case a relay loses messages: until the party's own end has
-   * arrived. An abort's author, and the starter, stay until the party ends or confirms it: a backup can hold the
-   * events before the abort without it, and the party would act on them. Those of an expired session are harmless.
+   * Returns true if this finished session must stay open for the party, in case a relay loses
+   * messages. A completed session stays until the party's own end record arrives.
+   *
+   * After an abort, its author and the starter stay until the party ends or confirms the abort. A
+   * restored relay could hold the earlier events without the abort, and the party would act on
+   * them. That is harmless once the session has expired.
    */
-  #staysFor(to: Card): boolean {
+  #mustStayOpenFor(to: Card): boolean {
     if (this.#hasEnded(to.id)) return false;
     if (!this.stored.isAborted) return true;
     if (!this.#mayAsk() || this.#isExpired() || this.#hasAbort.get(to) === true) return false;
     const { id } = this.#context.device;
     const { cards, party } = this.stored;
     const [first = Infinity] = aborts(party.events);
-    // A later abort only echoes the first.
+    // Only the first abort matters, since later ones just echo it.
     const isSource = party.events[first]?.author === id || cards[0]?.id === id;
     return isSource && first <= lastDue(this.stored, id, to);
   }
@@ -249,18 +279,18 @@ export class OpenSession {
     const { events } = party;
     const { settlement } = this.agent.host;
     this.#isChecking = true;
-    // A run writes its first event before it has a `result`.
+    // Wait one microtask, since a run writes its first event before its `result` exists.
     await Promise.resolve();
     while (this.agent.playing.length > 0)
       await Promise.allSettled(this.agent.playing.map(({ result }) => result));
     const isOver = this.#isOver();
     if ((isOver || this.#isExpired()) && !this.signal.aborted) {
-      // A restart looks only at open sessions, so this one stays open until its orphans are reported.
+      // Report orphans before archiving, since a restart looks only at open sessions.
       await settlement.settle(this.stored.charter.session).catch(onError);
       await settlement.drain();
     }
     this.#isChecking = false;
-    // A role may have started or ended meanwhile.
+    // Start over if a role started or ended during the awaits above.
     if (this.agent.playing.length > 0 || isOver !== this.#isOver()) return this.#check();
     this.#cancelTimer?.();
     this.#isHeld = settlement.hasUnhandled;
@@ -271,7 +301,7 @@ export class OpenSession {
     const isDone =
       isOver &&
       !settlement.awaitsRecords &&
-      [...this.#outboxes].every(([to, { isEmpty }]) => isEmpty && !this.#staysFor(to));
+      [...this.#outboxes].every(([to, { isEmpty }]) => isEmpty && !this.#mustStayOpenFor(to));
     const expiry = this.#isExpired() ? Infinity : (party.session?.expires ?? Infinity);
     if (time.epoch() >= deadline || isDone) this.archive();
     else this.#cancelTimer = time.at(Math.min(deadline, expiry), () => this.update());

@@ -1,4 +1,7 @@
-/** The synchronous part of starting a session with contacts. */
+/**
+ * The synchronous part of starting a session with contacts: validates the participants and builds
+ * the session, so that `Home.start` can return at once.
+ */
 import type { HistoryIn } from "../../../dsl/application/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
 import type { Duration } from "../../../dsl/model/duration.ts";
@@ -104,7 +107,9 @@ export function openWithContacts(
   return { session, others: [...others.values()] };
 }
 
-/** Stands for a run that is still being set up. */
+/**
+ * Returns a run handle immediately, which forwards to the real run once `start` has set that up.
+ */
 export function pendingRun<Result, Actions>(
   session: Session,
   start: (cancelled: AbortSignal, progress: Progress) => Promise<PromptingRun<Result>>,

@@ -29,7 +29,8 @@ export function checkPartyReceipt(text: string, cards: Participants): Receipt {
       throw doesNotHold(`its role '${role}' does not match the cards given for it`);
   }
   const checked = withAbsences(receipt, "devices");
-  // The opener may have declared a family where the caller expects one deciding party.
+  // Require each role given as a single card to have completed, even if the session's opener
+  // declared that role as a family.
   const isAwaited = (role: string): boolean =>
     typeof cards[role] === "string" &&
     !membersOf(receipt.participants, role).every((id) => hasCompleted(receipt, role, id));

@@ -7,11 +7,14 @@ import type { ContactsContext } from "./context.ts";
 
 interface NoticeOptions extends Pick<ContactsContext, "time" | "onError"> {
   readonly url: string;
-  /** The inbox's. */
+  /** The relay channel of this device's inbox. */
   readonly channel: string;
 }
 
-/** A sender retries every few seconds, and each refusal leaves a notice. */
+/**
+ * Each cause is reported at most once a day, since a sender retries every few seconds and each
+ * refusal leaves a notice.
+ */
 const REPORT_EVERY_SECONDS = 86_400;
 const RAISE = "the relay's operator to raise the quota with `aura relay quota`";
 const ADVICE: Readonly<Record<InboxLimit, readonly [why: string, todo: string]>> = {
@@ -23,7 +26,10 @@ const ADVICE: Readonly<Record<InboxLimit, readonly [why: string, todo: string]>>
   quota: ["the account's quota was used up", `Ask ${RAISE}`],
 };
 
-/** Reads the notices, and deletes them. Returns how to stop. */
+/**
+ * Reads the relay's refusal notices, reports them to `onError` and deletes them. Returns a function
+ * that stops reading.
+ */
 export function reportRefusals(logs: LogClient, options: NoticeOptions): () => void {
   const { url, time, onError } = options;
   const channel = refusalChannel(options.channel);

@@ -1,23 +1,29 @@
 /**
- * Notices when a contact's relay may have been restored: it then closes its connections. One connection per relay is
- * enough for that, to any of its inboxes.
+ * Detects that a contact's relay may have been restored from a backup, by watching for
+ * reconnections. One connection per relay, to any of its inboxes, is enough.
  */
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { relayOf } from "../../wire/inbox-address.ts";
-import { patientPause } from "./inbox-connections.ts";
+import { idleBackoff } from "./inbox-connections.ts";
 import type { InboxConnections, InboxUser } from "./inbox-connections.ts";
 
 interface WatchOptions {
   readonly connections: InboxConnections;
-  /** In seconds. */
+  /** A clock that counts seconds. */
   readonly time: TimeSource;
   readonly onError: (error: unknown) => void;
 }
 
-/** In seconds. An attempt is then no more frequent than the ping of an open connection. */
+/**
+ * The longest backoff between connection attempts, in seconds. Attempts are then no more frequent
+ * than an open connection's pings.
+ */
 const LONGEST_PAUSE = 25;
-/** After so many connections in a row that lasted less than so many seconds, a crowded inbox is evicting its senders. */
+/**
+ * After this many consecutive connections that each lasted less than `BRIEF` seconds, assume that a
+ * crowded inbox is evicting its senders, and back off.
+ */
 const CROWDED_AFTER = 3;
 const BRIEF = 60;
 
@@ -29,7 +35,7 @@ export class RelayWatches {
     this.#options = options;
   }
 
-  /** Calls back after each connection to the inbox's relay. */
+  /** Calls `listener` each time that a connection to the inbox's relay is established. */
   add(inbox: string, listener: () => void): void {
     const make = (): RelayWatch => new RelayWatch(this.#options, inbox);
     getOrMake(this.#watches, relayOf(inbox), make).listeners.set(listener, inbox);
@@ -44,7 +50,7 @@ export class RelayWatches {
 }
 
 class RelayWatch {
-  /** With the inbox that each is waiting for. */
+  /** Maps each listener to the inbox that it is interested in. */
   readonly listeners = new Map<() => void, string>();
   readonly #options: WatchOptions;
   #inbox: string;
@@ -68,7 +74,7 @@ class RelayWatch {
     if (user !== undefined) await connections.release(this.#inbox, user).catch(onError);
   }
 
-  /** Returns whether the connection is open already. */
+  /** Connects to the relay. Returns true if a shared connection was already open. */
   async #connect(): Promise<boolean> {
     const user = { onConnect: () => this.#notify(), onError: () => this.#pause() };
     const connection = this.#options.connections.use(this.#inbox, (this.#user = user));
@@ -86,11 +92,14 @@ class RelayWatch {
     this.#connectedAt = now;
     for (const listener of this.listeners.keys()) listener();
     if (isReconnection && this.#briefConnections >= CROWDED_AFTER && this.listeners.size > 0)
-      this.#pause(patientPause(this.#briefConnections - CROWDED_AFTER));
+      this.#pause(idleBackoff(this.#briefConnections - CROWDED_AFTER));
   }
 
-  /** The next attempt is at another inbox, because this one's token may have been revoked. */
-  #pause(seconds = patientPause(this.#failures++, LONGEST_PAUSE)): void {
+  /**
+   * Disconnects, and reconnects after a pause. The next attempt uses another inbox at this relay,
+   * because this inbox's token may have been revoked.
+   */
+  #pause(seconds = idleBackoff(this.#failures++, LONGEST_PAUSE)): void {
     const { time } = this.#options;
     void this.stop();
     this.#connectedAt = -Infinity;

@@ -1,4 +1,7 @@
-/** Decides which events this device must deliver to a party. An invitation alone must not make it dial any address. */
+/**
+ * Decides which events this device must deliver to a contact. Receiving an invitation must not be
+ * enough to make it connect to arbitrary addresses.
+ */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { recordStep } from "../../../runtime/event/record.ts";
 import { abortCauseOf } from "../../../runtime/session/role/abort-record.ts";
@@ -6,7 +9,7 @@ import { relayOf } from "../../wire/inbox-address.ts";
 import type { Card } from "./card.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
-/** The index of the last event that `self` must deliver to `to`, or -1. */
+/** Returns the index of the last event that `self` must deliver to `to`, or -1 if there is none. */
 export function lastDue(
   { cards, party: { events } }: StoredPartyLedger,
   self: string,
@@ -26,13 +29,20 @@ export function lastDue(
     : -1;
 }
 
-/** Requiring TLS keeps a stranger's card from pointing a deployed device at services on its own network. */
+/**
+ * Returns true if a decline may be sent to this party, whose inbox must be at this device's or the
+ * starter's relay. A device whose relay uses TLS also requires TLS, so that a stranger's card
+ * cannot point it at services on its own network.
+ */
 function receivesDecline(to: Card, own: Card, starter: Card): boolean {
   if (own.inbox.startsWith("wss:") && !to.inbox.startsWith("wss:")) return false;
   return [own, starter].some(({ inbox }) => relayOf(inbox) === relayOf(to.inbox));
 }
 
-/** A cancellation looks the same. Timeouts and rejections come only from a party that has joined. */
+/**
+ * Returns true for an abort record that may be a decline. A cancellation looks the same, but
+ * timeouts and rejections come only from a party that has joined.
+ */
 function isDecline(event: SignedEvent): boolean {
   const code = recordStep(event.step)?.kind === "aborted" && abortCauseOf(event)?.code;
   return code === "Aborted" || code === "Outdated";

@@ -12,9 +12,9 @@ import { StoredPartyLedger } from "./stored-party-ledger.ts";
 
 interface SessionsOptions extends ContactsContext {
   readonly sealingSecret: Uint8Array;
-  /** Messages that need a newer release. */
+  /** Stores the messages that only a newer release can read, until the device is upgraded. */
   readonly newer: KeptMessages;
-  /** Requests whose answers have not left. */
+  /** Stores the requests whose answers have not been sent yet. */
   readonly requests: KeptMessages;
   readonly onRefusal: ((error: unknown) => void) | undefined;
   readonly onInvitation: (session: OpenSession) => void;
@@ -23,13 +23,16 @@ interface SessionsOptions extends ContactsContext {
 export const RESTORED = "this device was restored from a backup";
 
 export class Sessions {
-  /** By tag, oldest first. */
+  /** The open sessions by tag, oldest first. */
   readonly open: Map<string, OpenSession> = new Map();
-  /** Also of archived sessions, while one of their actions is running. */
+  /**
+   * The objects that undo or report each session's side effects. An archived session's stays here
+   * while one of its actions is running.
+   */
   readonly settlements: Set<Settlement> = new Set();
   readonly #options: SessionsOptions;
   readonly #lateAnswers: LateAnswers;
-  /** Open sessions that a newer release wrote, by tag. */
+  /** The `Outdated` error of each open session file that a newer release wrote, by tag. */
   readonly #newerFiles = new Map<string, unknown>();
   #retrying: Promise<void> | undefined;
   #hasReportedNewer = false;
@@ -73,20 +76,26 @@ export class Sessions {
     return session;
   }
 
-  /** Open or archived. */
+  /** Returns the ledger of the open or archived session with this tag. */
   find(tag: string): StoredPartyLedger | undefined {
     const { files } = this.#options;
     if (this.open.has(tag) || !files.has("archive", tag)) return this.open.get(tag)?.stored;
     return new StoredPartyLedger(this.#options, "archive", files.read("archive", tag));
   }
 
-  /** Rejects only if the disk fails. No invalid message may block the inbox. */
+  /**
+   * Handles one inbox message. It rejects only if the disk fails, since an invalid message must not
+   * block the inbox.
+   */
   async receive(bytes: Uint8Array): Promise<void> {
     await this.retryKept();
     if (!(await this.#take(bytes)) && !this.#isClosed) this.#options.newer.add(bytes);
   }
 
-  /** Reads the messages that an earlier process has kept, once, and before any from the inbox. */
+  /**
+   * Handles the messages that an earlier process stored for later. It runs once, before any message
+   * from the inbox.
+   */
   retryKept(): Promise<void> {
     const { newer, requests, onError } = this.#options;
     const retry = async (): Promise<void> => {
@@ -110,7 +119,10 @@ export class Sessions {
     await Promise.all([...this.open.values(), this.#lateAnswers].map((each) => each.close()));
   }
 
-  /** Returns false if the message needs a newer release. */
+  /**
+   * Delivers a message to its session, or treats it as an invitation. Returns false if the message
+   * needs a newer release.
+   */
   async #take(bytes: Uint8Array): Promise<boolean> {
     if (this.#isClosed) return true;
     try {
@@ -129,7 +141,7 @@ export class Sessions {
     return true;
   }
 
-  /** Returns whether the session is known. */
+  /** Passes a message to its session. Returns false if the session is unknown. */
   #deliver(message: Message): boolean {
     const stored = this.find(message.tag);
     if (this.#newerFiles.has(message.tag)) throw this.#newerFiles.get(message.tag);
@@ -159,7 +171,8 @@ export class Sessions {
   async #invite(message: Message): Promise<void> {
     const { sealingSecret, device, time, onInvitation } = this.#options;
     const charter = await charterIn(message, sealingSecret);
-    // The inbox at another relay may have delivered it meanwhile.
+    // Try delivering again, since an inbox at another relay may have created the session during the
+    // await.
     if (charter === undefined || this.#isClosed || this.#deliver(message)) return;
     const stored = new StoredPartyLedger(this.#options, "open", {
       charter,

@@ -1,4 +1,4 @@
-/** A session's private ledger, backed by its file. */
+/** The private ledger of one session with contacts, backed by the session's file. */
 import { isSignedBy } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { readRecord, recordStep } from "../../../runtime/event/record.ts";
@@ -16,13 +16,16 @@ export class StoredPartyLedger {
   readonly charter: Charter;
   readonly since: number;
   readonly tag: string;
-  /** The starter's comes first. */
+  /** The parties' cards, with the starter's first. */
   readonly cards: readonly Card[];
   readonly #context: ContactsContext;
-  /** By author. */
+  /** The total size of the stored events, by author. */
   readonly #bytes = new Map<string, number>();
   #shelf: "open" | "archive";
-  /** False before the first write, and after one that failed. */
+  /**
+   * False if the next write must replace the whole file: before the first write, after a failed
+   * one, and after events were dropped.
+   */
   #canAppend: boolean;
 
   constructor(
@@ -57,7 +60,7 @@ export class StoredPartyLedger {
     return status === "Aborted" || status === "TimedOut";
   }
 
-  /** Whether this device has written more than a decline. */
+  /** True if this device has written any event other than an abort, which is how it declines. */
   get hasTakenPart(): boolean {
     const { id } = this.#context.device;
     return this.party.events.some(
@@ -76,19 +79,25 @@ export class StoredPartyLedger {
     );
   }
 
-  /** Whether this device signed the event and no longer has it. */
+  /**
+   * Returns true if this device signed the event but does not have it, which means that the device
+   * was restored from a backup.
+   */
   hasForgotten(event: SignedEvent): boolean {
     const { id, signing } = this.#context.device;
     if (event.author !== id || this.party.knows(event)) return false;
     const record = readRecord(event);
     const opened =
       record.kind === "opened" ? record.session : sessionOn(this.party.ledger, event.session);
-    // A party can also show this device's events of other sessions.
+    // Check the session, since a party could also replay this device's events from other sessions.
     const isOwn = [event.session, opened?.segment?.of].includes(this.charter.session);
     return isOwn && isSignedBy(event, signing.publicKey);
   }
 
-  /** As `PartyLedger.dropPassed`. The next write replaces the file. */
+  /**
+   * Drops delivered stream segments with `PartyLedger.dropPassed`, and makes the next write replace
+   * the file.
+   */
   dropPassed(delivered: () => number): readonly number[] {
     const gone = this.party.dropPassed(delivered);
     if (gone.length === 0) return gone;

@@ -1,7 +1,7 @@
 /**
- * Marks in a folder, a file each, for file systems of POSIX. A file is made by one process only, so
- * two that run for the same device cannot both set a mark; and it is on the disk before anyone learns
- * that it was set.
+ * Durable marks of used signing nonces, as one file each in a folder on a POSIX file system. Files
+ * are created exclusively, so two processes of one device cannot both set a mark, and each is
+ * flushed before `burn` returns.
  */
 import type { FileAccess } from "../../../runtime/platform/files.ts";
 import { nodeFileAccess } from "../../../runtime/platform/node/index.ts";
@@ -24,9 +24,11 @@ export class BurnFolder {
     this.#files = files;
     stored(`cannot record used nonces in ${folder}`, () => {
       files.makeFolder(folder);
-      // Marks in another layout would look unset, and a nonce would be used twice.
+      // Refuse a folder in a newer format, whose marks would look unset, so that a nonce could be
+      // used twice.
       refuseNewerFolder(files, folder);
-      // Whoever made it may have been killed before it was on the disk.
+      // Always flush the parent, since the process that created the folder may have been killed
+      // before doing so.
       files.syncFolder(`${folder}/..`);
     });
   }
@@ -45,7 +47,7 @@ export class BurnFolder {
     });
   }
 
-  /** Makes an empty file; `false` where there is one. */
+  /** Creates the mark's empty file. Returns false if it already exists. */
   #create(mark: string): boolean {
     try {
       this.#files.create(`${this.#folder}/${mark}`, new Uint8Array());

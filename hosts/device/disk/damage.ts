@@ -1,4 +1,4 @@
-/** Tells the application what is damaged or missing in a device's folder. */
+/** Reports damaged or missing files in a device's folder to the application. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { counted, printable } from "../../../runtime/event/show.ts";
 import type { OpenReport } from "../../../runtime/ledger/store/open.ts";
@@ -36,7 +36,7 @@ export function reportMissingLedger(
   report: OpenReport,
   onError: (error: unknown) => void,
 ): void {
-  // A device makes a sealing key when it first runs.
+  // A device creates a sealing key when it first runs, so such a file shows that it has run before.
   if (
     report.incarnation > 1 ||
     !files.list(`${home}/keys`).some((file) => file.startsWith("sealing-"))
@@ -52,7 +52,10 @@ const REMEDIES = {
   "data-keys": "Check the disk. The device reads these keys from the ledger again",
 };
 
-/** Reports the key files that the ledger shows this device to have had. It can open without them. */
+/**
+ * Reports missing key files that, according to the ledger, this device once had. The device can
+ * open without them.
+ */
 export function reportMissingKeys(
   store: KeyStore,
   home: string,
@@ -71,9 +74,12 @@ export function reportMissingKeys(
   }
 }
 
-/** Refuses a folder that has lost its device's identity. Going on would replace the keys that the account knows. */
+/**
+ * Throws if a used folder has lost its `device` or `account` record. Continuing would replace the
+ * keys that the account knows.
+ */
 export function refuseMissingRecords(store: KeyStore, home: string): void {
-  // Only a device that has been opened has data keys.
+  // A folder without data keys or an account has never been opened, so nothing can be missing.
   if (!store.has("data-keys") && !store.has("account")) return;
   const missing = ["device", "account"].find((name) => !store.has(name));
   if (missing === undefined) return;

@@ -1,6 +1,7 @@
 /**
- * The key of a format 0 key store, which has `machine.key` or `passphrase.salt` instead of `vault.key`. Its sealed files
- * have today's layout. The key file is used in place, so that no second copy of the key is written.
+ * Reads the encryption key of a format 0 key store, which has `machine.key` or `passphrase.salt`
+ * instead of `vault.key`. Its sealed files have the current layout. The key file is used in place,
+ * so that no second copy of the key is written.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
@@ -11,8 +12,7 @@ const KEY_FILE = "machine.key";
 const SALT_FILE = "passphrase.salt";
 
 /**
- * `undefined` if the folder is not a format 0 key store.
- *
+ * Returns the encryption key of a format 0 key store, or `undefined` if the folder is not one.
  * @throws ProtocolError `Storage` if the key or passphrase opens none of its files
  */
 export function format0Key(
@@ -39,7 +39,8 @@ export function format0Key(
   }
   if (passphrase !== undefined)
     throw refused("does not open with this passphrase", "Check the passphrase");
-  // Format 0 wrote a useless machine.key when it was opened without its passphrase.
+  // With a salt, a `machine.key` that opens nothing is not damage: format 0 wrote one when it was
+  // opened without its passphrase.
   throw hasSalt ? refused("needs a passphrase", "Give the passphrase") : damaged;
 }
 

@@ -1,4 +1,7 @@
-/** The relays that a device has left, until it has finished its work there. */
+/**
+ * Stores the relays that a device has left, until it has read their documents and notified the
+ * members that are still there.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { FORMAT, refuseNewer } from "../../../runtime/format.ts";
 import { boolean, fits, integer, list, oneOf, record, text } from "../../../runtime/schema.ts";
@@ -6,15 +9,21 @@ import type { KeyStore } from "./key-store.ts";
 
 export interface FormerRelay {
   readonly url: string;
-  /** The epoch in which it was left. */
+  /** The epoch in which the device left the relay. */
   readonly leftAt: number;
-  /** The members that had been removed by then. The relay has no fence against later ones. */
+  /**
+   * The members that had been removed when the device left. The relay's logs have no fence (removal
+   * marker) for members removed later.
+   */
   readonly removed: readonly string[];
-  /** Whether `moveRelay` is taken to have copied its documents. */
+  /** True if `moveRelay` is assumed to have copied the relay's documents. */
   readonly isCopied: boolean;
 }
 
-/** The lists, each with the advice for its loss: relays with documents to read, and relays with members to tell. */
+/**
+ * The two stored lists, each with the advice to give if it is lost. `former-relays` have documents
+ * to read, and `relay-switches` have members to notify.
+ */
 const IF_LOST = {
   "former-relays": "If documents are missing, move the account back to its previous relay",
   "relay-switches": "Make sure that all members use the same relay",
@@ -54,17 +63,26 @@ export class FormerRelayList {
     return this.#all;
   }
 
-  /** @throws ProtocolError `Storage` */
+  /**
+   * Adds a relay, replacing any entry with the same URL.
+   * @throws ProtocolError `Storage`
+   */
   add(relay: FormerRelay): void {
     this.#save([...this.except(relay.url), relay]);
   }
 
-  /** @throws ProtocolError `Storage` */
+  /**
+   * Removes the relay with this URL.
+   * @throws ProtocolError `Storage`
+   */
   delete(url: string): void {
     this.#save(this.except(url));
   }
 
-  /** After a move back, the list can include the current relay. */
+  /**
+   * Returns the listed relays other than `url`. After a move back to an earlier relay, the list can
+   * include the current one.
+   */
   except(url: string | undefined): readonly FormerRelay[] {
     return this.#all.filter((one) => one.url !== url);
   }
@@ -77,7 +95,10 @@ export class FormerRelayList {
   }
 }
 
-/** The device works without the list. */
+/**
+ * Loads a stored list. A damaged list is reported and treated as empty, since the device works
+ * without it.
+ */
 function load(store: KeyStore, name: ListName, onError: (error: unknown) => void): unknown {
   try {
     return store.has(name) ? store.load(name) : undefined;

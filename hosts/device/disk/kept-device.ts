@@ -1,4 +1,6 @@
-/** The device that runs here: its secrets are drawn once, and kept. */
+/**
+ * Loads the local device's identity from its key store, generating the secret keys on first use.
+ */
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
@@ -10,7 +12,7 @@ import { refuseNewer } from "../../../runtime/format.ts";
 
 interface StoredDevice extends DeviceSecrets {
   readonly id: string;
-  /** Unused secrets of format 0. */
+  /** `sealing` and `entropy` are secrets that format 0 stored. They are accepted but not used. */
   readonly sealing?: Uint8Array | undefined;
   readonly entropy?: Uint8Array | undefined;
 }

@@ -10,7 +10,10 @@ import { SEALED } from "./vault-key.ts";
 /** The newest layout of `vault.key`. */
 const KEY_FILE_VERSION = 1;
 
-/** @throws ProtocolError `Outdated` */
+/**
+ * Checks the format versions of all files in a key store.
+ * @throws ProtocolError `Outdated` if a newer release wrote one of them
+ */
 export function refuseNewerKeyStore(files: FileAccess, folder: string): void {
   refuseNewerFolder(files, folder);
   for (const name of files.list(folder)) {
@@ -25,7 +28,10 @@ function refuseNewerSecret(path: string, bytes: Uint8Array): void {
   if (hasNewerRecord(bytes)) throw newerFormat(path);
 }
 
-/** Another process may have just erased the file. One that is unreadable is reported when it is loaded. */
+/**
+ * Reads a file, or returns no bytes if that fails. Another process may have just erased it, and an
+ * unreadable file is reported when it is loaded.
+ */
 function tryRead(files: FileAccess, path: string): Uint8Array {
   try {
     return files.read(path);

@@ -1,7 +1,7 @@
 /**
- * A device's secrets in files, encrypted at rest. The key is made from a passphrase, or drawn once
- * and kept in a file of its own that only its owner can read: move that one to another medium, and
- * the rest is worth nothing to a thief.
+ * Stores a device's secrets in files, encrypted at rest. The encryption key is derived from a
+ * passphrase, or is random and kept in a file that only its owner can read. Without that file, the
+ * other files are useless to a thief.
  */
 import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -45,7 +45,10 @@ const limits = Object.freeze({ maxBytes: 1 << 20, maxDepth: 16 });
 
 type Write = typeof writeWhole | typeof createWhole;
 
-/** The size of a text that grows: in characters, and in records of its file. */
+/**
+ * The size of an append-only secret: its length in characters, and the number of records in its
+ * file.
+ */
 interface LogEnd {
   readonly length: number;
   readonly records: number;
@@ -60,13 +63,22 @@ export class KeyStore {
   readonly #options: KeyStoreOptions;
   readonly #files: FileAccess;
   #key: Uint8Array | undefined;
-  /** Whether a change of key may be unfinished: at first, and after `setPassphrase`. */
+  /**
+   * True if a change of encryption key may be unfinished, which the next file operation completes.
+   * Set at the start and after `setPassphrase`.
+   */
   #isChangingKey = true;
   #isFormatChecked = false;
-  /** By name, the logs whose last write by this store succeeded. Any other may end in a torn record. */
+  /**
+   * The sizes of the append-only secrets whose last write by this store succeeded, by name. Any
+   * other such file may end in a torn record.
+   */
   readonly #logEnds = new Map<string, LogEnd>();
   #isReserved = false;
-  /** While the folder is reserved: it exists, and has no temporary file. */
+  /**
+   * True if the reserved folder is known to exist and to hold no temporary file, so that both
+   * checks can be skipped.
+   */
   #isTidy = false;
 
   /**
@@ -83,7 +95,7 @@ export class KeyStore {
   has(name: string): boolean {
     const { folder } = this.#options;
     const file = fileOf(name);
-    return this.#do(`${folder} cannot be read`, () => hasFile(this.#files, folder, file));
+    return this.#withFolder(`${folder} cannot be read`, () => hasFile(this.#files, folder, file));
   }
 
   /**
@@ -119,9 +131,9 @@ export class KeyStore {
       });
     }
     const key = this.#vaultKey();
-    const bytes = this.#do(`${path} cannot be read`, () => this.#files.read(path));
+    const bytes = this.#withFolder(`${path} cannot be read`, () => this.#files.read(path));
     try {
-      return decode(plainOf(name, bytes, key), limits);
+      return decode(decryptFile(name, bytes, key), limits);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       const { what, todo } = error;
@@ -136,9 +148,9 @@ export class KeyStore {
   }
 
   /**
-   * Declares that no other process writes to the folder, which then need not be searched for what their crashes leave.
-   *
-   * @returns how to end that
+   * Declares that no other process writes to the folder, so that the store need not keep searching
+   * for temporary files left by their crashes.
+   * @returns a function that ends the reservation
    * @internal
    */
   reserve(): () => void {
@@ -165,12 +177,12 @@ export class KeyStore {
     const { key, record } = newVaultKey(passphrase ?? undefined, random);
     const reseal = (file: string): [string, Uint8Array] => {
       const name = file.slice(0, -SEALED.length);
-      const plain = plainOf(name, files.read(`${folder}/${file}`), before);
+      const plain = decryptFile(name, files.read(`${folder}/${file}`), before);
       return [file, sealAtRest(plain, key, aadOf(name), random)];
     };
     this.#logEnds.clear();
     this.#isTidy = false;
-    this.#do(`the passphrase of ${folder} was not changed`, () => {
+    this.#withFolder(`the passphrase of ${folder} was not changed`, () => {
       // Files such as macOS's `._device.sealed` are not the store's.
       const own = files
         .list(folder)
@@ -183,17 +195,17 @@ export class KeyStore {
     });
     this.#key = key;
     this.#isChangingKey = true;
-    this.#do(
+    this.#withFolder(
       `${folder} has the new passphrase, but its files could not all be replaced yet`,
       () => undefined,
     );
   }
 
-  /** Removes these files, and the temporary files of `name`. */
+  /** Removes the temporary files of the secret `name`, and the files in `others`. */
   #remove(name: string, others: readonly string[] = []): void {
     const { folder } = this.#options;
     const file = fileOf(name);
-    this.#do(`cannot erase ${name} from ${folder}`, () => {
+    this.#withFolder(`cannot erase ${name} from ${folder}`, () => {
       const found = [
         ...others,
         ...this.#temporaryFiles().filter((each) => each.startsWith(`${file}.`)),
@@ -213,7 +225,8 @@ export class KeyStore {
   /** Storage for secrets that must be erased later, such as those of one session. */
   get erasable(): ErasableSecrets {
     const save = (name: string, secret: Uint8Array): void => {
-      // What a crash has left is a secret too, and would outlast all that come after it. Only one process writes it.
+      // First remove any temporary file that a crash left, since it holds an old secret that would
+      // otherwise never be erased. This is safe because only one process writes the secret.
       this.#remove(name);
       this.save(name, secret);
     };
@@ -224,7 +237,7 @@ export class KeyStore {
       sync: (name) => {
         const path = `${this.#options.folder}/${fileOf(name)}`;
         if (!this.#logEnds.has(name))
-          this.#do(`${path} cannot be flushed`, () => this.#files.sync(path));
+          this.#withFolder(`${path} cannot be flushed`, () => this.#files.sync(path));
       },
     });
     return {
@@ -250,7 +263,7 @@ export class KeyStore {
       this.#remove(name);
       this.#writeFile(writeWhole, name, seal(before + added));
     } else
-      this.#do(`cannot save ${name} in ${folder}`, () => {
+      this.#withFolder(`cannot save ${name} in ${folder}`, () => {
         if (added !== "") file.appendUnsynced(seal(added));
         if (isSynced) file.sync();
       });
@@ -258,10 +271,11 @@ export class KeyStore {
   }
 
   #write(write: Write, name: string, value: CborValue): void {
-    // A wrong name is refused before a key is created.
+    // Validate the name first, so that an invalid name does not cause an encryption key to be
+    // created.
     fileOf(name);
     const plain = encode(value);
-    // What could not be read again is not saved.
+    // Throw now for a value that exceeds the limits for reading it back.
     decode(plain, limits);
     const sealed = sealAtRest(plain, this.#vaultKey(), aadOf(name), this.#options.random);
     this.#writeFile(write, name, sealed);
@@ -272,19 +286,19 @@ export class KeyStore {
     const file = fileOf(name);
     const writer = `.${toHex(random(8))}`;
     this.#logEnds.delete(name);
-    this.#do(`cannot save ${name} in ${folder}`, () =>
+    this.#withFolder(`cannot save ${name} in ${folder}`, () =>
       write(this.#files, folder, file, sealed, writer),
     );
   }
 
   #vaultKey(): Uint8Array {
     const { folder } = this.#options;
-    return (this.#key ??= this.#do(`cannot read or create the key in ${folder}`, () =>
+    return (this.#key ??= this.#withFolder(`cannot read or create the key in ${folder}`, () =>
       vaultKey(this.#files, this.#options),
     ));
   }
 
-  #do<T>(what: string, use: () => T): T {
+  #withFolder<T>(what: string, use: () => T): T {
     return stored(what, () => {
       if (!this.#isTidy) this.#files.makeFolder(this.#options.folder);
       if (!this.#isFormatChecked) refuseNewerKeyStore(this.#files, this.#options.folder);
@@ -301,7 +315,10 @@ export class KeyStore {
   }
 }
 
-/** @throws TypeError for a name that would be another folder's */
+/**
+ * Returns the file name for a secret.
+ * @throws TypeError for an invalid name, such as one that could lead outside the folder
+ */
 function fileOf(name: string): string {
   if (!NAME.test(name)) {
     throw new TypeError("a secret's name takes only letters, digits and hyphens");
@@ -309,8 +326,11 @@ function fileOf(name: string): string {
   return `${name}${SEALED}`;
 }
 
-/** The encoded value in a file of either layout. */
-function plainOf(name: string, bytes: Uint8Array, key: Uint8Array): Uint8Array {
+/**
+ * Decrypts a secret's file, which is either one sealed value or a log of sealed records, and
+ * returns the encoded value.
+ */
+function decryptFile(name: string, bytes: Uint8Array, key: Uint8Array): Uint8Array {
   return beginsRecord(bytes)
     ? encode(openLog({ name, key }, bytes))
     : openAtRest(bytes, key, aadOf(name));

@@ -10,16 +10,22 @@ import { SEALED } from "./vault-key.ts";
 
 interface Stored {
   readonly version: number;
-  /** Oldest first. Old keys stay, for a rewrite that a crash has interrupted. */
+  /**
+   * The ledger's encryption keys, oldest first. Old keys are kept, since a crash may have
+   * interrupted the rewrite under a newer one.
+   */
   readonly keys: readonly Uint8Array[];
-  /** So many of them must encrypt nothing more. */
+  /** The number of leading keys that may still decrypt, but must not encrypt anything new. */
   readonly retired: number;
 }
 
 const NAME = "ledger-keys";
 const stored = record<Stored>({ version: integer(), keys: list(bytes(32)), retired: integer() });
 
-/** @param isEncrypting draws a current key if there is none */
+/**
+ * Loads the ledger's encryption keys.
+ * @param isEncrypting if true, the result has a current key, which is generated if necessary
+ */
 export function ledgerKeys(
   store: KeyStore,
   random: RandomBytes,
@@ -33,14 +39,18 @@ export function ledgerKeys(
 }
 
 /**
- * Whether a passphrase encrypts the ledger too. A format 1 ledger stays in plaintext until its passphrase is set again,
- * because programs of that release read it without a key.
+ * Returns true if a passphrase on this store encrypts the ledger too. A format 1 ledger stays in
+ * plaintext until its passphrase is set again, because programs of that release read it without a
+ * key.
  */
 export function encryptsLedger(store: KeyStore): boolean {
   return store.has(NAME);
 }
 
-/** As {@link encryptsLedger}, for a key store that may be absent or unreadable. It creates no folder. */
+/**
+ * Like {@link encryptsLedger}, for a key store that may be absent or unreadable. It creates no
+ * folder.
+ */
 export function hasLedgerKeys(files: FileAccess, folder: string): boolean {
   try {
     return files.list(folder).includes(`${NAME}${SEALED}`);
@@ -53,7 +63,10 @@ export function enableLedgerEncryption(store: KeyStore): void {
   if (!encryptsLedger(store)) store.save(NAME, { ...load(store) });
 }
 
-/** Call it before the passphrase changes: an old backup and its passphrase must not open later records. */
+/**
+ * Stops encrypting with the existing ledger keys. Call it before the passphrase changes, so that an
+ * old backup and its passphrase cannot decrypt later records.
+ */
 export function retireLedgerKeys(store: KeyStore): void {
   const kept = load(store);
   if (kept.keys.length > kept.retired) store.save(NAME, { ...kept, retired: kept.keys.length });

@@ -38,8 +38,7 @@ export function inspectLedger(
 }
 
 /**
- * An in-memory copy of the ledger in a folder. Events appended to it are not stored.
- *
+ * Reads the ledger in a folder into memory. Events appended to the copy are not stored.
  * @throws ProtocolError as {@link inspectLedger}
  * @tier advanced
  */
@@ -51,7 +50,10 @@ export function readLedger(
   return readWith(folder, filesOf(options), { keys: keys ?? unlock(folder, options).keys });
 }
 
-/** The key store beside a ledger, and the ledger's keys if a passphrase protects them and is given. */
+/**
+ * Opens the key store beside a ledger. Also returns the ledger's keys, if a passphrase protects
+ * them and is given.
+ */
 export function unlock(
   ledger: string,
   options: ReadLedgerOptions | Files,
@@ -60,14 +62,15 @@ export function unlock(
   const given = passphraseOf(ledger, options);
   const folder = keysFolder(ledger, files);
   const read = <T>(work: () => T): T => stored(`${folder} cannot be read`, work);
-  // The caller expects keys, so a folder that cannot be listed is the fault to report.
+  // A passphrase shows that the caller expects keys, so report a key folder that cannot be listed.
   if (given !== undefined && existsSync(folder)) read(() => files.list(folder));
   const isEncrypted = hasLedgerKeys(files, folder);
   const isProtected = isEncrypted && read(() => isPassphraseProtected(files, folder));
   const text = given ?? process.env["AURA_PASSPHRASE"];
   const passphrase = isProtected && text !== "" ? text : undefined;
   const store = new KeyStore({ folder, random: systemEntropy, ...present({ passphrase }) }, files);
-  // Keys that no passphrase protects may have lost their vault key, which loading them reports.
+  // The keys seem to have no passphrase, but `vault.key` may be missing. Loading them throws in
+  // that case.
   if (isEncrypted && !isProtected && given !== undefined) ledgerKeys(store, systemEntropy, false);
   if (!isProtected || passphrase === undefined) return { store };
   try {
@@ -86,7 +89,10 @@ export function unlock(
   }
 }
 
-/** Beside the ledger, or else beside the target of a link to it. */
+/**
+ * Returns the path of the `keys` folder beside the ledger. If there is none and the ledger is a
+ * symbolic link, it looks beside the link's target.
+ */
 export function keysFolder(ledger: string, files: Files = nodeFiles): string {
   const beside = join(ledger, "../keys");
   if (files !== nodeFiles || existsSync(beside) || !existsSync(ledger)) return beside;

@@ -1,14 +1,20 @@
-/** Where a device stopped in its mailbox, so that a restart neither downloads nor uploads the history again. */
+/**
+ * A device's saved position in the mailbox, the relay's log of the account's events. With it, a
+ * restart neither downloads nor uploads the history again.
+ */
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { integer, list, record, text } from "../../../runtime/schema.ts";
 import type { Schema } from "../../../runtime/schema.ts";
 
 export interface MailboxPosition {
   readonly cursor: string;
-  /** The ledger at that time: the number of replicated events, and each member's last ones. */
+  /**
+   * The number of replicated events in the ledger when the position was saved. `ends` has the
+   * hashes of each member's last events at that time.
+   */
   readonly size: number;
   readonly ends: readonly string[];
-  /** Hashes of the events that the mailbox lacked. */
+  /** Hashes of the events that had not yet been posted to the mailbox. */
   readonly unposted: readonly string[];
 }
 
@@ -34,7 +40,10 @@ export function positionOf(
   return { cursor, unposted, size: ledger.shared().size(), ends: endsOf(ledger) };
 }
 
-/** The events that the mailbox may lack now. Nothing if the ledger has changed in another way than by growing at its ends. */
+/**
+ * Returns the hashes of the events that the mailbox may lack, given a saved position. Returns
+ * `undefined` if the ledger has changed other than by appending to the members' chains.
+ */
 export function unpostedSince(
   ledger: MemoryLedger,
   { size, ends, unposted }: MailboxPosition,

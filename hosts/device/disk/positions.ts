@@ -9,7 +9,11 @@ import type { Schema } from "../../../runtime/schema.ts";
 import type { PositionStore } from "./mailbox-position.ts";
 import type { KeyStore } from "./key-store.ts";
 
-/** @param isValid false ignores the stored position */
+/**
+ * Returns a store for one read position, kept in the key store under `name`. Storage failures are
+ * ignored.
+ * @param isValid if false, the stored position is ignored
+ */
 export function positionStore<Position extends Record<keyof Position, CborValue>>(
   store: KeyStore,
   name: string,

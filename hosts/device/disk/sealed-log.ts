@@ -1,6 +1,7 @@
 /**
- * The file of a secret that grows: a series of records, framed as in the ledger and each encrypted. Adding one costs a
- * single flush. The first record is written atomically, and at most the last two are not flushed, so only those can be torn.
+ * The file format of an append-only secret: a series of encrypted records, framed as in the ledger,
+ * so that appending costs one flush. The first record is written atomically. At most the last two
+ * are unflushed, so only those can be torn.
  */
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -14,7 +15,10 @@ export interface LogKey {
   readonly key: Uint8Array;
 }
 
-/** @param index the number of records before this one */
+/**
+ * Encrypts and frames one record.
+ * @param index the number of records before this one
+ */
 export function sealLogRecord(
   { name, key }: LogKey,
   index: number,
@@ -25,8 +29,7 @@ export function sealLogRecord(
 }
 
 /**
- * The secret, without the last parts if a crash interrupted their write.
- *
+ * Decrypts and joins a file's records, omitting the last ones if a crash interrupted their write.
  * @throws ProtocolError `Storage` for any other damage
  */
 export function openLog({ name, key }: LogKey, file: Uint8Array): Uint8Array {
@@ -42,7 +45,10 @@ export function openLog({ name, key }: LogKey, file: Uint8Array): Uint8Array {
   });
 }
 
-/** No secret's name has a slash. */
+/**
+ * Binds a record to its secret's name and its index. The encoding is unambiguous because no name
+ * contains a slash.
+ */
 function aadOf(name: string, index: number): Uint8Array {
   return utf8ToBytes(`${name}/${index}`);
 }

@@ -1,13 +1,12 @@
-/** What fails on a disk, as the errors of this package. */
+/** Converts file system failures into `ProtocolError`s with the code `Storage`. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { fileError, remedyOf } from "../../../dsl/errors/file-error.ts";
 import type { Files } from "../../../runtime/platform/files.ts";
 
 /**
- * Does something with files.
- *
- * @param what says what did not come about, where it fails
- * @throws ProtocolError `Storage` for whatever the platform throws
+ * Runs a file operation and converts its failure.
+ * @param what the error message, which says what could not be done
+ * @throws ProtocolError `Storage` for any error that the platform throws
  */
 export function stored<T>(what: string, use: () => T): T {
   try {
@@ -20,7 +19,10 @@ export function stored<T>(what: string, use: () => T): T {
 const PROBE = "space.tmp";
 const PROBE_BYTES = 4096;
 
-/** Throws the platform's error unless the folder has space for a new file. A short append can succeed on a full disk. */
+/**
+ * Throws the platform's error unless the folder has space for a new file. It writes a probe file,
+ * because a short append can succeed on a full disk.
+ */
 export function requireSpace(files: Files, folder: string): void {
   const path = `${folder}/${PROBE}`;
   if (files.list(folder).includes(PROBE)) files.remove(path);
@@ -28,7 +30,10 @@ export function requireSpace(files: Files, folder: string): void {
   files.remove(path);
 }
 
-/** The error of a call whose storage failed after others could have learned of it. */
+/**
+ * Builds the error for a call whose storage failed after other devices may already have learned of
+ * the call.
+ */
 export function mayHaveStarted(error: ProtocolError, state: string): ProtocolError {
   return new ProtocolError({
     code: "Storage",

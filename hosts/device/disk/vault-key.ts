@@ -1,6 +1,7 @@
 /**
- * The key of a key store, and how it is protected: one file says both. The first process that needs
- * it makes it, and only a change of passphrase replaces it.
+ * Manages `vault.key`, the file that holds a key store's encryption key or the salt of its
+ * passphrase. The first process that needs the file creates it, and only a change of passphrase
+ * replaces it.
  */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -21,10 +22,13 @@ export interface Protected {
 }
 
 const FILE = "vault.key";
-/** While this file exists, a change of key is committed and its files are being renamed. */
+/**
+ * The new key file during a change of key. While it exists, the change is committed and the staged
+ * files are being moved into place.
+ */
 const NEXT_FILE = "vault.key.next";
 const STAGED = `.next${TEMPORARY}`;
-/** Ends the names of what is under the key. */
+/** The suffix of the files that are encrypted under the store's key. */
 export const SEALED = ".sealed";
 
 const bytes = v.custom<Uint8Array>(isBytes, "not bytes");
@@ -32,30 +36,30 @@ const shape = v.strictObject({
   by: v.picklist(["machine", "passphrase"]),
   /** The key itself, or the salt of the passphrase. */
   value: bytes,
-  /** Nothing, sealed under the key: another key does not open it. */
+  /** An empty plaintext encrypted under the key, used to detect a wrong key or passphrase. */
   check: bytes,
 });
-type Record = v.InferOutput<typeof shape>;
+type KeyFile = v.InferOutput<typeof shape>;
 
 const purpose = new TextEncoder().encode("aura/vault/check/v1");
 const limits = Object.freeze({ maxBytes: 1024, maxDepth: 2 });
 
 /**
- * The key that the store's files are under; made where there is neither a key nor a file.
- *
- * @throws ProtocolError `Storage` for a store that is protected in another way, or by another passphrase, and for
- *   a key that is missing or damaged
+ * Returns the store's encryption key, creating one if the store is empty.
+ * @throws ProtocolError `Storage` if the passphrase is wrong, missing or unexpected, or the key
+ * file is missing or damaged
  */
 export function vaultKey(files: FileAccess, options: Protected): Uint8Array {
   const { folder, passphrase, random } = options;
-  // In this order: whoever saved something had the key first.
+  // Look for secrets before looking for the key file. A concurrent process writes the key file
+  // first, so this order cannot mistake it for missing.
   const isUsed = files.list(folder).some((name) => name.endsWith(SEALED));
   if (!files.list(folder).includes(FILE)) {
     const old = format0Key(files, folder, passphrase);
     if (old !== undefined) return old;
     if (isUsed)
       throw refused(options, "is missing", "Restore it from a backup: it unlocks all keys");
-    // Where another process was faster, its key is the one.
+    // If another process creates the file first, its key is kept and read below.
     createWhole(
       files,
       folder,
@@ -72,7 +76,7 @@ export function vaultKey(files: FileAccess, options: Protected): Uint8Array {
   return checkedKey(reading.value, options);
 }
 
-/** A fresh key, and the contents of its key file. */
+/** Generates a new encryption key and the contents of its key file. */
 export function newVaultKey(
   passphrase: string | undefined,
   random: RandomBytes,
@@ -114,7 +118,7 @@ export function finishKeyChange(files: FileAccess, folder: string): void {
   if (!isKeyChangeCommitted(files, folder)) return;
   files.syncFolder(folder);
   const move = (from: string, to: string): void => {
-    // Copied first, so that the file survives even where a rename is not atomic.
+    // Copy and then delete, so that the file survives a crash even where a rename is not atomic.
     writeWhole(files, folder, to, files.read(`${folder}/${from}`));
     files.remove(`${folder}/${from}`);
     files.syncFolder(folder);
@@ -131,7 +135,7 @@ export function isPassphraseProtected(files: FileAccess, folder: string): boolea
   return reading?.ok === true && v.is(shape, reading.value) && reading.value.by === "passphrase";
 }
 
-function checkedKey(record: Record, options: Protected): Uint8Array {
+function checkedKey(record: KeyFile, options: Protected): Uint8Array {
   const { passphrase } = options;
   if (record.by === "machine" && passphrase !== undefined) {
     const todo = "Open it without one, then call setPassphrase";
@@ -162,7 +166,7 @@ function checkedKey(record: Record, options: Protected): Uint8Array {
   }
 }
 
-function keyOf({ by, value }: Pick<Record, "by" | "value">, passphrase = ""): Uint8Array {
+function keyOf({ by, value }: Pick<KeyFile, "by" | "value">, passphrase = ""): Uint8Array {
   return by === "machine" ? value : passphraseKey(passphrase, value);
 }
 

@@ -1,4 +1,7 @@
-/** Holds back the account's sessions while the device has not read what the others have written. */
+/**
+ * Tracks whether this device has caught up with the other members' events. The account's sessions
+ * are held back until it has.
+ */
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -8,14 +11,17 @@ import type { DeviceNetwork } from "../network/network.ts";
 import type { RelayConnection } from "../network/relay.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 
-/** Seconds to wait for a missing event, and then until the next such wait: a gap can stay for good. */
+/**
+ * Seconds to wait for a missing event. After a wait in vain, gaps are ignored for `GAP_PAUSE`
+ * seconds, since a gap can be permanent.
+ */
 const GAP_WAIT = 5;
 const GAP_PAUSE = 60;
 
 type Peers = Pick<DeviceNetwork, "wayTo" | "readFrom">;
 
 export class AccountBacklog implements Backlog {
-  /** Absent while the device opens, and in an account without a relay. */
+  /** The relay's backlog. Absent while the device opens, and in an account without a relay. */
   relay: RelayBacklog | undefined;
   readonly #changes = new Notifier();
   readonly watch: Notifier["watch"] = this.#changes.watch;
@@ -23,9 +29,15 @@ export class AccountBacklog implements Backlog {
   readonly #ledger: MemoryLedger;
   readonly #self: string;
   readonly #peers: Peers;
-  /** By direct peer, the time in milliseconds up to which this device has its events. */
+  /**
+   * For each directly connected peer, the time in milliseconds up to which this device has its
+   * events.
+   */
   readonly #readUntil = new Map<string, number>();
-  /** Events that a later one has overtaken, as when a peer's live push arrives during the first synchronization. */
+  /**
+   * Hashes of events whose successor has already arrived, as when a peer's live push overtakes the
+   * first synchronization.
+   */
   readonly #missing = new Set<string>();
   readonly #unsubscribe: () => void;
   #cancelTimer: (() => void) | undefined;
@@ -47,7 +59,10 @@ export class AccountBacklog implements Backlog {
     return this.#isOpening || this.relay?.isUnread() === true || this.#missing.size > 0;
   }
 
-  /** A session need not wait for a stalled relay once its devices have been read directly. */
+  /**
+   * Returns the backlog as it affects these sessions. They need not wait for a stalled relay once
+   * their participants have been read over direct connections.
+   */
   of(...sessions: readonly BacklogScope[]): Backlog {
     return {
       isUnread: () => this.isUnread() && !this.#isReadDirectly(sessions),
@@ -74,7 +89,10 @@ export class AccountBacklog implements Backlog {
     return peers.length > 0 && !peers.map((peer) => this.#hasRead(peer)).includes(false);
   }
 
-  /** Leaves out an unreachable device that has written nothing in the session, such as an offline member of a family. */
+  /**
+   * Returns the session's other participants, except those without a direct connection that have
+   * written nothing in it, such as an offline member of a family.
+   */
   #activePeers({ id: session, participants }: BacklogScope): readonly string[] {
     return Object.values(participants)
       .flat()
@@ -84,7 +102,10 @@ export class AccountBacklog implements Backlog {
       );
   }
 
-  /** Asks the peer, if its last answer is too old. */
+  /**
+   * Returns true if this device has recently read all of the peer's events. Otherwise it starts a
+   * new read.
+   */
   #hasRead(peer: string): boolean {
     const now = this.#clock.epoch() * (this.#clock.epochMs ?? 1000);
     if (now - (this.#readUntil.get(peer) ?? -Infinity) < FRESH) return true;
@@ -98,12 +119,12 @@ export class AccountBacklog implements Backlog {
   #expect(hash: string): void {
     const time = inSeconds(this.#clock);
     if (time.epoch() < this.#ignoresGapsUntil) return;
-    const giveUp = (): void => {
+    const stopWaiting = (): void => {
       this.#ignoresGapsUntil = time.epoch() + GAP_PAUSE;
       this.#forgetGaps();
     };
     this.#missing.add(hash);
-    this.#cancelTimer ??= time.at(time.epoch() + GAP_WAIT, giveUp, "deadline");
+    this.#cancelTimer ??= time.at(time.epoch() + GAP_WAIT, stopWaiting, "deadline");
   }
 
   #forgetGaps(): void {

@@ -1,22 +1,23 @@
 /**
- * A restored device reads back what it has signed since the backup before it signs anything else. Otherwise it would
- * reuse event nonces and vote twice.
+ * Keeps a device that was restored from a backup read-only until it has read back the events that
+ * it signed since the backup. Otherwise it would reuse event nonces and vote twice.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent, TimeSource } from "../../../runtime/index.ts";
 import type { ChannelState } from "../network/channel/account-channel.ts";
 import { OVERRIDE } from "../account/advice.ts";
 
-/** What a restored device is waiting for. */
+/** The condition that a restored device is waiting for before it may write. */
 export type RestoreNeed = "relay" | "events" | "another-device" | "copy-closed";
 
 /**
- * Epochs without older events arriving: once the relay has answered, and if it seems to have nothing. Both exceed the
- * interval at which a running copy announces itself.
+ * Epochs without any old event arriving after which the device counts as caught up. The longer wait
+ * applies if the relay seems empty. Both exceed the interval at which a running copy announces
+ * itself.
  */
 const QUIET = 6;
 const QUIET_IF_EMPTY = 15;
-/** A running copy tries to connect at least this often. */
+/** Another running copy of this device tries to connect at least once in this many epochs. */
 const COPY_INTERVAL = 10;
 
 interface CatchUpOptions {
@@ -31,7 +32,10 @@ export class CatchUp {
   readonly #options: CatchUpOptions;
   readonly #start: number;
   #need: RestoreNeed = "events";
-  /** Counted in ticks, so that time spent asleep does not count. */
+  /**
+   * Epochs since the last old event arrived. It is counted by timer ticks, so that time spent
+   * suspended does not count.
+   */
   #quiet = 0;
   #sinceCopy = Infinity;
   #cancelTimer: () => void;
@@ -46,7 +50,10 @@ export class CatchUp {
     return this.#need;
   }
 
-  /** The current traffic of a busy account does not delay the device. */
+  /**
+   * Restarts the quiet period for an event by this device or from before it opened. Other events
+   * are ignored, so that a busy account cannot delay the device forever.
+   */
   received({ author, epoch }: SignedEvent): void {
     if (author === this.#options.device || epoch < this.#start) this.#quiet = 0;
   }

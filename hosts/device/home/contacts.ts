@@ -1,4 +1,7 @@
-/** A `Home`'s card, inboxes and sessions with contacts. */
+/**
+ * The contact features of `Home`: it makes the device's card, reads its inboxes, and starts and
+ * answers sessions with contacts.
+ */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { HistoryIn } from "../../../dsl/application/history.ts";
@@ -49,7 +52,10 @@ import { RESTORED, Sessions } from "../contacts/sessions.ts";
 import { RelayWatches } from "../contacts/relay-watches.ts";
 import { StoredPartyLedger } from "../contacts/stored-party-ledger.ts";
 
-/** Cards from before so many changes of the relay URL keep working, for as long as their relay does. */
+/**
+ * The number of former relays whose inboxes are still read, so that older cards keep working for as
+ * long as their relay does.
+ */
 const FORMER_RELAYS = 3;
 const inboxesShape = v.object({ relays: v.array(v.string()) });
 
@@ -60,7 +66,7 @@ export class Contacts {
   readonly #sessions: Sessions;
   readonly #inboxId: string;
   readonly #listeners = new Set<(session: OpenSession) => void>();
-  /** By relay URL. */
+  /** The inbox readers, by relay URL. */
   readonly #inboxes = new Map<string, InboxReader>();
   readonly #backlogs = new Set<RelayBacklog>();
   readonly #reads = new Notifier();
@@ -83,7 +89,7 @@ export class Contacts {
       time,
       clock: open.clock,
       backlog: {
-        // Not `some`, so that all inboxes are asked at once.
+        // Use `map` instead of `some`, so that every inbox is asked at once to check its backlog.
         isUnread: () => [...this.#backlogs].map((backlog) => backlog.isUnread()).includes(true),
         watch: this.#reads.watch,
       },
@@ -135,7 +141,7 @@ export class Contacts {
       const relays = [...this.#relays.filter((each) => each !== url).slice(-FORMER_RELAYS), url];
       storage.store.save(INBOXES_RECORD, { version: VERSION, relays });
       this.#relays = relays;
-      this.#follow();
+      this.#updateInboxReaders();
     }
     const sealingKey = await (this.#sealingKey ??= sealingKeyOf(partySecret(device, "sealing")));
     await storage.disk.settle();
@@ -168,7 +174,8 @@ export class Contacts {
     opening: Opening,
     joining: Joining<Inputs, Result, unknown, Actions>,
   ): Promise<PromptingRun<Result>>;
-  // The opening was made from typed params and participants.
+  // The implementation can be untyped, since the opening was built from typed params and
+  // participants.
   async #start(
     protocol: Protocol<unknown, Participants, unknown, unknown>,
     { session, others }: Opening,
@@ -211,7 +218,7 @@ export class Contacts {
       const signal = anySignal([stop, ended]);
       const [starter] = stored.cards;
       if (starter === undefined || stored.party.session?.protocol !== protocol.name) return;
-      // The ledger is for one session, so the loop ends with the first invitation.
+      // This ledger holds only one session, so stop listening after the first invitation.
       const answered = new AbortController();
       await answerInvitations(agent, protocol, {
         answer: (invitation) => {
@@ -226,7 +233,8 @@ export class Contacts {
         signal: anySignal([signal, answered.signal]),
       });
     };
-    // A session with steps to undo is offered again, perhaps while its first loop still waits.
+    // Tracks the sessions that already have a listener loop. A session with steps to undo is
+    // offered again, perhaps while its first loop still waits.
     const waiting = new WeakSet<OpenSession>();
     const listener = (session: OpenSession): void => {
       if (waiting.has(session)) return;
@@ -245,7 +253,10 @@ export class Contacts {
     return this.#isActive ? this.#sessions.find(tagOf(session))?.party.ledger : undefined;
   }
 
-  /** Until this is called, no inbox is read and nothing is written to the folder. */
+  /**
+   * Loads the stored sessions and starts reading the inboxes. Until then, the contact features read
+   * no inbox and write nothing to the folder.
+   */
   #activate(): void {
     const open = this.#open;
     open.requireOpen();
@@ -257,8 +268,8 @@ export class Contacts {
     this.#sessions.load(open.wasRestored);
     this.#isActive = true;
     open.onClose(() => this.#close());
-    open.watch(() => this.#follow());
-    this.#follow();
+    open.watch(() => this.#updateInboxReaders());
+    this.#updateInboxReaders();
     for (const session of this.#sessions.open.values()) this.#offer(session);
   }
 
@@ -266,8 +277,11 @@ export class Contacts {
     for (const listener of this.#listeners) listener(session);
   }
 
-  /** A restored copy must not take messages away from the live device, or sign a step twice. */
-  #follow(): void {
+  /**
+   * Starts or updates one reader per inbox. A restored device instead stops reading and abandons
+   * its sessions, since it must not take messages from the live device or sign a step twice.
+   */
+  #updateInboxReaders(): void {
     if (this.#open.isClosed) return;
     if (this.#open.catchUp !== undefined) {
       this.#stopReading().catch(this.#context.onError);
@@ -311,7 +325,10 @@ export class Contacts {
   }
 }
 
-/** The checks that an honest starter has made. */
+/**
+ * Repeats the checks that an honest starter has made, and returns the reason to decline the
+ * invitation if one fails.
+ */
 function refusalOf(
   { protocol, session, outdated, resumed }: Invitation<unknown, Participants, unknown, unknown>,
   now: number,

@@ -34,7 +34,7 @@ import type { Patience } from "./turns.ts";
 export async function createAccount(home: HomeFolder, id: string, relay?: string): Promise<void> {
   const url = relay === undefined ? undefined : readAddress(relay, home);
   requireName(id);
-  await inTurn(home, {}, () =>
+  await withFolderLock(home, {}, () =>
     withDisk(home, async (disk, store) => {
       requireEmpty(store, home);
       refuseMissingRecords(store, home.folder);
@@ -73,8 +73,9 @@ export async function joinAccount(
 ): Promise<void> {
   requireName(id);
   const work = (): Promise<void> => joinWithCode(home, id, code, time);
-  // A process can use the folder during a join, which may take minutes.
-  return isBrowser() ? inTurn(home, {}, work) : work();
+  // Only a browser holds the folder's lock for the whole join. Elsewhere, another process may use
+  // the folder during a join, which can take minutes.
+  return isBrowser() ? withFolderLock(home, {}, work) : work();
 }
 
 /** Whether the folder has a device to open. It also answers while the device is open. @tier everyday */
@@ -101,7 +102,8 @@ async function joinWithCode(
   time: TimeSource,
 ): Promise<void> {
   readInvitationCode(code);
-  // A failed download must not look like a failed handshake, or use up the code.
+  // Download the lazily loaded code first, so that a failed download neither looks like a failed
+  // handshake nor uses up the invitation code.
   await downloadEncryption(home.signal);
   await downloadRelayClient(home, home.signal);
   await withDisk(home, async (disk, store) => {
@@ -123,7 +125,10 @@ async function joinWithCode(
   });
 }
 
-/** The id of the account that this device joined for a recovery that has not given it a vote. */
+/**
+ * Returns the account's id if this folder holds the new device of a recovery that has not given it
+ * a vote. Such a folder may join again.
+ */
 function unfinishedRecovery(home: HomeFolder, id: string, store: KeyStore): string | undefined {
   if (!keepsAccount(store)) return undefined;
   const saved = readAccount(store, home.folder);
@@ -136,10 +141,14 @@ function reading<T>(
   home: HomeFolder,
   use: (disk: Disk, store: KeyStore) => Promise<T>,
 ): Promise<T> {
-  return inTurn(home, { grace: 0 }, () => withDisk(home, use, { isReadOnly: true }));
+  return withFolderLock(home, { grace: 0 }, () => withDisk(home, use, { isReadOnly: true }));
 }
 
-async function inTurn<T>(home: HomeFolder, patience: Patience, work: () => Promise<T>): Promise<T> {
+async function withFolderLock<T>(
+  home: HomeFolder,
+  patience: Patience,
+  work: () => Promise<T>,
+): Promise<T> {
   const turn = await takeTurn(home, patience);
   return work().finally(turn.end);
 }
@@ -151,7 +160,7 @@ async function withDisk<T>(
 ): Promise<T> {
   let onLoss: (error: ProtocolError) => void = () => undefined;
   const loss = new Promise<Error>((resolve) => (onLoss = resolve));
-  // A failed write is thrown by `settle` and `close`.
+  // The write error callback does nothing, because `settle` and `close` throw for a failed write.
   const disk = await platformOf(home).openDisk(home.folder, () => undefined, { ...access, onLoss });
   try {
     const using = use(disk, storeOf(home, disk.files));
@@ -167,7 +176,8 @@ async function newDevice(
   disk: Disk,
   store: KeyStore,
 ): Promise<Device> {
-  // The keys of an earlier attempt stay: the account may have admitted them without this device knowing.
+  // Keep the keys of an earlier attempt, since the account may have admitted them without this
+  // device knowing.
   renameDevice(store, id);
   const device = keptDevice(store, id, platformOf(home).random);
   if (home.passphrase !== undefined) enableLedgerEncryption(store);
@@ -179,7 +189,8 @@ function requireName(id: string): void {
   if (typeof id === "string" && DEVICE_ID.test(id)) return;
   throw new ProtocolError({
     code: "InvalidInput",
-    // A longer one may be a token, a URL or an invitation code.
+    // Quote only a short name, since a longer one may be a token, a URL or an invitation code
+    // passed by mistake.
     what: `${/^.{0,31}$/s.test(id) ? JSON.stringify(id) : "the name"} is not a valid device name`,
     todo: "Use up to 32 lower-case letters, digits and hyphens, and no hyphen first: adas-phone",
   });

@@ -1,4 +1,4 @@
-/** Runs one task after a burst of requests, or in a given epoch. */
+/** Schedules one task, coalescing a burst of requests into a single run. */
 import type { OpenDevice } from "../lifecycle.ts";
 
 export class Alarm {
@@ -13,7 +13,10 @@ export class Alarm {
     this.#task = task;
   }
 
-  /** Without an epoch, the task runs in the next turn of the event loop, even if the application's time stands still. */
+  /**
+   * Schedules the task for `epoch`. Without an epoch, the task runs in the next tick of the event
+   * loop, even if the application's time stands still.
+   */
   set(epoch?: number): void {
     const { clock, time } = this.#open;
     if (this.#isClosed) return;
@@ -32,7 +35,7 @@ export class Alarm {
     }
   }
 
-  /** Runs the task once its caller has returned. */
+  /** Runs the task in a microtask, as soon as the caller has returned. */
   ringNow(): void {
     void Promise.resolve().then(() => this.#isClosed || this.#open.reporting(this.#task));
   }

@@ -1,11 +1,12 @@
-/** Puts the pieces in a log together again. */
+/** Reassembles uploads from their pieces, which may be interleaved in a relay's document log. */
 import { joinBytes } from "../../../../runtime/crypto/hash.ts";
 import { contentOf } from "./pieces.ts";
 import type { Piece } from "./pieces.ts";
 
 /**
- * An upload is abandoned once this many bytes of others follow its last piece. All readers decide alike, its author
- * included, so a log can be truncated wherever no upload is open.
+ * An unfinished upload is abandoned once this many bytes of other uploads follow its last piece.
+ * All readers, including its author, reach the same decision, so a log can be truncated wherever no
+ * upload is open.
  */
 export const PATIENCE_BYTES: number = 1024 * 1024;
 
@@ -22,7 +23,7 @@ export class Assembly {
   readonly #uploads = new Map<string, Upload>();
   #offset = 0;
 
-  /** Whether no upload is open. */
+  /** True if no upload is partly assembled. */
   get isIdle(): boolean {
     return this.#uploads.size === 0;
   }
@@ -31,7 +32,7 @@ export class Assembly {
     return this.#uploads.has(upload);
   }
 
-  /** Returns the batch that this piece completes. */
+  /** Adds the next piece of the log. Returns the upload's bytes if this piece completes it. */
   add(piece: Piece): Uint8Array | undefined {
     const name = uploadOf(piece);
     const upload = this.#uploads.get(name) ?? { contents: [], lastAt: 0 };

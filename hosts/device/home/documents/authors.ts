@@ -1,4 +1,7 @@
-/** Whose messages count at the point to which a log of documents has been read. */
+/**
+ * Decides whose messages are valid at the current read position in a document log. A removed
+ * device's messages count only before its *fence*, the marker that is posted when it is removed.
+ */
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import type { Constitution } from "../../../../runtime/index.ts";
 import { partsOf } from "../../account/device.ts";
@@ -12,16 +15,25 @@ export interface AuthorsOptions {
   readonly open: OpenDevice;
   readonly key: DataKey;
   readonly position: LogPosition | undefined;
-  /** Whether nobody will post this removed device's fence here. */
+  /** Returns true if no device will ever post this removed device's fence in this log. */
   readonly lacksFence?: (id: string) => boolean;
-  /** Whether the relay may have lost all that came before this device's fence, which then says nothing about a restored log. */
+  /**
+   * Returns true if the relay may have lost everything before the given device's fence. That fence
+   * is then not remembered, since it says nothing about a log that is later restored.
+   */
   readonly isBlank?: (id: string) => boolean;
 }
 
-/** Epochs for the votes of a removal to arrive after its fence. Without them, the fence is of a fork. */
+/**
+ * Epochs to wait for a removal's votes after seeing its fence. If they do not arrive, the fence
+ * comes from a fork of the account.
+ */
 const VOTES_WAIT = 15;
 
-/** Whether a device has carried over all that counted in this key's log. It spares later devices the need to have seen the fence. */
+/**
+ * Returns true if a device has moved all valid changes out of this data key's log. Devices that
+ * join later can then distrust a removed author without having seen its fence.
+ */
 export function isRetired({ account }: OpenDevice, key: DataKey): boolean {
   const notes = readRecords(partsOf(account), "RetiredLog");
   return notes.some(({ id }) => id === key.id);
@@ -31,12 +43,18 @@ export class LogAuthors {
   pausedUntil: number = -Infinity;
   readonly #options: AuthorsOptions;
   readonly #isFence: (message: Uint8Array) => boolean;
-  /** The devices whose fence comes before this point. */
+  /** The devices whose fence precedes the current read position. */
   readonly #passed: Set<string>;
-  /** The devices whose fence an earlier reading has seen, perhaps in another database. */
+  /**
+   * The devices whose fence was seen in an earlier read of the log, perhaps before the relay's
+   * database was replaced.
+   */
   #remembered: readonly string[];
-  /** The membership under which an author was unknown. */
-  #strangerAt: string | undefined;
+  /**
+   * The hash of the constitution under which a message had an unknown author. After a change of
+   * membership, that author may be known.
+   */
+  #unknownAuthorAt: string | undefined;
 
   constructor(options: AuthorsOptions) {
     const { cursor = "", fenced = [] } = options.position ?? {};
@@ -46,40 +64,43 @@ export class LogAuthors {
     this.#passed = new Set(cursor === "" ? [] : fenced);
   }
 
-  /** The fences to remember. */
+  /** The devices whose fences are to be saved with the read position. */
   get fenced(): readonly string[] {
     const added = [...this.#passed].filter((id) => !this.#remembered.includes(id));
     return [...this.#remembered, ...added.filter((id) => this.#options.isBlank?.(id) !== true)];
   }
 
-  /** Whether `fenced` is all that a later reading needs to go on from this point. */
+  /** True if a later read can resume from this position with only the saved `fenced` list. */
   get canResume(): boolean {
     const { fenced } = this;
     const isSame =
       fenced.length === this.#passed.size && fenced.every((id) => this.#passed.has(id));
-    return isSame && this.#strangerAt === undefined;
+    return isSame && this.#unknownAuthorAt === undefined;
   }
 
-  /** If so, an unknown writer may be a removed device. */
+  /** True if a fence precedes the read position. An unknown author may then be a removed device. */
   get isBehindFence(): boolean {
     return this.#passed.size > 0;
   }
 
   get mayKnowStranger(): boolean {
-    return (this.#strangerAt ?? this.#constitution.hash) !== this.#constitution.hash;
+    return (this.#unknownAuthorAt ?? this.#constitution.hash) !== this.#constitution.hash;
   }
 
   get shutsOutDevice(): boolean {
     return this.#hasSeenFence(this.#options.open.device.id) && !this.isPaused;
   }
 
-  /** A fence can overtake its removal. The device then neither reads nor posts until it knows. */
+  /**
+   * True while a fence names a device that is still a voter here. A fence can arrive before the
+   * removal's votes, so this device briefly stops reading and posting to wait for them.
+   */
   get isPaused(): boolean {
     if (this.#options.open.time.epoch() >= this.pausedUntil) return false;
     return this.#constitution.voters.some(({ id }) => this.#passed.has(id));
   }
 
-  /** Returns whether the message is a fence. */
+  /** Records the devices that a fence names. Returns false if the message is not a fence. */
   readFence(message: Uint8Array): boolean {
     if (!this.#isFence(message)) return false;
     const { open, key } = this.#options;
@@ -104,7 +125,7 @@ export class LogAuthors {
     if (voter !== undefined) return isSignedBy(voter.signingKey) ? "counts" : "ignored";
     const removed = former.find(({ id }) => id === author);
     if (removed === undefined && !this.isBehindFence) {
-      this.#strangerAt = hash;
+      this.#unknownAuthorAt = hash;
       return "unverified";
     }
     if (removed?.kind !== "device" || this.#passed.has(author) || !isSignedBy(removed.signingKey))
@@ -113,7 +134,7 @@ export class LogAuthors {
     return mayBeLate || isRetired(this.#options.open, this.#options.key) ? "unverified" : "counts";
   }
 
-  /** The log is read from its start. */
+  /** Resets the state for reading the log again from its start. */
   restart(): void {
     this.#remembered = this.fenced;
     this.#passed.clear();
@@ -121,7 +142,7 @@ export class LogAuthors {
   }
 
   forgetStrangers(): void {
-    this.#strangerAt = undefined;
+    this.#unknownAuthorAt = undefined;
   }
 
   get #constitution(): Constitution {

@@ -1,4 +1,4 @@
-/** What one upload to a log of documents holds. */
+/** The contents of one upload to a document log: a batch of document parts. */
 import { fits, integer, list, optional, record } from "../../../../runtime/schema.ts";
 import { documentPart } from "./part.ts";
 import type { DocumentPart } from "./part.ts";
@@ -6,13 +6,17 @@ import { tryDecoding } from "./sealed.ts";
 
 export interface Batch {
   readonly parts: readonly DocumentPart[];
-  /** Follows a truncation, which readers that were past it do not notice: the size of what remained. */
+  /**
+   * The log's size in bytes after a truncation. The author announces it because readers that were
+   * already past the deleted part do not notice.
+   */
   readonly remaining?: number | undefined;
 }
 
 /**
- * As `remaining`: the author is evicting until the next such batch, and others hold back. If it has version 0.3, documents
- * may be missing from the log meanwhile. Version 0.2 ignores it.
+ * A value of `remaining` which says that the author is rewriting the log in place until its next
+ * batch with `remaining`, so other devices hold back. If the author runs version 0.3, documents may
+ * be missing from the log meanwhile. Version 0.2 ignores it.
  */
 export const EVICTING: number = Number.MAX_SAFE_INTEGER;
 
@@ -26,7 +30,10 @@ export function decodeBatch(bytes: Uint8Array | undefined): Batch | undefined {
   return fits(schema, batch) ? batch : undefined;
 }
 
-/** Says that a new document follows in a later batch. To version 0.2, it is a part that adds nothing. */
+/**
+ * Returns an empty part which announces that a new document follows in a later batch. Version 0.2
+ * reads it as a part that adds nothing.
+ */
 export function announcement(id: string): DocumentPart {
   return { id, part: { heads: [], base: [], isWhole: false, changes: 0, data: new Uint8Array() } };
 }

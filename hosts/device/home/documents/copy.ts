@@ -1,4 +1,7 @@
-/** Copies the logs of documents to another relay as they are, so each stays under its key and keeps its fence in place. */
+/**
+ * Copies the document logs to another relay message by message, so that each log stays under its
+ * data key and its fences (removal markers) keep their positions.
+ */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { sha256, toHex } from "../../../../runtime/crypto/hash.ts";
 import type { LogClient } from "../../../wire/log-client.ts";
@@ -13,7 +16,10 @@ interface Copying {
   readonly onProgress: () => void;
 }
 
-/** Returns false if they exceed the quota. The partial copy then makes way for the account's own messages. */
+/**
+ * Copies the log of each data key. If the new relay's quota is too small, it deletes the partial
+ * copy to leave space for the account's own messages, and returns false.
+ */
 export async function copyLogs({ keys, from, to, onProgress }: Copying): Promise<boolean> {
   const read = async (logs: LogClient, channel: string): Promise<readonly Uint8Array[]> =>
     (await readToEnd(logs, channel, onProgress)).flatMap(({ messages }) => messages);
@@ -24,7 +30,8 @@ export async function copyLogs({ keys, from, to, onProgress }: Copying): Promise
       const isFence = fenceTest(key);
       const messages = await read(from, channel);
       if (messages.length === 0) continue;
-      // The two URLs may lead to the same relay, and an earlier call may have copied a part.
+      // Skip messages that the target already has. The two URLs may lead to the same relay, and an
+      // earlier call may have copied some.
       const held = new Set((await read(to, channel)).map(nameOf));
       if (held.size === 0) created.push(channel);
       for (const message of messages.filter((one) => !held.has(nameOf(one)))) {

@@ -1,6 +1,7 @@
 /**
- * The documents' part in the account's operations and status. Syncing starts when the device has a copy, has left a relay
- * or gets a `Repo`, so an account without documents pays nothing for it.
+ * Connects document sync to the account's operations and status. Syncing starts only when the
+ * device has a copy of the documents, has left a relay or gets a `Repo`, so an account without
+ * documents pays nothing for it.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
@@ -18,13 +19,13 @@ import { hasJournal } from "./journal.ts";
 import { DocumentSync } from "./sync.ts";
 import { uncopiedRelays } from "./uncopied-relays.ts";
 
-/** Epochs. An edit that is sent sooner does not change the account's status. */
+/** Epochs for which an edit must stay unsent before it appears in the account's status. */
 const SHOW_AFTER = 2;
 const PREVIOUS = "previous relay";
 
 interface Description {
   readonly pending: readonly PendingWork[];
-  /** Whether a recovery might miss changes that a relay has acknowledged. */
+  /** True if a recovery might miss changes that a relay has acknowledged. */
   readonly isAtRisk: boolean;
 }
 
@@ -54,7 +55,10 @@ export class DocumentCustody {
     return { pending: [{ kind: "documents", subject: PREVIOUS, waitingFor }], isAtRisk: true };
   }
 
-  /** Call it once, when the device opens. */
+  /**
+   * Starts posting fences, and starts syncing as soon as there is something to sync. Call it once,
+   * when the device opens.
+   */
   watch(): void {
     const open = this.#open;
     const { disk } = open.storage;
@@ -75,7 +79,10 @@ export class DocumentCustody {
     if (hasJournal(disk.files, open.options.folder)) this.#tryStarting();
   }
 
-  /** @throws ProtocolError `Storage` if the device's copy cannot be read, `Outdated` if a newer release wrote it */
+  /**
+   * Starts syncing documents, unless that has already happened.
+   * @throws ProtocolError `Storage` if the device's copy cannot be read, `Outdated` if a newer release wrote it
+   */
   start(): DocumentSync {
     if (this.#sync !== undefined) return this.#sync;
     const sync = (this.#sync = new DocumentSync(this.#open));
@@ -84,7 +91,10 @@ export class DocumentCustody {
     return sync;
   }
 
-  /** Sends the device's changes so far, for as long as that makes progress. What remains is in `pending`. */
+  /**
+   * Sends the device's unsent changes, and waits for as long as that makes progress. Changes that
+   * stay unsent appear in `status().pending`.
+   */
   async send(signal: AbortSignal | undefined): Promise<void> {
     const sync = this.#sync;
     if (sync === undefined) return;
@@ -98,7 +108,10 @@ export class DocumentCustody {
     await sync.whileProgressing(() => isSent() || isStuck(), { signal });
   }
 
-  /** What this device sends after its removal does not count. Only its own call waits for an unreachable relay. */
+  /**
+   * Sends unsent changes before this device is removed, since later ones would be ignored. It waits
+   * for an unreachable relay only if this device's own user requested the removal.
+   */
   async beforeLeaving({ isOwnCall, signal }: Leaving): Promise<void> {
     const open = this.#open;
     const sync = this.#sync;
@@ -137,7 +150,10 @@ export class DocumentCustody {
     });
   }
 
-  /** The device works without its documents. `documents(home)` throws the error again. */
+  /**
+   * Starts syncing, and shows a failure in the status instead of throwing, since the device works
+   * without its documents. `documents(home)` throws the error again.
+   */
   #tryStarting(): void {
     try {
       if (!this.#isUnreadable) this.start();

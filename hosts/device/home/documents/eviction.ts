@@ -1,6 +1,7 @@
 /**
- * Rewrites the logs when the quota has no space for a second copy. It posts one segment's changes again, in the relay's
- * headroom, and only then deletes that segment. So it can stop at any point, and any device can start it again.
+ * Rewrites the document logs in place when the quota has no space for a second copy. It posts one
+ * segment's changes again, using the relay's headroom above the quota, and only then deletes that
+ * segment. So it can stop at any point, and any device can restart it.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
@@ -18,18 +19,24 @@ const BATCH_BYTES = 64 * 1024;
 
 interface EvictionOptions {
   readonly library: DocumentLibrary;
-  /** The log to post to. */
+  /** The log of the current data key, to which the changes are posted again. */
   readonly current: DocumentLog;
   readonly old: readonly DocumentLog[];
   readonly mayContinue: () => boolean;
-  /** Whether a recovery would get the key of the current log. */
+  /**
+   * Returns true if a recovery would obtain the current log's data key. Until then, older logs must
+   * keep their changes.
+   */
   readonly isKeyKept: () => boolean;
 }
 
 export class Eviction {
   readonly #options: EvictionOptions;
   readonly #interruptions: number;
-  /** By document, its parts in the segments that remain, in the order of the logs. */
+  /**
+   * For each document id, its parts in the segments not yet deleted, in log order, each with the
+   * log that holds it.
+   */
   readonly #remaining = new Map<string, Map<Part, DocumentLog>>();
   readonly #posted = new Set<Part>();
   #isKeyKept = false;
@@ -39,7 +46,7 @@ export class Eviction {
     this.#interruptions = options.current.interruptions;
   }
 
-  /** Returns whether it has rewritten every log. */
+  /** Rewrites the logs. Returns true if it has rewritten all of them. */
   async run(): Promise<boolean> {
     const { current, old } = this.#options;
     await this.#post({ parts: [], remaining: EVICTING });
@@ -61,7 +68,7 @@ export class Eviction {
     const tombstones = [...this.#options.library.documents.keys()]
       .filter((id) => this.#isRemoved(id))
       .map((id) => ({ id, part: TOMBSTONE }));
-    // Without headroom, even these may have to wait for space.
+    // At a relay without headroom, even the tombstones may be refused until space has been freed.
     const hasTombstones = await this.#postAll(tombstones);
     for (const [log, segments] of indexes) await this.#eraseWaste(log, segments, hasTombstones);
     for (const [log, segments] of indexes)
@@ -69,7 +76,10 @@ export class Eviction {
     return hasTombstones || this.#postAll(tombstones);
   }
 
-  /** Deletes removed documents and interrupted uploads wherever they are, or they could use up the headroom for good. */
+  /**
+   * First erases the segments that hold only removed documents and interrupted uploads, which could
+   * otherwise use up the headroom permanently.
+   */
   async #eraseWaste(
     log: DocumentLog,
     segments: readonly Segment[],
@@ -78,13 +88,16 @@ export class Eviction {
     const isWaste = ({ isOpen, parts }: Upload): boolean =>
       (!isOpen || log !== this.#options.current) &&
       parts.every(({ id, part }) => this.#isRemoved(id) && (hasTombstones || !isTombstone(part)));
-    // Readers have their cursors in the last segment.
+    // Never erase the last segment, since readers' cursors point into it.
     for (const [at, { cursor, uploads }] of segments.slice(0, -1).entries())
       if ([...uploads].every(isWaste) && this.#mayDelete(log))
         await log.erase({ after: segments[at - 1]?.cursor ?? "", upTo: cursor });
   }
 
-  /** Returns whether the segment was deleted. */
+  /**
+   * Posts again the changes that only this segment holds, and then deletes it. Returns true if it
+   * was deleted.
+   */
   async #replace(log: DocumentLog, segment: Segment): Promise<boolean> {
     const { current, isKeyKept } = this.#options;
     const held = partsIn(segment).filter(({ id }) => !this.#isRemoved(id));
@@ -104,18 +117,23 @@ export class Eviction {
     return true;
   }
 
-  /** The library's parts up to these heads, except those that the relay has in a later place. */
+  /**
+   * Returns the local parts of a document up to `heads` that must be posted again, omitting those
+   * that the relay also has in a later segment.
+   */
   #lastCopies(log: DocumentLog, id: string, heads: readonly string[]): readonly DocumentPart[] {
     const { library, current } = this.#options;
     const { parts = [], detached = [] } = library.documents.get(id) ?? {};
     const later = new Set<string>();
-    // Another device may delete the old logs in another order, so none stands in for another.
+    // Count copies only in this log and the current one. Another device may be deleting the other
+    // old logs in a different order.
     for (const [part, place] of this.#remaining.get(id) ?? [])
       if ([log, current].includes(place) && (part.isWhole || includesAll(later, part.base)))
         for (const hash of [...part.heads, ...part.base]) later.add(hash);
     const copied = new Set(partsUpTo(parts, later));
     const places = heads.map((hash) => parts.findIndex((part) => part.heads.includes(hash)));
-    // Each part follows those that it needs, and any may hide a head that none names.
+    // Parts are stored in dependency order, so a prefix suffices. A head that no part lists may be
+    // inside any part, so then take all.
     const count = places.includes(-1) ? parts.length : Math.max(...places) + 1;
     return [...parts.slice(0, count), ...detached]
       .filter((part) => !copied.has(part) && !this.#posted.has(part))

@@ -1,7 +1,9 @@
 /**
- * Marks the point in a log of documents after which a removed device's messages do not count. The device keeps the old
- * data keys, and so their logs, and its earlier changes must stay valid. `Home` posts the mark itself, because the
- * device that carries out a removal need not have a `Repo`.
+ * Fences, the markers in a document log after which a removed device's messages do not count. They
+ * are needed because that device keeps the old data keys and can still post to their logs, while
+ * its earlier changes must stay valid.
+ *
+ * `Home` posts fences itself, because the device that carries out a removal need not have a `Repo`.
  */
 import { equalBytes, joinBytes, toHex } from "../../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
@@ -11,15 +13,21 @@ import type { LogClient } from "../../../wire/log-client.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 
 export const TAG_BYTES = 16;
-/** Epochs after a refusal over the quota. */
+/**
+ * Epochs to wait before posting a fence again after the relay has refused it, as when the quota is
+ * full.
+ */
 const RETRY_AFTER = 10;
 
-/** The relay channel for the documents under this key. */
+/** Returns the relay channel of the document log that is encrypted under this data key. */
 export function documentChannel({ key }: DataKey): string {
   return toHex(hkdf(key, "aura/documents/channel/v1", "", 16));
 }
 
-/** A fence is the tag of the empty name, followed by the tag of each removed device. */
+/**
+ * Returns the keyed tag that names a device in a fence. A fence is the tag of the empty name,
+ * followed by the tag of each removed device.
+ */
 export function fenceTag({ key }: DataKey, device: string): Uint8Array {
   return hkdf(key, "aura/documents/fence/v1", device, TAG_BYTES);
 }
@@ -30,7 +38,11 @@ export function fenceTest(key: DataKey): (message: Uint8Array) => boolean {
   return (message) => equalBytes(message.subarray(0, TAG_BYTES), mark);
 }
 
-/** The relay stores equal messages once, so the first fence keeps its place. Each connection repeats it, in case the relay lacks it. */
+/**
+ * Posts a fence to every old data key's log after each removal, and again on each connection in
+ * case the relay lacks it. The relay stores equal messages once, so the first fence keeps its
+ * position.
+ */
 export function postFences(open: OpenDevice): void {
   const posted = new Set<string>();
   let followed: LogClient | undefined;
@@ -54,7 +66,8 @@ export function postFences(open: OpenDevice): void {
       posted.add(key.id + removed.join());
       if ([...keys.currentIds(), ...keys.currentIds("interim")].includes(key.id)) continue;
       const fence = joinBytes(["", ...removed.toSorted()].map((id) => fenceTag(key, id)));
-      // The mailbox reports a relay that refuses messages.
+      // Retry without reporting, since the account's mailbox already reports a relay that refuses
+      // messages.
       logs.append(documentChannel(key), fence, "permanent").catch(retry);
     }
   };
@@ -66,7 +79,7 @@ export function postFences(open: OpenDevice): void {
       run();
     });
   };
-  // The account reports a damaged key file.
+  // Ignore failures here, since the account already reports a damaged data key file.
   const run = (): void => void post().catch(() => undefined);
   open.watch(() => (open.isClosed ? cancelRetry?.() : run()));
 }

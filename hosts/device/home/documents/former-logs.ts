@@ -1,6 +1,7 @@
 /**
- * Reads the documents at the relays that the account has left. `moveRelay` copies them first, but it can lack a key or
- * the space, another device may post meanwhile, and neither `Home.open` with `relay` nor version 0.2 copies anything.
+ * Reads the documents at the relays that the account has left. `moveRelay` copies them first, but
+ * it may lack a key or the space, and another device may post meanwhile. `Home.open` with a new
+ * `relay` and version 0.2 copy nothing.
  */
 import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
@@ -25,7 +26,10 @@ export class FormerLogs {
     this.#options = options;
   }
 
-  /** The logs whose unverified changes are nowhere else. */
+  /**
+   * The logs at former relays that were not copied, so that any unverified changes in them exist
+   * nowhere else.
+   */
   get uncopied(): readonly DocumentLog[] {
     return this.#all.flatMap(({ relay, all }) => (relay.isCopied ? [] : all));
   }
@@ -34,7 +38,10 @@ export class FormerLogs {
     return this.#all.some(({ isReading }) => isReading);
   }
 
-  /** Whether a relay does not answer from which nobody has copied the documents. After `Home.open` with `relay`, that is usual. */
+  /**
+   * True if a former relay whose documents were not copied does not answer. That is common after
+   * `Home.open` with a new `relay`.
+   */
   get isUnanswered(): boolean {
     return this.#all.some(({ relay, isSilent }) => isSilent && !relay.isCopied);
   }
@@ -49,7 +56,10 @@ export class FormerLogs {
     ));
   }
 
-  /** See `FormerVisit.update`. */
+  /**
+   * Starts and ends visits to match the relays that remain to be read, and updates each. Returns
+   * true if any `FormerVisit.update` does.
+   */
   update(mayRead: boolean): boolean {
     const due = relaysToRead(this.#options.open);
     for (const visit of this.#all)
@@ -60,9 +70,9 @@ export class FormerLogs {
   }
 
   /**
-   * Forgets the relays that have nothing more. Call it when the library is saved, and the device has all keys.
-   *
-   * @param isSent whether the current relay has all of the library
+   * Forgets the former relays that have been read completely or are gone. Call it only when the
+   * local documents are saved and the device has all data keys.
+   * @param isSent returns true if the current relay has all of this device's documents
    * @throws ProtocolError `Storage`
    */
   forgetRead(isSent: () => boolean): void {

@@ -1,13 +1,22 @@
-/** Chooses the events that go into one message, and those that are sent again. Positions are indexes into the ledger. */
+/**
+ * Chooses the events that go into one inbox message, and those to retransmit. A position is an
+ * index into the session's list of events.
+ */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { recordStep } from "../../../runtime/event/record.ts";
 import { firstBatch } from "../../wire/ledger.ts";
 import type { Dropped } from "../../wire/ledger.ts";
 
-/** Events are merged only up to this size: an inbox that has space for each may have none for their sum. */
+/**
+ * Events are batched only up to this many bytes, since an inbox that has space for each may have
+ * none for their sum.
+ */
 const SMALL_BYTES = 4096;
 
-/** The next message's events, and how many of `unsent` it covers. An abort travels ahead, so that the receiver acts on nothing. */
+/**
+ * Returns the next message's events, and how many of `unsent` it covers. Any abort is included
+ * ahead of its position, so that the receiver does not act on the earlier events.
+ */
 export function nextBatch(
   unsent: readonly SignedEvent[],
   isAborted: boolean,
@@ -22,8 +31,8 @@ export function aborts(events: readonly SignedEvent[]): number[] {
 }
 
 /**
- * The number of the author's events before the first gap. Later ones can arrive although earlier ones were lost. After
- * a drop it may be too low, which only causes repetitions.
+ * Returns the number of the author's events before the first gap in its hash chain. After old
+ * events have been dropped the count may be too low, which only causes retransmissions.
  */
 export function unbrokenCount(
   events: readonly SignedEvent[],
@@ -40,8 +49,9 @@ export function unbrokenCount(
 }
 
 /**
- * What a receiver lacks that has so many of this device's events, aborts first. Its own events are included: they tell a
- * restored copy that it is behind.
+ * Returns the positions of the events to retransmit to a receiver that has `all` of this device's
+ * events, aborts first. The receiver's own events are included, to show a restored receiver that it
+ * is behind.
  */
 export function lacking(
   sent: readonly SignedEvent[],
@@ -57,8 +67,9 @@ export function lacking(
 }
 
 /**
- * What is repeated without evidence of a loss, for a receiver that cannot ask: it lacks the invitation, has not joined,
- * or is of version 0.2. These are the aborts, the opening, and a few small events since the receiver's last one.
+ * Returns the positions to retransmit unasked: the aborts, the opening, and a few small events
+ * since the receiver's last event. This is for a receiver that cannot send requests, because it
+ * lacks the invitation, has not joined, or runs version 0.2.
  */
 export function unconfirmed(sent: readonly SignedEvent[], receiver: string): number[] {
   const from = sent.findLastIndex(({ author }) => author === receiver) + 1;
