@@ -12,7 +12,7 @@ import { errorOf, withFiles } from "../../codegen/problem.ts";
 import { promelaOf } from "../../runtime/verify/promela.ts";
 import { verifierOf } from "../../runtime/verify/verify.ts";
 import type { Verification, VerifyOptions } from "../../runtime/verify/verify.ts";
-import { WorldSetting, badWorld } from "../../runtime/verify/world.ts";
+import { ModelSetting, modelInputError } from "../../runtime/verify/world.ts";
 import type { Timeouts } from "../../runtime/verify/world.ts";
 import { encodeCounterexample } from "../explorer/counterexample.ts";
 import { between } from "../flags/parsers.ts";
@@ -90,7 +90,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
       if (options.promela !== undefined) {
         const target = options.promela;
         const text = worlds(first).map((world) =>
-          promelaOf(new WorldSetting(first.scripts, world), options.faults[0] ?? 0),
+          promelaOf(new ModelSetting(first.scripts, world), options.faults[0] ?? 0),
         );
         writeOutput(target, text[0] ?? "", {
           cwd: host.cwd,
@@ -244,7 +244,7 @@ function numbers(text: string): readonly number[] {
 
 function count(text: string): number {
   if (/^\d{1,9}$/.test(text.trim())) return Number(text);
-  throw badWorld(
+  throw modelInputError(
     `'${text}' is not a number from 0 to 999999999`,
     "Give whole numbers, with commas between them",
   );

@@ -10,7 +10,7 @@ export interface BackoffPolicy {
   readonly jitter?: (length: number) => Uint8Array;
 }
 
-/** The pause before a retry, given the number of retries before it. */
+/** Returns the pause before a retry, given the number of earlier retries. */
 export function backoff(
   retries: number,
   { first, max, factor = 2, jitter }: BackoffPolicy,

@@ -5,18 +5,20 @@ import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { nowOf } from "./time-source.ts";
 import type { TimeSource } from "./time-source.ts";
 
-/** A century. It keeps a deadline a safe integer on any clock. */
+/**
+ * The longest allowed duration, a century. The limit keeps every deadline a safe integer on any
+ * clock.
+ */
 export const MAX_SECONDS = 36_500 * 86_400;
 
-/** Rounded up. */
+/** Converts seconds to epochs, rounding up. */
 export function epochsIn(seconds: number, { epochMs = 1000 }: TimeSource): number {
   return Math.ceil((seconds * 1000) / epochMs);
 }
 
 /**
- * The option's value in epochs, rounded up.
- *
- * @throws ProtocolError `InvalidInput` unless that is a whole number from `min` to `max`
+ * Converts an option, given in epochs or as a duration, to whole epochs, rounding up.
+ * @throws ProtocolError `InvalidInput` unless the result is an integer from `min` to `max`
  */
 export function epochsOf(
   option: string,
@@ -38,11 +40,14 @@ export function epochsOf(
   throw new ProtocolError({
     code: "InvalidInput",
     what: `${option} cannot be ${typeof value === "number" ? value : JSON.stringify(String(value))}`,
-    todo: `Pass a duration from ${written(shortest)} to ${written(longest)}, as a whole number with s, m, h or d${numbers}`,
+    todo: `Pass a duration from ${durationText(shortest)} to ${durationText(longest)}, as a whole number with s, m, h or d${numbers}`,
   });
 }
 
-/** The epoch of a deadline. A number is that epoch already, and a duration counts from now. */
+/**
+ * Converts a deadline option to an absolute epoch. A number already is one, and a duration counts
+ * from now.
+ */
 export function deadlineOf<Absolute extends number | undefined>(
   option: string,
   value: Absolute | Duration,
@@ -51,6 +56,6 @@ export function deadlineOf<Absolute extends number | undefined>(
   return typeof value === "string" ? Math.ceil(nowOf(time)) + epochsOf(option, value, time) : value;
 }
 
-function written(seconds: number): string {
+function durationText(seconds: number): string {
   return seconds % 86_400 === 0 ? `"${seconds / 86_400}d"` : `"${seconds}s"`;
 }

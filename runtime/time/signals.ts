@@ -2,13 +2,17 @@
 import { hasTag } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 
-/** Node 20 holds the sources of a combined signal weakly, and collects an `AbortSignal.timeout` with its timer. */
+/**
+ * Keeps the sources of each combined signal alive. Node 20 holds them weakly, and would collect an
+ * `AbortSignal.timeout` before it fires.
+ */
 const sourcesOf = new WeakMap<AbortSignal, readonly AbortSignal[]>();
 const copies = new WeakMap<AbortSignal, AbortSignal>();
 
 /**
- * `AbortSignal.any` that keeps its sources alive, and takes those of any realm. Node 20 never frees the result while
- * that has a listener, even after it has fired, so remove listeners or add them with `once`.
+ * Like `AbortSignal.any`, but keeps its sources alive and accepts signals from any realm. Node 20
+ * never frees the result while it has a listener, even after it has fired, so remove listeners or
+ * add them with `once`.
  */
 export function anySignal(signals: readonly AbortSignal[]): AbortSignal {
   if (typeof AbortSignal.any !== "function")
@@ -17,7 +21,8 @@ export function anySignal(signals: readonly AbortSignal[]): AbortSignal {
       what: "this platform has no AbortSignal.any",
       todo: "Use a newer browser or test environment: see docs/reference/platforms.md",
     });
-  // Node 20 fails an assertion on a combined signal whose source is calling its listeners.
+  // Flatten combined signals, because Node 20 fails an assertion on one whose source is calling its
+  // listeners.
   const sources = signals.flatMap((each) => (each.aborted ? each : (sourcesOf.get(each) ?? each)));
   const combined = AbortSignal.any(sources.map(inThisRealm));
   sourcesOf.set(combined, sources);
@@ -28,7 +33,9 @@ export function isSignal(value: unknown): value is AbortSignal {
   return value instanceof AbortSignal || hasTag(value, "AbortSignal");
 }
 
-/** jsdom's `AbortSignal.any` refuses Node's signals. */
+/**
+ * Mirrors a signal from another realm, because jsdom's `AbortSignal.any` rejects Node's signals.
+ */
 function inThisRealm(signal: AbortSignal): AbortSignal {
   if (signal.constructor === AbortSignal || !isSignal(signal)) return signal;
   if (signal.aborted) return AbortSignal.abort(signal.reason);

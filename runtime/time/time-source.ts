@@ -1,38 +1,45 @@
-/** Where a device's time comes from: the wall clock, or a simulation. */
+/** The interface of a device's clock, which is either the wall clock or a simulated one. */
 
 /**
- * In which order callbacks of one epoch run. A deadline runs after everything else that is due in its
- * epoch, so that what happens at the deadline happens before it.
+ * The order of callbacks within one epoch. A `deadline` runs after all `work`, so an event that
+ * arrives at the deadline is still in time.
  */
 export type DueOrder = "work" | "deadline";
 
 /** A clock that counts epochs, such as `wallClock` or `virtualClock`. @tier everyday */
 export interface TimeSource {
-  /** The length of an epoch, which converts durations such as `"30s"`. Defaults to 1000. */
+  /**
+   * The length of an epoch in milliseconds, used to convert durations such as `"30s"`. Defaults to
+   * 1000.
+   */
   readonly epochMs?: number;
   /** The current epoch: a whole number that never decreases. */
   epoch(): number;
   /**
-   * The elapsed part of the current epoch, from 0 to less than 1. With it, waits last their full length, and `at` is
-   * also called with fractional epochs. A clock that moves in whole epochs leaves it out.
+   * Returns the elapsed part of the current epoch, in [0, 1). If defined, waits last their full
+   * length, and `at` is also called with fractional epochs. Omit it for a clock that moves in whole
+   * epochs.
    */
   fraction?(): number;
   /**
-   * Calls back once, as soon as `epoch()` has reached the given epoch, and never from within this
-   * call. Returns how to cancel.
+   * Calls `callback` once `epoch()` has reached the given epoch, never synchronously. Returns a
+   * function that cancels the timer.
    */
   at(epoch: number, callback: () => void, order?: DueOrder): () => void;
 }
 
-/** For frozen clocks that can give {@link nowOf} in one reading. */
+/**
+ * Functions that read a clock's exact time in one call, for {@link nowOf}. They are kept here
+ * because the clock objects are frozen.
+ */
 export const exactReadings = new WeakMap<TimeSource, () => number>();
 
-/** The time in epochs, with the elapsed part of the current one. */
+/** Returns the time in epochs, including the elapsed fraction of the current epoch. */
 export function nowOf(time: TimeSource): number {
   const read = exactReadings.get(time);
   if (read !== undefined) return read();
   const epoch = time.epoch();
   const fraction = time.fraction?.() ?? 0;
-  // An epoch can begin between the readings.
+  // Read the epoch again, because a new one may have begun between the two readings.
   return fraction === 0 ? epoch : Math.max(epoch + fraction, time.epoch());
 }

@@ -1,20 +1,23 @@
-/** Time that passes when it is told to: for tests and the simulator. */
+/** A manually advanced clock, for tests and the simulator. */
 
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { DueOrder, TimeSource } from "./time-source.ts";
 
 /** @tier everyday */
 export interface VirtualClock extends TimeSource {
-  /** Epoch of the next callback; `undefined` where nothing waits. */
+  /** Returns the epoch of the next timer, or `undefined` if none is pending. */
   next(): number | undefined;
   /**
-   * Lets so many epochs pass and runs what becomes due, epoch by epoch, in the order of the calls
-   * to `at`.
+   * Advances by a number of epochs, and runs the timers that become due, by epoch and then in the
+   * order in which they were set.
    */
   advance(epochs: number): void;
-  /** As `advance`, to the given epoch. */
+  /** Like `advance`, but to an absolute epoch. */
   advanceTo(epoch: number): void;
-  /** Jumps to the next callback and runs what is due then. False where nothing waits. */
+  /**
+   * Advances to the next timer, and runs all timers of that epoch. Returns false if none is
+   * pending.
+   */
   jump(): boolean;
 }
 
@@ -24,14 +27,18 @@ interface Timer {
   readonly callback: () => void;
 }
 
-/** @param start first epoch, 0 where not given @tier everyday */
+/**
+ * Creates a clock that moves only when it is advanced, for tests.
+ * @param start the first epoch; defaults to 0
+ * @tier everyday
+ */
 export function virtualClock({ start = 0 }: { readonly start?: number } = {}): VirtualClock {
   return new SimulatedTime(start);
 }
 
 class SimulatedTime implements VirtualClock {
   #now: number;
-  /** Sorted: by epoch, work before deadlines, then in the order of the calls. */
+  /** The pending timers, sorted by epoch, then work before deadlines, then by creation. */
   readonly #timers: Timer[] = [];
 
   constructor(start: number) {
@@ -86,7 +93,7 @@ class SimulatedTime implements VirtualClock {
     return true;
   }
 
-  /** Takes out the first timer, if it is due by then. */
+  /** Removes and returns the first timer, if it is due by `epoch`. */
   #due(epoch: number): Timer | undefined {
     const next = this.next();
     return next !== undefined && next <= epoch ? this.#timers.shift() : undefined;

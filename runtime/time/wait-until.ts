@@ -3,17 +3,19 @@ import type { Awaitable } from "../../dsl/model/action.ts";
 import type { TimeSource } from "./time-source.ts";
 
 export interface WaitOptions {
-  /** Subscribes to everything that can change the condition. Returns how to unsubscribe. */
+  /**
+   * Subscribes to everything that can change the condition. Returns a function that unsubscribes.
+   */
   readonly watch: (wake: () => void) => () => void;
-  /** The wait ends with its first check in this epoch. `Infinity` sets no timer. */
+  /** The wait ends after its first check in or after this epoch. `Infinity` sets no timer. */
   readonly deadline?: { readonly time: TimeSource; readonly epoch: number } | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * Checks the condition at once, after each `wake`, and a last time at the deadline or the abort. A check never runs
- * inside `wake` or beside another check, so a burst of changes costs one check and sees only the final state.
- *
+ * Waits for a condition. It is checked at once, after each `wake`, and a last time at the deadline
+ * or the abort. Checks never run inside `wake` or concurrently, so a burst of changes costs one
+ * check and sees only the final state.
  * @returns whether the condition held
  * @throws the error of a condition that throws
  */
@@ -30,7 +32,8 @@ export async function waitUntil(
   try {
     for (;;) {
       const woken = new Promise<void>((resolve) => (resume = resolve));
-      // Sampled first, so that a check that spans the end is followed by a last one.
+      // Read this before the check, so that a check that spans the deadline or abort is followed by
+      // a last one.
       const isLast = signal?.aborted === true || isDue();
       if (await condition()) return true;
       if (isLast) return false;

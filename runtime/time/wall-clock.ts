@@ -1,21 +1,21 @@
-/** Real time. With the system entropy, the only place where the runtime touches the outside. */
+/** The real clock. Apart from system entropy, it is the runtime's only source of nondeterminism. */
 
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { exactReadings } from "./time-source.ts";
 import type { DueOrder, TimeSource } from "./time-source.ts";
 
 export interface WallClockOptions {
-  /** Length of an epoch, in milliseconds. */
+  /** The length of an epoch, in milliseconds. */
   readonly epochMs: number;
 }
 
 /**
- * Timers are cut to this length, in milliseconds: so that a timer notices a clock that was set or a
- * machine that slept, and because longer ones than 2^31 - 1 ms fire at once.
+ * The longest single `setTimeout`. Longer waits are split, to notice a changed clock or a suspended
+ * machine, and because delays above 2^31 - 1 ms fire at once.
  */
 const LONGEST_TIMER_MS = 60_000;
 
-/** How fast time goes while it is ahead of the system's clock. */
+/** The rate at which this clock runs while it is ahead of the system clock. */
 const PACE_AHEAD = 0.99;
 
 /**
@@ -55,7 +55,8 @@ export function wallClock({ epochMs }: WallClockOptions): TimeSource {
       } else if (waited) {
         callback();
       } else {
-        // One more turn of the event loop: what came in with the deadline is handled first.
+        // A deadline waits one more event-loop iteration, so that input that arrived with it is
+        // handled first.
         waited = true;
         arm(0);
       }
@@ -68,7 +69,7 @@ export function wallClock({ epochMs }: WallClockOptions): TimeSource {
   return clock;
 }
 
-/** Runs a task in a turn of the event loop of its own, in order of the calls: timers come between. */
+/** Queues a macrotask. Tasks run in the order of the calls, and timers can fire between them. */
 export function soon(task: () => void): void {
   if (typeof setImmediate === "function") setImmediate(task);
   else setTimeout(task, 0);

@@ -1,4 +1,7 @@
-/** Structural equality of arbitrary values, through a text that is the same on every device. */
+/**
+ * Structural equality of arbitrary values, by comparing a canonical text that is the same on every
+ * device.
+ */
 import {
   isBytes,
   isArrayBuffer,
@@ -11,7 +14,10 @@ import { toHex } from "../crypto/hash.ts";
 import { isPlainObject } from "./plain.ts";
 import { isSecret } from "./secret.ts";
 
-/** An instance may be a handle that reaches most of the heap, so only this many of the objects in it are visited. */
+/**
+ * The maximum number of objects visited inside a class instance, which may be a handle that reaches
+ * most of the heap.
+ */
 const MAX_VISITS = 10_000;
 const MAX_DEPTH = 200;
 
@@ -19,7 +25,7 @@ export function sameValue(a: unknown, b: unknown): boolean {
   return a === b || isSameFlatRecord(a, b) || canonicalText(a) === canonicalText(b);
 }
 
-/** The usual payload, which needs no text. */
+/** A fast path for the usual payload: compares two flat records without building their texts. */
 function isSameFlatRecord(a: unknown, b: unknown): boolean {
   if (!isPlainObject(a) || !isPlainObject(b) || isSecret(a) || isSecret(b)) return false;
   const keys = Object.keys(a);
@@ -33,22 +39,27 @@ function isSameFlatRecord(a: unknown, b: unknown): boolean {
   );
 }
 
-/** Getters are not run. */
+/** Reads an own field without running a getter. */
 function ownField(value: object, key: string): unknown {
   return Object.getOwnPropertyDescriptor(value, key)?.value;
 }
 
 /**
- * Ignores the order of keys and of Map and Set entries, `undefined` fields, and the sign of zero. All functions are equal.
- * A class instance is represented by its `toJSON`, else by its own `toString`, else by its fields; class names do not
- * count, since bundlers change them. Commitments on the ledger hash this text: changing it needs a new format.
- * It includes the content of secrets.
+ * Returns a value's canonical text, including the content of secrets. Commitments on the ledger
+ * hash this text, so changing it needs a new format.
+ *
+ * The text ignores the order of keys and of Map and Set entries, `undefined` fields, and the sign
+ * of zero. All functions are equal. A class instance is represented by its `toJSON`, else by its
+ * own `toString`, else by its fields. Class names do not count, since bundlers change them.
  */
 export function canonicalText(value: unknown): string {
   return textOf(value, [], undefined);
 }
 
-/** Whether the value holds a function, getter or class instance, whose state {@link sameValue} may not see. */
+/**
+ * Checks whether the value holds a function, getter or class instance, whose state
+ * {@link sameValue} may not see.
+ */
 export function hasHiddenState(value: unknown): boolean {
   const parts = new Set<unknown>([value]);
   for (const part of parts) {
@@ -113,7 +124,7 @@ function contentOf(instance: object): unknown {
       if (typeof content !== "string" || !content.startsWith("[object ")) return content;
     }
   } catch {
-    // Some instances refuse to be serialised; their fields remain.
+    // Some instances throw when serialised, so fall back to their fields.
   }
   return Object.defineProperties({}, Object.getOwnPropertyDescriptors(instance));
 }

@@ -1,4 +1,4 @@
-/** Reads the data model of `cbor.ts` from bytes that anyone may have written. */
+/** Decodes the CBOR data model of `cbor.ts` from untrusted bytes. */
 import {
   ARRAY,
   BYTES,
@@ -23,7 +23,7 @@ export type CborValue =
   | readonly CborValue[]
   | { readonly [key: string]: CborValue };
 
-/** The bytes are valid CBOR, but not canonical. */
+/** Thrown for bytes that are valid CBOR, but not canonical. */
 export class NotCanonical extends Error {}
 
 const UNDEFINED = SIMPLE | 23;
@@ -39,11 +39,13 @@ export class CborReader {
   #at = 0;
 
   /**
-   * @param isStrict whether only the canonical encoding is read. Otherwise keys come in any order and lengths in any
-   *   size, tags are ignored, `undefined` fields are absent, and floats are read as `null`
+   * Creates a reader for one encoded value.
+   * @param isStrict if true, only the canonical encoding is accepted. Otherwise keys come in any
+   * order and lengths in any size, tags are ignored, `undefined` fields are absent, and floats are
+   * read as `null`
    */
   constructor(bytes: Uint8Array, isStrict: boolean) {
-    // A Node buffer's `slice` returns a view, not a copy.
+    // Use a plain `Uint8Array`, because a Node buffer's `slice` returns a view and not a copy.
     this.#bytes =
       bytes.constructor === Uint8Array
         ? bytes
@@ -52,10 +54,9 @@ export class CborReader {
   }
 
   /**
-   * The one value in the bytes: a frozen copy that shares no memory with them.
-   *
-   * @param maxDepth deepest nesting of arrays and maps
-   * @throws NotCanonical, or any Error for bytes that are no value
+   * Decodes the single value in the bytes, as a frozen copy that shares no memory with them.
+   * @param maxDepth the deepest allowed nesting of arrays and maps
+   * @throws NotCanonical, or a plain Error for malformed bytes
    */
   read(maxDepth: number): CborValue {
     const value = this.#next(maxDepth);
@@ -63,7 +64,10 @@ export class CborReader {
     return value;
   }
 
-  /** Takes a byte or more, so that the number of items that an array announces costs nothing. */
+  /**
+   * Decodes one item. Each item consumes at least one byte, so a huge declared array length cannot
+   * exhaust memory.
+   */
   #next(depth: number): CborValue {
     const first = this.#byte();
     const major = first & SIMPLE;
@@ -71,7 +75,8 @@ export class CborReader {
     if (major === SIMPLE) return this.#simple(minor);
     const argument = this.#argument(major, minor);
     if (major === TAG && this.#isStrict) {
-      // Released devices admit a tag number beyond the safe range as an integer, and all replicas must agree.
+      // Released versions accept a tag number beyond the safe range as an integer. Keep that,
+      // because all replicas must agree.
       if (typeof argument === "bigint") return argument;
       throw new Error("a tag is not read");
     }
@@ -143,14 +148,17 @@ export class CborReader {
       last = start;
       const isAbsent = this.#bytes[this.#at] === UNDEFINED;
       const value = this.#next(depth);
-      // A key `__proto__` is an ordinary key, too.
+      // Treat `__proto__` as an ordinary key, instead of setting the prototype.
       if (key === "__proto__") Object.defineProperty(record, key, { value, enumerable: true });
       else if (!isAbsent) record[key] = value;
     }
     return Object.freeze(record);
   }
 
-  /** Whether the key that was just read from `start` sorts after the one at `before` (RFC 8949, section 4.2.1). */
+  /**
+   * Checks that the key just read from `start` sorts after the key at `before` (RFC 8949, section
+   * 4.2.1).
+   */
   #ascends(before: number, start: number): boolean {
     const bytes = this.#bytes;
     for (let at = 0; start + at < this.#at; at += 1) {
@@ -164,7 +172,10 @@ export class CborReader {
     return this.#bytes[this.#skip(1)] ?? 0;
   }
 
-  /** @returns where the skipped bytes start */
+  /**
+   * Advances by `count` bytes, and returns the offset of the first.
+   * @returns where the skipped bytes start
+   */
   #skip(count: number): number {
     const start = this.#at;
     this.#at += count;

@@ -18,45 +18,52 @@ export const MAP = 0xa0;
 export const TAG = 0xc0;
 export const SIMPLE = 0xe0;
 
-/** The simple values 20, 21 and 22. */
+/** The CBOR simple values 20, 21 and 22. */
 export const SIMPLE_VALUES: readonly (boolean | null)[] = [false, true, null];
 
-/** Wiped buffers for reuse, since allocating one costs more than encoding a small value. A getter can make writers nest. */
+/**
+ * Wiped buffers for reuse, since allocating one costs more than encoding a small value. Several may
+ * be needed, because a getter can start a nested writer.
+ */
 const spareBuffers: Uint8Array[] = [];
 
 export class CborWriter {
   #bytes = spareBuffers.pop() ?? new Uint8Array(BUFFER_BYTES);
   #length = 0;
 
-  /** A copy of the encoding. */
+  /** Returns a copy of the encoded bytes. */
   finish(): Uint8Array {
     return this.#bytes.slice(0, this.#length);
   }
 
-  /** Gives up the buffer. It is wiped, because the value may be a secret. */
+  /** Returns the buffer to the pool. It is wiped first, because the value may be a secret. */
   release(): void {
     this.#bytes.fill(0);
     if (this.#bytes.length === BUFFER_BYTES) spareBuffers.push(this.#bytes);
   }
 
-  /** @throws ProtocolError `InvalidInput` for a value outside the data model, or nested deeper than `depth` */
+  /**
+   * Appends the encoding of a value.
+   * @throws ProtocolError `InvalidInput` for a value outside the data model, or nested deeper than
+   * `depth`
+   */
   write(value: unknown, depth: number): void {
     if (typeof value === "string") return this.#text(value);
     if (typeof value === "number" || typeof value === "bigint") return this.#integer(value);
     if (typeof value === "boolean" || value === null)
-      return this.#head(SIMPLE, 20 + SIMPLE_VALUES.indexOf(value));
+      return this.#header(SIMPLE, 20 + SIMPLE_VALUES.indexOf(value));
     if (isBytes(value)) return this.#string(BYTES, value);
     if (typeof value !== "object") throw unfit(`a value of type ${typeof value}`);
     if (depth === 0) throw unfit("values nested too deep");
     if (Array.isArray(value)) {
-      this.#head(ARRAY, value.length);
+      this.#header(ARRAY, value.length);
       for (const item of value) this.write(item, depth - 1);
       return;
     }
     if (!isPlainObject(value)) throw unfit("an object that is not a plain record");
     const keys = Object.keys(value);
     keys.sort(keys.every(isAscii) ? byAsciiOrder : byWireOrder);
-    this.#head(MAP, keys.length);
+    this.#header(MAP, keys.length);
     for (const key of keys) {
       this.#text(key);
       this.write(value[key], depth - 1);
@@ -68,12 +75,12 @@ export class CborWriter {
       throw unfit("a number that is not a safe integer");
     const argument = value >= 0 ? value : -1n - BigInt(value);
     if (argument > MAX_UINT64) throw unfit("an integer of more than 64 bits");
-    this.#head(value >= 0 ? UNSIGNED : NEGATIVE, argument);
+    this.#header(value >= 0 ? UNSIGNED : NEGATIVE, argument);
   }
 
   #text(text: string): void {
     const before = this.#length;
-    this.#head(TEXT, text.length);
+    this.#header(TEXT, text.length);
     const start = this.#reserve(text.length);
     if (writeAscii(text, this.#bytes, start)) return;
     // UTF-8 has no lone surrogates: encoding one would replace it and merge distinct strings.
@@ -83,12 +90,12 @@ export class CborWriter {
   }
 
   #string(major: number, content: Uint8Array): void {
-    this.#head(major, content.length);
+    this.#header(major, content.length);
     const start = this.#reserve(content.length);
     this.#bytes.set(content, start);
   }
 
-  #head(major: number, argument: number | bigint): void {
+  #header(major: number, argument: number | bigint): void {
     const size = argumentSize(argument);
     const start = this.#reserve(1 + size);
     const bytes = this.#bytes;
@@ -98,7 +105,10 @@ export class CborWriter {
       for (let at = 0; at < size; at += 1) bytes[start + size - at] = Number(argument) >>> (8 * at);
   }
 
-  /** @returns where the reserved bytes start */
+  /**
+   * Reserves `count` bytes, growing the buffer if necessary, and returns the offset of the first.
+   * @returns where the reserved bytes start
+   */
   #reserve(count: number): number {
     const start = this.#length;
     this.#length += count;
@@ -112,13 +122,19 @@ export class CborWriter {
   }
 }
 
-/** The bytes that follow an item's first one in the shortest form of its argument. */
+/**
+ * Returns the number of bytes after an item's initial byte in the shortest encoding of its
+ * argument.
+ */
 export function argumentSize(argument: number | bigint): number {
   if (argument < 24) return 0;
   return argument < 2 ** 8 ? 1 : argument < 2 ** 16 ? 2 : argument < 2 ** 32 ? 4 : 8;
 }
 
-/** The bytewise order of encoded keys (RFC 8949, section 4.2.1). Each starts with its length. */
+/**
+ * Compares map keys by the bytewise order of their encodings, which puts shorter keys first (RFC
+ * 8949, section 4.2.1).
+ */
 export function byWireOrder(a: string, b: string): number {
   if (isAscii(a) && isAscii(b)) return byAsciiOrder(a, b);
   const left = utf8.encode(a);

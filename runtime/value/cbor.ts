@@ -17,13 +17,13 @@ import { CborWriter } from "./cbor-writer.ts";
 export type { CborValue };
 
 export interface CborLimits {
-  /** Longest encoding, in bytes. */
+  /** The maximum length of the encoding, in bytes. */
   readonly maxBytes: number;
-  /** Deepest nesting of arrays and maps; a bare integer has depth 0. */
+  /** The maximum nesting of arrays and maps. A bare integer has depth 0. */
   readonly maxDepth: number;
 }
 
-/** Why bytes were refused. */
+/** The reason why bytes could not be decoded. */
 export type CborFault = "TooLarge" | "Malformed" | "NotCanonical";
 
 export type CborReading =
@@ -50,8 +50,7 @@ export function encode(value: unknown): Uint8Array {
 }
 
 /**
- * The value that canonical bytes stand for: a frozen copy that shares no memory with them.
- *
+ * Decodes canonical CBOR into a frozen value that shares no memory with the bytes.
  * @throws ProtocolError `NotAdmitted` for bytes that are too long, malformed or not canonical
  */
 export function decode(bytes: Uint8Array, limits: CborLimits): CborValue {
@@ -64,7 +63,7 @@ export function decode(bytes: Uint8Array, limits: CborLimits): CborValue {
   });
 }
 
-/** As {@link decode}, for callers to whom refused bytes are an ordinary outcome. */
+/** Like {@link decode}, but returns the fault instead of throwing. */
 export function readCbor(bytes: Uint8Array, limits: CborLimits): CborReading {
   if (bytes.length > limits.maxBytes) {
     const detail = `${bytes.length} bytes, at most ${limits.maxBytes} are read`;

@@ -1,4 +1,7 @@
-/** Standard Schema does not expose defaults, so they are found by parsing variants of the input. */
+/**
+ * Copies a schema's defaults into its input before it is sent. Standard Schema does not expose
+ * defaults, so they are found by parsing variants of the input.
+ */
 import type { PayloadSchema } from "../../dsl/model/event.ts";
 import { getOrMake } from "../get-or-make.ts";
 import type { Task } from "../task.ts";
@@ -14,10 +17,9 @@ interface Pair {
 }
 
 /**
- * Adds to `input` the defaults that the schema chose for `output`, since another device might choose others (a random id, the
- * time).
- *
- * @param canSend whether a default has an encoding
+ * Adds to `input` the defaults that the schema chose for `output`, since another device might
+ * choose others (a random id, the time).
+ * @param canSend checks whether a default value can be encoded
  */
 export function* addDefaults(
   schema: PayloadSchema<unknown>,

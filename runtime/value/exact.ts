@@ -1,9 +1,11 @@
 /**
- * Describes a value as completely as JavaScript allows, for comparison with another device's. Unlike `canonicalText`, it
- * sees the order of Maps and Sets, the sign of zero and all own properties, and it says if something stays hidden.
- * Of an instance's getters it runs only those that return a private field: another could change the value, or read a clock.
+ * Describes a value as completely as JavaScript allows, for comparison with another device's value.
+ * Unlike `canonicalText`, the description covers the order of Maps and Sets, the sign of zero and
+ * all own properties, and reports hidden state. It runs only those getters of an instance that
+ * return a private field, because other getters could change the value or read a clock.
  *
- * Records on the ledger hash these texts. They must not depend on class names or source code, which bundlers change.
+ * Records on the ledger hash these texts, so they must not depend on class names or source code,
+ * which bundlers change.
  */
 import {
   hasTag,
@@ -24,11 +26,14 @@ import { isSecret } from "./secret.ts";
 
 export interface Description {
   readonly text: string;
-  /** The state behind `toJSON` methods, which may hold a device's settings or caches. */
+  /**
+   * A description of the state behind `toJSON` methods. It is separate from `text`, because it may
+   * hold a device's settings or caches.
+   */
   readonly detail: string;
-  /** `canonicalText` sees all of the value, and nothing can change it. */
+  /** True if `canonicalText` covers the whole value, and nothing can mutate it. */
   readonly isPlain: boolean;
-  /** The value holds no function, private field or other state that the texts omit. */
+  /** True if the value holds no function, private field or other state that the texts omit. */
   readonly isComplete: boolean;
 }
 
@@ -43,25 +48,34 @@ type Notes = { -readonly [Key in Exclude<keyof Description, "text">]: Descriptio
  */
 type Moment = "recall" | "before" | "after";
 
-/** An instance may be a handle that reaches most of the heap. */
+/**
+ * The maximum number of instances to describe, because one may be a handle that reaches most of the
+ * heap.
+ */
 const MAX_INSTANCES = 10_000;
 const MAX_DEPTH = 200;
 
-/** Where an error was thrown, as engines record it. */
+/** The properties in which JavaScript engines record where an error was thrown. */
 const TRACE = /^(?:stack|fileName|sourceURL|(?:line|column)(?:Number)?)$/;
 
 interface Seen {
   readonly first: Description;
   readonly latest: string;
-  /** The role itself has changed it. */
+  /** True if the role's own code has mutated the instance. */
   readonly isTouched: boolean;
 }
 
-/** Describes one role's values. Instances cannot be copied or frozen, so it remembers how each was first seen. */
+/**
+ * Describes the values of one role. Class instances cannot be copied or frozen, so it remembers
+ * each instance's first description.
+ */
 export class Describer {
-  /** Whether it has met an instance yet. */
+  /** True once a class instance has been described. */
   hasInstances = false;
-  /** A shared computation returned an instance that this role had changed, so its own changes may have gone unseen. */
+  /**
+   * True if a shared computation returned an instance that this role had mutated, so that the
+   * computation's own changes may have been missed.
+   */
   hasTouched = false;
   readonly #instances = new WeakMap<object, Seen>();
   readonly #ancestors: object[] = [];
@@ -168,7 +182,10 @@ function hidden(notes: Notes): string {
   return "?";
 }
 
-/** The whole state of a built-in object whose properties differ between platforms. */
+/**
+ * Returns the whole state of a built-in object whose properties differ between platforms, or
+ * `undefined` for other objects.
+ */
 function builtInContent(instance: object): unknown {
   if (isArrayBuffer(instance)) return new Uint8Array(instance);
   if (isRegExp(instance)) return [String(instance), instance.lastIndex];
@@ -186,23 +203,32 @@ function builtInContent(instance: object): unknown {
   return [Reflect.get(instance, Symbol.toStringTag), bytes];
 }
 
-/** An engine's own `line` is not enumerable, unlike one that a parser sets. */
+/**
+ * Checks whether a key is part of an error's stack trace. An engine's own `line` is not enumerable,
+ * unlike one that a parser sets.
+ */
 function isTrace(instance: object, key: string | symbol): boolean {
   if (!isError(instance) || !TRACE.test(String(key))) return false;
   return key === "stack" || !Object.prototype.propertyIsEnumerable.call(instance, key);
 }
 
-/** Native state, WeakMaps, and the helpers that compilers emit for private fields. */
+/**
+ * Matches class source that has hidden state: native code, WeakMaps, and the helpers that compilers
+ * emit for private fields.
+ */
 const OPAQUE = /\[native code\]|[pP]rivate(?:Add|Get|Field)|\.[gs]et\(this[,)]/;
 
 /**
- * A getter that only returns a private field, whose name is captured. The other forms are what compilers make of it, so
- * that devices with different builds read the same fields.
+ * Matches a getter that only returns a private field, and captures the field's name. It also
+ * matches the compiled forms, so that devices with different builds read the same fields.
  */
 const ACCESSOR =
   /\{\s*return\s+(?:this\.#([\w$]+)|[\w$.]+\.get\(this\)|(?:\(0,\s*[\w$.]+\)|[\w$.]+)\(this,\s*[\w$]+(?:,\s*["']f["'])?\));?\s*\}$/;
 
-/** The getters of an instance's classes that return a private field, and whether their source shows other private state. */
+/**
+ * Inspects the source of an instance's classes for getters that return a private field, and for any
+ * other private state.
+ */
 function classOf(instance: object): { getters: readonly string[]; hasHiddenState: boolean } {
   const getters: string[] = [];
   const shown: (string | undefined)[] = [];
@@ -226,7 +252,10 @@ function classOf(instance: object): { getters: readonly string[]; hasHiddenState
   };
 }
 
-/** Leaves out `Object`'s own `toString`, whose text is a class name. */
+/**
+ * Calls a method of the instance, unless it is inherited from `Object`, whose `toString` gives only
+ * a class name.
+ */
 function invoke(instance: object, name: string): unknown {
   const method: unknown = Reflect.get(instance, name);
   const isOwn = typeof method === "function" && method !== Reflect.get(rootOf(instance), name);
@@ -240,7 +269,7 @@ function rootOf(value: object): object {
     : rootOf(Reflect.getPrototypeOf(value) ?? Object.prototype);
 }
 
-/** Runs a user's getter or method, which may throw or reject. */
+/** Runs a user's getter or method, and swallows an exception or rejection. */
 function attempt(read: () => unknown): unknown {
   try {
     const value = read();

@@ -7,7 +7,10 @@ import { MAX_DEPTH, isPlainObject } from "./plain.ts";
 /** For each plain object of an input, the keys that were read, in order and with repetitions. */
 export type FieldReads = ReadonlyMap<object, readonly string[]>;
 
-/** `undefined` if the validator refuses objects with getters. */
+/**
+ * Parses `input` through getters that record each read. Returns `undefined` if the validator
+ * rejects objects with getters.
+ */
 export function* fieldReads(
   schema: PayloadSchema<unknown>,
   input: unknown,

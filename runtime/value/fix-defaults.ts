@@ -1,8 +1,9 @@
 /**
- * Writes a schema's defaults into its input, wherever a transform moves them later. A receiver then runs no default of
- * its own, which could give another time or id.
+ * Writes a schema's defaults into its input, even if a transform later moves them. A receiver then
+ * evaluates no default of its own, which could give another time or id.
  *
- * Receivers validate all that they read, so a default that stands for an output needs an input that parses to it.
+ * Receivers validate everything, so a default that replaces an output must be sent as an input that
+ * parses to that output.
  */
 import { isSet } from "../../dsl/support/built-ins.ts";
 import { settled } from "../task.ts";
@@ -16,12 +17,16 @@ import type { Schema, SchemaNode } from "./schema-node.ts";
 
 type CanSend = (value: unknown) => boolean;
 
-/** A copy of `input` with its defaults, or `input` itself if none is missing or can be sent. */
+/**
+ * Returns a copy of `input` with its defaults filled in, or `input` itself if no sendable default
+ * is missing.
+ */
 export function* fixDefaults(schema: Schema, input: unknown, canSend: CanSend): Task<unknown> {
   try {
     return yield* fixed(schema, input, canSend, 0);
   } catch {
-    // A default or a lazy schema may need arguments that only its library has.
+    // Leave the input unchanged: a default or a lazy schema may need arguments that only its
+    // library has.
     return input;
   }
 }
@@ -89,12 +94,12 @@ function* parts(
   return value;
 }
 
-/** Valibot's `nullable` and `nullish` also replace `null`. */
+/** Detects Valibot's `nullable` and `nullish`, whose defaults also replace `null`. */
 function isNullable(schema: Schema): boolean {
   return "type" in schema && String(schema.type).startsWith("null");
 }
 
-/** The first candidate that parses to `output`. */
+/** Returns the first candidate input that parses to `output`. */
 function* inputFor(
   schema: Schema,
   output: unknown,
@@ -111,7 +116,10 @@ function* inputFor(
   return undefined;
 }
 
-/** The inputs from which the usual transforms make this output. The last two are a Date's seconds and its day. */
+/**
+ * Guesses the inputs from which common transforms would produce this output. The last two are a
+ * Date's seconds and its day.
+ */
 function formsOf(output: unknown): readonly unknown[] {
   const items = isSet(output) ? [...output] : output;
   const json = JSON.stringify(items ?? null, (_, part: unknown) =>

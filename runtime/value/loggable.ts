@@ -3,7 +3,10 @@ import { isPlainObject } from "./plain.ts";
 
 export const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
-/** A session's `origin` and an invitation's `earlier` hold the params too, and a run's `~progress` its values. */
+/**
+ * The fields to redact from logs. A session's `origin` and an invitation's `earlier` contain the
+ * params, and a run's `~progress` contains its values.
+ */
 const PRIVATE: readonly string[] = [
   "user",
   "users",
@@ -19,8 +22,8 @@ const PRIVATE: readonly string[] = [
 ];
 
 /**
- * A copy that prints without these fields, of its own or of its `session`. Its JSON and its copies are whole, because
- * applications store them.
+ * Returns a copy that hides the named fields, also in its `session`, when Node prints it. Its JSON
+ * and its copies stay complete, because applications store them.
  */
 export function loggable<Value extends object>(
   value: Value,
@@ -29,7 +32,7 @@ export function loggable<Value extends object>(
   return redacted({ ...value }, names);
 }
 
-/** As `loggable`, without a copy: for an object with getters. */
+/** Like `loggable`, but modifies the object in place, so that its getters survive. */
 export function redacted<Value extends object>(
   value: Value,
   names: readonly string[] = PRIVATE,
@@ -37,7 +40,10 @@ export function redacted<Value extends object>(
   return Object.defineProperty(value, INSPECT, { value: () => masked(value, names) });
 }
 
-/** For a callback that may be a logger, which can serialise or merge the fields. The private ones can only be read by name. */
+/**
+ * Like `loggable`, but also makes the private fields non-enumerable, because a logger may serialise
+ * or merge the object.
+ */
 export function forLoggers<Value extends object>(value: Value): Value {
   const copy = loggable(value);
   for (const name of PRIVATE)

@@ -1,6 +1,7 @@
 /**
- * The version of a CBOR message that could not be read. Format 1 readers refuse unknown fields, so a message has no
- * `version` field until its layout changes. A later layout is a map that has one.
+ * Detects that an unreadable CBOR message comes from a newer version. Format 1 readers reject
+ * unknown fields, so a message has no `version` field until its layout changes. Every later layout
+ * is a map with that field.
  */
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import { readCbor } from "./cbor.ts";
@@ -9,9 +10,9 @@ import { newerFormat, versionOf } from "../format.ts";
 const LIMITS = { maxBytes: 4 * 1024 * 1024, maxDepth: 32 };
 
 /**
- * The error for a message that declares a later version; `undefined` if it is merely malformed.
- *
- * @param newest the newest version of this kind of message
+ * Returns the error for a message that declares a later version, or `undefined` if the message is
+ * merely malformed.
+ * @param newest the newest version of this kind of message that this release reads
  */
 export function newerMessage(
   subject: string,
@@ -33,7 +34,10 @@ export function refuseNewerMessage(
   if (error !== undefined) throw error;
 }
 
-/** Returns a function for unreadable messages, which reports the first one of a later version: many more will follow. */
+/**
+ * Returns a handler for unreadable messages. It reports only the first message of a later version,
+ * because many more will follow.
+ */
 export function newerReporter(
   subject: string,
   report: (error: ProtocolError) => void,

@@ -32,11 +32,17 @@ export type Outgoing = { readonly wire: CborValue } | Unparsed;
 
 export interface Sending extends CborLimits, Pick<WireOptions, "format1"> {
   readonly schema: PayloadSchema<unknown> | undefined;
-  /** Every device computes the value and must reach the same bytes, also a device of an earlier release. */
+  /**
+   * Set if every device computes the value, and must produce the same bytes even if it runs an
+   * earlier release.
+   */
   readonly isShared?: boolean;
-  /** Only its receiver can read the value, so it may hold secrets. */
+  /** Set if the value is encrypted to its receiver, and so may hold secrets. */
   readonly isSealed?: boolean;
-  /** The schema's output, if the value holds secrets. An error names only the fields that this shows. */
+  /**
+   * The schema's output, set if the value holds secrets. An error names only the fields that are
+   * visible outside the secrets.
+   */
   readonly boxed?: unknown;
 }
 
@@ -45,25 +51,32 @@ const unstable: Unparsed = {
   todo: "Move clocks and randomness into the action, or into a default that comes before the transform, such as Zod's prefault",
 };
 
-/** {@link outgoingTask} for params, which determine the session id that `start` returns synchronously. */
+/**
+ * The synchronous form of {@link outgoingTask}, for params: they determine the session id, which
+ * `start` returns synchronously.
+ */
 export function outgoing(value: unknown, sending: Sending): Outgoing {
   const step = outgoingTask(value, sending).next();
   return step.done === true ? step.value : NOT_SYNCHRONOUS;
 }
 
-/** The schema's output if parsing that again gives the same value, otherwise its input. */
+/**
+ * Validates a value and returns its wire form. That is the schema's output if parsing it again
+ * gives the same value, and otherwise the schema's input.
+ */
 export function* outgoingTask(given: unknown, sending: Sending): Task<Outgoing> {
   const { schema, isSealed } = sending;
   const before = boxes.count;
   const started = parse(schema, mutableCopy(given));
-  // A transform may have consumed the box, and the wire form is then the input.
+  // Detect a secret even if a transform has unwrapped it, because the input would then be sent.
   const hasBoxed = boxes.count > before;
   const parsed = yield* settled(awaited(started));
   if ("issue" in parsed) return parsed;
   const secrets = secretsIn(parsed.value);
   for (const [box, path] of secrets) {
     if (isSealed !== true) return exposed(path);
-    // `secret` makes a new box, so this one has passed through a schema that takes anything.
+    // `secret` always makes a new box, so a box from the input has passed through a schema that
+    // accepts anything.
     if (secretsIn(given).has(box))
       return { issue: `${fieldName(path)} is a secret`, todo: "Wrap its schema in secret(…)" };
   }
@@ -74,7 +87,10 @@ export function* outgoingTask(given: unknown, sending: Sending): Task<Outgoing> 
   return yield* wireFor(revealed(given), revealed(boxed), boxed, { ...sending, boxed });
 }
 
-/** The keys inside a secret are secret too, so the name stops at its box. */
+/**
+ * Names a field for an error. The keys inside a secret are secret too, so the name stops at the
+ * secret.
+ */
 function nameOf(path: Path, sending: Sending): string {
   let part = sending.boxed;
   const end = path.findIndex((key) => (part = partOf(part, String(key))) === undefined);
@@ -90,7 +106,11 @@ export function exposed(path: Path): Unparsed {
   };
 }
 
-/** @param plain the schema's output `parsed`, with its secrets revealed */
+/**
+ * Finds a wire form that receivers parse to `parsed`, with defaults filled in and stripped fields
+ * removed.
+ * @param plain the schema's output `parsed`, with its secrets revealed
+ */
 function* wireFor(
   value: unknown,
   plain: unknown,
@@ -107,9 +127,10 @@ function* wireFor(
   const isFixed = function* (input: unknown): Task<boolean> {
     return input === (yield* fix(input));
   };
-  // A clock default gives the same value twice within a millisecond, so parsing again has not ruled one out.
+  // Also check for defaults: one that reads the clock gives the same value twice within a
+  // millisecond, so reparsing cannot reveal it.
   if ("wire" in asOutput && (isCopyOf(plain, value) || (yield* isFixed(plain)))) return asOutput;
-  // A transform may depend on the order of keys.
+  // Sort the keys as receivers will see them, because a transform may depend on their order.
   const full = mutableCopy(yield* fix(value), byWireOrder);
   const ordered = yield* parseTask(schema, mutableCopy(full));
   if ("issue" in ordered) return ordered;
@@ -128,12 +149,13 @@ function* wireFor(
       todo: "Omit that field, give it a specific type in the schema, or create the instance in an action",
     };
   };
-  // A field that looks stripped may only equal its default of that moment. It stays if a new default changes the output.
+  // A field that looks stripped may merely equal its current default. If the output then proves
+  // unstable, try again and keep such fields.
   const result = hasHiddenState(output) ? unstable : yield* stripped(() => settled(true));
   return result === unstable ? yield* stripped(isFixed) : result;
 }
 
-/** The wire form of `value`, if receivers read it as `output`. */
+/** Returns the wire form of `value` if receivers would parse it to `output`, or else the issue. */
 function* candidate(value: unknown, output: unknown, sending: Sending): Task<Outgoing> {
   let refusal = unstable;
   for (const keepUndefined of [false, true]) {

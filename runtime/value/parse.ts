@@ -8,7 +8,7 @@ import { FLATTEN, TOO_DEEP, fieldName, isTooDeep, mutableCopy } from "./plain.ts
 
 export type Parsed = { readonly value: unknown } | Unparsed;
 
-/** {@link parse}, or a function that stands in for it. */
+/** The type of {@link parse}, for functions that replace it. */
 export type Parser = typeof parse;
 
 export interface Unparsed {
@@ -17,7 +17,10 @@ export interface Unparsed {
   readonly cause?: unknown;
   /** The result of an asynchronous validator, for callers that can wait. It never rejects. */
   readonly pending?: Promise<Parsed>;
-  /** The validator may have consulted a service, so its refusal proves nothing about the author. */
+  /**
+   * Set if the validator was asynchronous. It may have consulted a service, so its rejection proves
+   * nothing about the author.
+   */
   readonly wasAsync?: true;
 }
 
@@ -29,10 +32,10 @@ export const NOT_SYNCHRONOUS: Unparsed = {
 const MAX_EXPECTED = 100;
 
 /**
- * The schema's output, or its first issue; never throws. The issue names the field but not the validator's message, which
- * may quote a sealed value: an error's text goes on the ledger with the abort.
- *
- * @param schema without one, every value passes
+ * Returns the schema's output or its first issue, and never throws. The issue names the field but
+ * omits the validator's message, which may quote a sealed value: an error's text goes on the ledger
+ * with the abort.
+ * @param schema if `undefined`, every value passes
  */
 export function parse(schema: PayloadSchema<unknown> | undefined, value: unknown): Parsed {
   if (schema === undefined) return { value };
@@ -54,7 +57,10 @@ export function parse(schema: PayloadSchema<unknown> | undefined, value: unknown
   }
 }
 
-/** For a value that the schema has accepted before. If it now refuses, its output without the refinements, where it can give that. */
+/**
+ * Parses a value that the schema has accepted before. If a refinement rejects it this time, parses
+ * it again without refinements, where the library allows that.
+ */
 export function parseAccepted(schema: PayloadSchema<unknown> | undefined, value: unknown): Parsed {
   const parsed = parse(schema, mutableCopy(value));
   if (schema === undefined || "value" in parsed) return parsed;
@@ -63,7 +69,10 @@ export function parseAccepted(schema: PayloadSchema<unknown> | undefined, value:
   return pending === undefined ? retry() : { ...parsed, pending };
 }
 
-/** Zod 4 can skip its checks, and Valibot marks an output that has only failed those as `typed`. */
+/**
+ * Returns the schema without its refinements. Zod 4 can skip them, and Valibot marks an output that
+ * failed only refinements as `typed`.
+ */
 function withoutChecks({ _zod: zod, "~standard": standard }: MaybeZod): MaybeZod {
   if (zod?.version?.major === 4) {
     const run: typeof zod.run = (input) => zod.run(input, { async: true, skipChecks: true });
@@ -76,12 +85,15 @@ function withoutChecks({ _zod: zod, "~standard": standard }: MaybeZod): MaybeZod
   };
 }
 
-/** The final result, also of an asynchronous validator. */
+/** Returns the final result of a parse, as a promise if the validator is asynchronous. */
 export function awaited(parsed: Parsed): Awaitable<Parsed> {
   return "issue" in parsed ? (parsed.pending ?? parsed) : parsed;
 }
 
-/** Whether the value is known to be invalid, without waiting. */
+/**
+ * Checks whether the value is already known to be invalid, without waiting for an asynchronous
+ * validator.
+ */
 export function isRefused(parsed: Parsed): boolean {
   return "issue" in parsed && parsed.pending === undefined;
 }
@@ -109,8 +121,9 @@ interface MaybeZod extends PayloadSchema<unknown> {
 }
 
 /**
- * Zod's `validate` first tries a synchronous run, and drops the promise of an async check. If that promise rejects, the
- * process ends. So this makes only Zod's second run, which is still synchronous unless a check returns a promise.
+ * Runs a validator. Zod's own `validate` first tries a synchronous run and drops the promise of an
+ * async check, whose rejection would end the process. So for Zod 4 this makes only the async run,
+ * which stays synchronous unless a check returns a promise.
  */
 export function validate(schema: MaybeZod, value: unknown): Awaitable<SchemaResult<unknown>> {
   const { _zod: zod, "~standard": standard } = schema;
@@ -129,18 +142,24 @@ function parsedOf(result: SchemaResult<unknown>): Parsed {
   return { issue: `its schema refuses ${fieldName(path)}${expectedBy(issue)}` };
 }
 
-/** An asynchronous validator may add fields in the order in which their checks finish. */
+/**
+ * Sorts the output's keys, because an asynchronous validator may add fields in the order in which
+ * their checks finish.
+ */
 function inKeyOrder(parsed: Parsed): Parsed {
   return "value" in parsed ? { value: mutableCopy(parsed.value, byWireOrder) } : parsed;
 }
 
 function thrown(cause: unknown, value: unknown): Parsed {
-  // A recursive schema overflows the stack on such a value.
+  // A recursive schema overflows the stack on a circular or very deep value.
   if (isTooDeep(value)) return { issue: `it is ${TOO_DEEP}`, todo: FLATTEN, cause };
   return { issue: "its schema threw an exception", todo: "See this error's cause", cause };
 }
 
-/** What the schema expects, if the validator reports that apart from the value. */
+/**
+ * Describes the expected type for an error message, if the validator reports it without quoting the
+ * value.
+ */
 export function expectedBy(
   issue: (SchemaIssue & Partial<Record<"expected" | "errors" | "code", unknown>>) | undefined,
 ): string {

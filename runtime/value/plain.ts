@@ -5,10 +5,13 @@ import { isSecret } from "./secret.ts";
 /** The keys and indices that lead to a part of a value. */
 export type Path = readonly PropertyKey[];
 
-/** Deeper values cannot be sent. */
+/** The maximum nesting depth of a value that is sent. */
 export const MAX_DEPTH = 32;
 
-/** A copy shares the parts below this depth with its source, so that no input overflows the stack. They cannot be sent or stored. */
+/**
+ * The depth at which copying stops, so that no input overflows the stack. Deeper parts are shared
+ * with the source, and cannot be sent or stored.
+ */
 export const MAX_COPIED_DEPTH = 256;
 
 /** The `kind` of an {@link Unencodable} that has too many levels, and the advice for it. */
@@ -23,7 +26,10 @@ export function fieldName(path: Path): string {
   return name === "" ? "it" : `the field '${name}'`;
 }
 
-/** A part of a value has no encoding. The message names the field and never quotes its content. */
+/**
+ * The error for a part of a value that cannot be encoded. Its message names the field and never
+ * quotes the content.
+ */
 export class Unencodable extends Error {
   declare readonly path: Path;
   declare readonly kind: string;
@@ -55,7 +61,10 @@ export function isContainer(value: unknown): value is object {
   return Array.isArray(value) || isPlainObject(value);
 }
 
-/** Whether arrays and plain objects are nested beyond {@link MAX_COPIED_DEPTH}, as circular ones are. Getters are not run. */
+/**
+ * Checks whether arrays and plain objects are nested beyond {@link MAX_COPIED_DEPTH}, as circular
+ * ones are. Getters are not run.
+ */
 export function isTooDeep(value: unknown): boolean {
   let level = [value].filter(isContainer);
   for (let depth = 0; depth < MAX_COPIED_DEPTH && level.length > 0; depth += 1) {
@@ -70,7 +79,7 @@ export function partOf(value: unknown, key: string): unknown {
   return isContainer(value) && Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;
 }
 
-/** Whether `value` is `source`, apart from fields that it omits. */
+/** Checks whether `value` equals `source`, apart from fields that it omits. */
 export function isCopyOf(value: unknown, source: unknown): boolean {
   if (Object.is(value, source)) return true;
   if (isSecret(value)) return isCopyOf(value.reveal(), source);
@@ -91,7 +100,9 @@ export function isCopyOf(value: unknown, source: unknown): boolean {
   );
 }
 
-/** Declared here, so that users need no types for Node. */
+/**
+ * The parts of Node's `Buffer` class that are used, declared here so that users need no Node types.
+ */
 interface BufferClass {
   isBuffer(value: unknown): boolean;
   from(bytes: ArrayBuffer): Uint8Array;
@@ -101,13 +112,16 @@ interface BufferClass {
 /** Node's subclass of `Uint8Array`; browsers have none. */
 export const nodeBuffer: BufferClass | undefined = "Buffer" in globalThis ? Buffer : undefined;
 
-/** A `Buffer` stays one, since its `toString` differs. The copy is never part of Node's shared pool. */
+/**
+ * Copies bytes, never into Node's shared buffer pool. A `Buffer` stays a `Buffer`, since its
+ * `toString` differs.
+ */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
   const copy = new Uint8Array(bytes);
   return nodeBuffer?.isBuffer(bytes) === true ? nodeBuffer.from(copy.buffer) : copy;
 }
 
-/** Treats `__proto__` as an ordinary key. */
+/** Assigns a field, treating `__proto__` as an ordinary key. */
 export function setField<Value>(target: Record<string, Value>, key: string, value: Value): void {
   if (key !== "__proto__") target[key] = value;
   else Object.defineProperty(target, key, { ...ordinary, value });
@@ -116,10 +130,10 @@ export function setField<Value>(target: Record<string, Value>, key: string, valu
 const ordinary: PropertyDescriptor = { enumerable: true, writable: true, configurable: true };
 
 /**
- * Copies arrays and plain objects, without freezing them: some validators write to their input.
- *
+ * Deep-copies arrays and plain objects without freezing them, because some validators write to
+ * their input.
  * @param order sorts the keys
- * @param reveals whether each secret is replaced with its content
+ * @param reveals if true, each secret is replaced with its content
  */
 export function mutableCopy(
   value: unknown,

@@ -8,9 +8,9 @@ import { isContainer } from "./plain.ts";
 export type Schema = PayloadSchema<unknown>;
 
 export interface SchemaNode {
-  /** Gives the input that stands in for a missing one. */
+  /** Returns the default input that the schema uses for a missing value. */
   readonly defaultInput: (() => unknown) | undefined;
-  /** If the schema replaces some results with an output of its own (Zod 4's `default`, `catch`), the schema without that. */
+  /** The same schema without its fallback output, if it has one (Zod 4's `default`, or `catch`). */
   readonly withoutDefault: Schema | undefined;
   /** The schemas that parse the same input: a wrapped one, or the sides of an intersection. */
   readonly inner: readonly Schema[];
@@ -18,7 +18,7 @@ export interface SchemaNode {
   readonly options: readonly Schema[];
   /** The declared fields of an object, or items of a tuple. */
   readonly fields: ReadonlyMap<string, Schema>;
-  /** The schema of all other fields or items. */
+  /** The schema of all undeclared fields or items. */
   readonly rest: Schema | undefined;
   /** The schema of a record's keys. */
   readonly key: Schema | undefined;
@@ -28,7 +28,7 @@ export interface SchemaNode {
 
 const nodes = new WeakMap<Schema, SchemaNode>();
 
-/** A schema of another library has no parts. */
+/** Returns a schema's structure. A schema of any other library appears to have no parts. */
 export function nodeOf(schema: Schema): SchemaNode {
   return getOrMake(nodes, schema, () => read(schema));
 }
@@ -36,7 +36,7 @@ export function nodeOf(schema: Schema): SchemaNode {
 function read(schema: Schema): SchemaNode {
   const zod4 = fieldOf(fieldOf(schema, "_zod"), "def");
   const pipe: unknown = fieldOf(schema, "pipe");
-  // A Valibot pipe has the fields of its first item, which is read in its place.
+  // A Valibot pipe copies the fields of its first item, so treat it as a wrapper of that item.
   const items: readonly unknown[] = Array.isArray(pipe) ? pipe : [];
   const [first] = items;
   const own = first === undefined ? schema : { schema: first };
@@ -83,7 +83,10 @@ function read(schema: Schema): SchemaNode {
   };
 }
 
-/** Valibot keeps no reference to the inner schema, but reads the fallback from `this`. */
+/**
+ * Returns a Valibot schema that fails instead of using its fallback. Valibot keeps no reference to
+ * the inner schema, but reads the fallback from `this`.
+ */
 function withoutFallback(schema: Schema): Schema {
   const fallback = {};
   const run = fieldOf(schema, "~run");

@@ -8,7 +8,7 @@ import { REDACTED } from "./secret.ts";
 /** The path of each secret field. An empty path is the whole value, and `*` matches any key. */
 export type SecretFields = readonly (readonly string[])[];
 
-/** A lazy schema can make new parts without end. */
+/** Limits the search, because a lazy schema can produce new parts for ever. */
 const MAX_PARTS = 1000;
 
 const known = new WeakMap<Schema, SecretFields>();
@@ -17,7 +17,10 @@ export function secretFields(schema: Schema | undefined): SecretFields {
   return schema === undefined ? [] : getOrMake(known, schema, () => search(schema));
 }
 
-/** If the schema has a secret, its recursive fields count as secret too. */
+/**
+ * Finds the paths of a schema's secret fields. If there are any, recursive and unexplored fields
+ * count as secret too.
+ */
 function search(root: Schema): SecretFields {
   const found = Array<string[]>();
   const unread = Array<string[]>();
@@ -41,7 +44,10 @@ function search(root: Schema): SecretFields {
   return found.length === 0 ? [] : [...found, ...unread];
 }
 
-/** A copy with `[secret]` for each of these fields. An instance of a class that holds one is masked whole. */
+/**
+ * Returns a copy with `[secret]` in place of each listed field. A class instance that holds such a
+ * field is masked whole.
+ */
 export function withoutSecrets(value: unknown, fields: SecretFields): unknown {
   if (fields.length === 0 || value === undefined || value === null) return value;
   if (fields.some((path) => path.length === 0)) return REDACTED;

@@ -1,4 +1,7 @@
-/** The schema of a secret, in the forms that Standard Schema, Valibot and Zod run. */
+/**
+ * Implements the `secret` schema, so that it works on its own and nested in a Valibot or Zod 4
+ * schema.
+ */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { PayloadSchema, SchemaResult } from "../../dsl/model/event.ts";
@@ -6,7 +9,7 @@ import { andThen, isPromise } from "../task.ts";
 import { expectedBy, validate } from "./parse.ts";
 import { conceal, isSecret } from "./secret.ts";
 
-/** What Valibot and Zod 4 pass to a nested schema, and take back. */
+/** The object that Valibot and Zod 4 pass to a nested schema, and expect back. */
 interface Dataset {
   readonly value: unknown;
   readonly issues?: readonly unknown[];
@@ -19,7 +22,7 @@ export function secretSchema(schema: PayloadSchema<unknown>): PayloadSchema<unkn
     type: "secret",
     expects: "secret",
     async: false,
-    // Defaults are looked for in this field: see `schema-node.ts`.
+    // `schema-node.ts` looks for the inner schema's defaults in this field.
     schema,
     "~run": ({ value }: Dataset) => inValibot(check(value)),
     _zod: {
@@ -42,7 +45,10 @@ function boxed(schema: PayloadSchema<unknown>, given: unknown): Awaitable<Schema
   }
 }
 
-/** A validator's messages and paths may quote the value. */
+/**
+ * Boxes a valid value, or replaces the validator's issues, whose messages and paths may quote the
+ * secret.
+ */
 function redacted(result: SchemaResult<unknown>): SchemaResult<unknown> {
   if (!result.issues) return { value: conceal(result.value) };
   return { issues: [{ message: `invalid secret${expectedBy(result.issues[0])}` }] };

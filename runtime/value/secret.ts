@@ -3,16 +3,19 @@ import { isMap, isSet } from "../../dsl/support/built-ins.ts";
 import type { Secret } from "../../dsl/model/secret.ts";
 import { acrossCopies } from "../../dsl/support/across-copies.ts";
 
-/** Registered, so that another copy of this package recognises the box. Decoded data has no symbol keys. */
+/**
+ * Marks a secret's box. The symbol is registered so that another copy of this package recognises
+ * it. Decoded data has no symbol keys, and so cannot forge it.
+ */
 const MARK = Symbol.for("aura-choreography.secret");
 
 export const REDACTED = "[secret]";
 
-/** Not a private field, which browsers' consoles show. */
+/** The content of each box. A private field would be visible in browsers' consoles. */
 const contents = new WeakMap<object, unknown>();
 
 class Box {
-  /** On the prototype, so that a spread copy is no box. */
+  /** The mark is on the prototype, so that a spread copy does not count as a box. */
   get [MARK](): boolean {
     return true;
   }
@@ -34,7 +37,7 @@ class Box {
   }
 }
 
-/** How many boxes have been made. */
+/** Counts the boxes created, so that a caller can detect that a schema made a secret. */
 export const boxes: { count: number } = /* @__PURE__ */ acrossCopies("boxes.1", { count: 0 });
 
 export function conceal<T>(value: T): Secret<T>;
@@ -49,7 +52,10 @@ export function isSecret(value: unknown): value is Secret<unknown> {
   return typeof value === "object" && value !== null && MARK in value;
 }
 
-/** Objects to search in one value: an instance may be a handle that reaches most of the heap. */
+/**
+ * The maximum number of objects to search in one value, because an instance may be a handle that
+ * reaches most of the heap.
+ */
 const MAX_VISITS = 100_000;
 
 /** A path as a linked list: an array for each part would take quadratic memory in a deep value. */
@@ -58,7 +64,7 @@ interface Place {
   readonly above: Place | undefined;
 }
 
-/** Each box in the value, with its path. Getters are not run. */
+/** Finds each secret's box in the value, with its path. Getters are not run. */
 export function secretsIn(value: unknown): ReadonlyMap<unknown, readonly string[]> {
   const found = new Map<unknown, readonly string[]>();
   const parts = new Map<unknown, Place | undefined>([[value, undefined]]);

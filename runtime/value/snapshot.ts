@@ -13,7 +13,10 @@ type Tree = null | boolean | string | readonly [string, ...Tree[]];
 
 const MAX_DEPTH = 200;
 
-/** @param withCollections whether Maps and Sets count as plain data */
+/**
+ * Serialises a value exactly, or returns an `Unencodable` if it is not plain data.
+ * @param withCollections if true, Maps and Sets count as plain data
+ */
 export function snapshotOf(value: unknown, withCollections = true): string | Unencodable {
   const path: PropertyKey[] = [];
   const at = (part: unknown, key: PropertyKey): Tree => {
@@ -31,7 +34,7 @@ export function snapshotOf(value: unknown, withCollections = true): string | Une
       try {
         return ["secret", treeOf(part.reveal())];
       } catch {
-        // The keys inside a secret are secret too.
+        // Cut the path at the secret, because the keys inside it are secret too.
         throw new Unencodable(path.slice(0, length), "a secret that is not plain data");
       }
     }
@@ -56,7 +59,7 @@ function scalarOf(value: unknown, path: Path): Tree {
   return [nodeBuffer?.isBuffer(value) === true ? "buffer" : "bytes", toHex(value)];
 }
 
-/** A fresh, mutable copy of the value. */
+/** Decodes a snapshot into a fresh, mutable value. */
 export function restore(snapshot: string): unknown {
   return valueOf(JSON.parse(snapshot));
 }

@@ -1,9 +1,10 @@
 /**
- * Removes the fields that a schema strips from its input. Standard Schema does not expose them, so a field counts as
- * stripped if the output is the same without it.
+ * Removes the fields that a schema strips from its input, so that they are not sent. Standard
+ * Schema does not expose them, so a field counts as stripped if the output is the same without it.
  *
- * That is no proof if the output has hidden state, such as private fields or closures. Then a field is removed only if
- * the validator never read it, and stays if the validator checks its type.
+ * That test is inconclusive if the output has hidden state, such as private fields or closures. A
+ * field is then removed only if the validator never read it, and stays if the validator checks its
+ * type.
  */
 import type { PayloadSchema } from "../../dsl/model/event.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -15,10 +16,13 @@ import { parseTask } from "./parse.ts";
 import { MAX_DEPTH, isPlainObject, mutableCopy, partOf, setField } from "./plain.ts";
 import type { Path } from "./plain.ts";
 
-/** Above this number, similar fields are only tried together: a parse for each would take quadratic time. */
+/**
+ * The most similar fields that are tried one by one. More are only tried together, because a parse
+ * for each would take quadratic time.
+ */
 export const MAX_SINGLE_TRIES = 32;
 
-/** Passes no type check or coercion. */
+/** A probe value that passes no type check or coercion. */
 const INVALID: unknown = Object.setPrototypeOf(() => undefined, null);
 
 type MayOmit = (input: unknown) => Task<boolean>;
@@ -26,17 +30,18 @@ type MayOmit = (input: unknown) => Task<boolean>;
 interface Field {
   readonly owner: Record<string, unknown>;
   readonly key: string;
-  /** With `*` for array indices and the keys of large records. */
+  /** The field's path, with `*` for array indices and the keys of large records. */
   readonly path: readonly string[];
-  /** The validator took the owner apart without reading this field. */
+  /** True if the validator processed the owning object without reading this field. */
   readonly isUnread: boolean;
 }
 
 /**
- * Changes `input` in place.
- *
- * @param mayOmit whether fields that the validator read may be missing, as they are in this input
- * @returns the path of a field that may or may not be stripped. Sending it could leak it, and removing it could lose it
+ * Deletes from `input`, in place, the fields that do not affect the schema's `output`.
+ * @param mayOmit confirms that the given input is acceptable, although it lacks fields that the
+ * validator read
+ * @returns the path of a field that may or may not be stripped. Sending it could leak it, and
+ * removing it could lose it
  */
 export function* removeStripped(
   schema: PayloadSchema<unknown>,
@@ -44,25 +49,25 @@ export function* removeStripped(
   output: unknown,
   mayOmit: MayOmit,
 ): Task<Path | undefined> {
-  const trials = new Trials(schema, input, output, mayOmit);
-  if (!(yield* trials.isSame())) return undefined;
+  const experiments = new Experiments(schema, input, output, mayOmit);
+  if (!(yield* experiments.isSame())) return undefined;
   const { groups, arrays } = candidatesIn(input, output, yield* fieldReads(schema, input));
-  for (const items of arrays) yield* trials.truncate(items);
-  yield* trials.remove(groups.flat().filter(({ isUnread }) => isUnread));
+  for (const items of arrays) yield* experiments.truncate(items);
+  yield* experiments.remove(groups.flat().filter(({ isUnread }) => isUnread));
   for (const group of groups) {
     const fields = group.filter(({ owner, key }) => Object.hasOwn(owner, key));
-    if (yield* trials.remove(fields)) continue;
+    if (yield* experiments.remove(fields)) continue;
     // In a union, one variant may strip a field that another one needs.
     if (fields.length > 1 && fields.length <= MAX_SINGLE_TRIES)
-      for (const field of fields) yield* trials.remove([field]);
+      for (const field of fields) yield* experiments.remove([field]);
   }
-  return trials.undecided;
+  return experiments.undecided;
 }
 
 interface Candidates {
   /** Fields that are unread or differ in the output, grouped by their path and by how the validator treated their owner. */
   readonly groups: readonly (readonly Field[])[];
-  /** Arrays that may have lost trailing items. */
+  /** Arrays from which the schema may have stripped trailing items. */
   readonly arrays: readonly unknown[][];
 }
 
@@ -95,8 +100,8 @@ function candidatesIn(root: unknown, result: unknown, reads: FieldReads | undefi
   return { groups: [...byOwner.values()].flatMap((byKey) => [...byKey.values()]), arrays };
 }
 
-/** Changes the input, and undoes each change that affects the output. */
-class Trials {
+/** Experiments on a schema's input, and reverts each change that affects the output. */
+class Experiments {
   undecided: Path | undefined;
   readonly #schema: PayloadSchema<unknown>;
   readonly #input: unknown;
@@ -117,7 +122,10 @@ class Trials {
     return "value" in parsed && canonicalText(parsed.value) === this.#expected;
   }
 
-  /** Whether the fields were removed. */
+  /**
+   * Deletes the fields if the output stays the same without them. Returns true if they were
+   * deleted.
+   */
   *remove(fields: readonly Field[]): Task<boolean> {
     if (fields.length === 0) return true;
     const before = new Map<Field["owner"], readonly (readonly [string, unknown])[]>();
@@ -131,7 +139,7 @@ class Trials {
       for (const { owner, key } of fields) setField(owner, key, INVALID);
       if (yield* this.isSame()) this.undecided ??= fields[0]?.path;
     }
-    // A transform may depend on the order of keys.
+    // Restore the keys in their original order, because a transform may depend on it.
     for (const [owner, entries] of before) {
       for (const [key, value] of entries) {
         Reflect.deleteProperty(owner, key);
@@ -141,9 +149,10 @@ class Trials {
     return false;
   }
 
-  /** A tuple's schema may strip trailing items. */
+  /** Removes the trailing items that a tuple's schema strips. */
   *truncate(items: unknown[]): Task<void> {
-    // A tuple checks its first item. Without that, all items may be part of the hidden state.
+    // With hidden state, truncate only if the schema checks the first item, as a tuple does.
+    // Otherwise all items may be part of that state.
     if (this.#isOpaque && (items.length === 0 || (yield* this.#ignores(items, 0)))) return;
     while (items.length > 0) {
       if (this.#isOpaque && !(yield* this.#ignores(items, items.length - 1))) return;

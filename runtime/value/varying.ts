@@ -1,4 +1,7 @@
-/** Tells the schemas that only check a value's shape from those that may read a clock or a database. */
+/**
+ * Distinguishes schemas that only check a value's shape from those that may read a clock or a
+ * database.
+ */
 import { Pinned } from "../../dsl/model/pinned.ts";
 import { fieldOf, nodeOf } from "./schema-node.ts";
 import type { Schema } from "./schema-node.ts";
@@ -6,8 +9,9 @@ import type { Schema } from "./schema-node.ts";
 const known = new WeakMap<Schema, boolean>();
 
 /**
- * The schemas and checks of Zod 3, Zod 4 and Valibot that call no function of the application, in lower case and without
- * `Zod` or underscores. Any other may, also one that a later release or the application defines.
+ * The names of the Zod 3, Zod 4 and Valibot schemas and checks that call no application code, in
+ * lower case and without `Zod` or underscores. Any other name counts as impure, including one from
+ * a later release.
  */
 const PURE: ReadonlySet<string> = new Set(
   `any unknown never void null undefined nan boolean string number bigint date literal templateliteral enum nativeenum picklist
@@ -20,10 +24,16 @@ const PURE: ReadonlySet<string> = new Set(
   overwrite trim tolowercase touppercase title description metadata`.split(/\s+/),
 );
 
-/** The options through which those take a function all the same. Valibot computes a message for each variant that fails. */
+/**
+ * The options through which a pure schema can still take a function. Valibot computes a `message`
+ * for each variant that fails.
+ */
 const CALLBACKS = ["transform", "fn", "default", "defaultValue", "fallback", "message"];
 
-/** Zod 4 implements `trim` and the changes of case with `overwrite`. */
+/**
+ * Matches the functions that Zod 4 passes to `overwrite` to implement `trim` and the case
+ * conversions.
+ */
 const OWN_OVERWRITE = /^\(?(\w+)\)?\s*=>\s*\1\.(trim|toLowerCase|toUpperCase)\(\)$/;
 
 /** Marks a schema of this package whose own functions depend on the value alone. */
@@ -32,12 +42,15 @@ export function pure<S extends Schema>(schema: S, inner?: Schema): S {
   return schema;
 }
 
-/** Whether the schema may read the same value differently later. That of an unknown library may. */
+/**
+ * Checks whether the schema may parse the same value differently later. True for any unknown
+ * library.
+ */
 export function mayVary(schema: Schema | undefined): boolean {
   if (schema === undefined || schema === Pinned.schema) return false;
   const found = known.get(schema);
   if (found !== undefined) return found;
-  // For a schema that contains itself.
+  // Store a provisional answer, to stop the recursion in a schema that contains itself.
   known.set(schema, true);
   const varies = hasOwnCode(schema) || partsOf(schema).some(mayVary);
   known.set(schema, varies);
@@ -75,24 +88,28 @@ function isPure(definition: unknown): boolean {
 }
 
 function takesCallback(definition: unknown): boolean {
-  // Reading a default of Zod 4 would compute it. The sender fixes it in the bytes.
+  // Avoid getters, because reading a Zod 4 default would compute it. Such a default is harmless:
+  // the sender puts it in the bytes.
   const valueOf = (name: string): unknown =>
     Object.getOwnPropertyDescriptor(definition, name)?.value;
-  // Zod 4 gives its checks of a length or a size a `when` of their own.
+  // Ignore `when` on length and size checks, where Zod 4 sets it itself.
   const isSized = /length|size/.test(String(valueOf("check")));
   return [...CALLBACKS, ...(isSized ? [] : ["when"])].some(
     (name) => typeof valueOf(name) === "function",
   );
 }
 
-/** Valibot reads the getter of a field at each parse. */
+/** Detects a field schema behind a getter, which Valibot calls at each parse. */
 function hasGetter(fields: unknown): boolean {
   return Object.values(Object.getOwnPropertyDescriptors(fields ?? {})).some(
     (each) => "get" in each,
   );
 }
 
-/** A bound such as `min(new Date())` or `min(Date.now())` moves with each start of the process. */
+/**
+ * Detects a bound such as `min(new Date())` or `min(Date.now())`, which changes with each start of
+ * the process.
+ */
 function isDated(check: unknown): boolean {
   // Zod 3 turns the bounds of a date into numbers.
   if (fieldOf(check, "typeName") === "ZodDate") return listOf(check, "checks").length > 0;

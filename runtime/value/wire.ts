@@ -9,7 +9,10 @@ import type { CborValue } from "./cbor.ts";
 import { TOO_DEEP, Unencodable, isPlainObject, kindOf, setField } from "./plain.ts";
 import type { Path } from "./plain.ts";
 
-/** An application's key with this prefix gets it twice. */
+/**
+ * The prefix of the keys that tag special values. An application's key that starts with it is
+ * escaped by doubling it.
+ */
 const RESERVED = "\0aura:";
 const MAX_UINT64 = 2n ** 64n - 1n;
 const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
@@ -18,11 +21,17 @@ export interface WireOptions {
   readonly maxDepth: number;
   /** Encodes fields whose value is `undefined`, for schemas that require the key. */
   readonly keepUndefined?: boolean;
-  /** Uses only what format 1 reads; a small bigint then arrives as a number. */
+  /**
+   * Restricts the encoding to values that format 1 can read. A small bigint then arrives as a
+   * number.
+   */
   readonly format1?: boolean;
 }
 
-/** @throws Unencodable */
+/**
+ * Converts an application value to the CBOR data model.
+ * @throws Unencodable
+ */
 export function toWire(value: unknown, options: WireOptions, path: Path = []): CborValue {
   if (value === null || typeof value === "boolean" || isBytes(value)) return value;
   if (typeof value === "string") return wellFormed(value, path);
@@ -46,7 +55,10 @@ export function toWire(value: unknown, options: WireOptions, path: Path = []): C
   return wire;
 }
 
-/** CBOR integers decode as bigints only outside the safe range. */
+/**
+ * Checks whether a bigint can be sent as a CBOR integer, which decodes as a bigint only outside the
+ * safe range.
+ */
 function isNative(value: bigint, { format1 = false }: Partial<WireOptions>): boolean {
   const isLarge = value > MAX_SAFE || value < -MAX_SAFE;
   return (isLarge || format1) && value <= MAX_UINT64 && value >= -MAX_UINT64 - 1n;
@@ -68,7 +80,10 @@ function tagged(value: unknown): CborValue | undefined {
   return { [`${RESERVED}float`]: bytes };
 }
 
-/** The decoded value, as a mutable copy. A tag that is not canonical stays an ordinary map, for the schema to refuse. */
+/**
+ * Converts a wire value back to a mutable application value. A non-canonical tag stays an ordinary
+ * map, for the schema to reject.
+ */
 export function fromWire(wire: unknown): unknown {
   if (isBytes(wire)) return new Uint8Array(wire);
   if (Array.isArray(wire)) return wire.map(fromWire);

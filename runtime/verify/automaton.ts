@@ -1,4 +1,7 @@
-/** A device as a finite automaton: its states, and its moves, each with what must be so for it. */
+/**
+ * Models a device as a finite automaton for the model checker. Each move is guarded by conditions
+ * on the ledger.
+ */
 import { start } from "../interpreter/interpreter.ts";
 import { addresseesAt } from "../interpreter/request.ts";
 import { readsOf } from "./history.ts";
@@ -9,24 +12,30 @@ import { PlaceKeys, activePlaces } from "./place.ts";
 import type { Place } from "./place.ts";
 import { Stride, abortSlot, heldSlot, eventSlot } from "./stride.ts";
 import type { Act } from "./stride.ts";
-import type { Player, WorldSetting } from "./world.ts";
+import type { Player, ModelSetting } from "./world.ts";
 
-/** How a device ended. */
+/** A device's final state in the model. */
 export interface DeviceEnd {
   readonly kind: "returned" | "gave up" | "crashed";
-  /** What it returned; empty where its script names no result. */
+  /** The device's result, or an empty list if its script has none. */
   readonly results?: readonly unknown[];
 }
 
-/** All that matters of one device at one moment. */
+/** The state of one device in the model. */
 export interface DeviceState {
   readonly id: number;
-  /** Where it stands, until it ends. */
+  /** The device's position in its scripts. Absent once it has ended. */
   readonly place?: Place;
   readonly ending?: DeviceEnd;
-  /** Its slots on the ledger, in the order of writing, and what else others may ask about it. */
+  /**
+   * The ledger slots that the device has written, in order, plus markers such as held locks that
+   * conditions can test.
+   */
   readonly written: readonly string[];
-  /** What it has heard of the others, where each delivery is a move of its own. */
+  /**
+   * The peers' events that were delivered to the device. Used only if each delivery is a separate
+   * move.
+   */
   readonly heard: readonly string[];
 }
 
@@ -39,28 +48,32 @@ export interface Move {
 }
 
 export interface AutomatonOptions {
-  /** Whether a device computes, reads and writes in one move. */
+  /** If true, a read, the computation after it and the resulting write are one move. */
   readonly isFused: boolean;
-  /** Whether a wait looks at the ledger itself, and not at what has been delivered one by one. */
+  /**
+   * If true, a wait reads the global ledger directly. Otherwise each delivery is a separate move.
+   */
   readonly isLazy: boolean;
   readonly canCrash: boolean;
-  /** Whether to drop dead values, redundant moves, and the order of slots that no condition compares. */
+  /**
+   * If true, drops dead values, redundant moves, and the order of slots that no condition compares.
+   */
   readonly isMinimal?: boolean;
-  /** Whether a device's slots also record its reads, and that it has something to undo. */
+  /** If true, a device's `written` also records its reads, and that it has something to undo. */
   readonly hasHistory?: boolean;
 }
 
 export class Automaton {
   readonly states: DeviceState[] = [];
-  readonly #setting: WorldSetting;
+  readonly #setting: ModelSetting;
   readonly #options: AutomatonOptions;
   readonly #ids = new Map<string, number>();
   readonly #texts: string[] = [];
   readonly #keys: PlaceKeys;
-  /** The moves of each device in each state, by its name. */
+  /** The cached moves, by device name and state id. */
   readonly #moves = new Map<string, (readonly Move[] | undefined)[]>();
 
-  constructor(setting: WorldSetting, options: AutomatonOptions) {
+  constructor(setting: ModelSetting, options: AutomatonOptions) {
     this.#setting = setting;
     this.#options = options;
     const isTracked = (label: string): boolean => setting.isTracked(label);
@@ -81,16 +94,16 @@ export class Automaton {
     return state;
   }
 
-  /** What the device `name` can do in the state `id`. */
+  /** Returns the moves of the device `name` in the state `id`. */
   movesOf(id: number, name: string): readonly Move[] {
     const known = this.#moves.get(name) ?? [];
     this.#moves.set(name, known);
-    const moves = known[id] ?? this.#work(this.stateOf(id), name);
+    const moves = known[id] ?? this.#computeMoves(this.stateOf(id), name);
     known[id] = moves;
     return moves;
   }
 
-  /** All that tells a state from others. */
+  /** Returns the text that uniquely identifies a state. */
   textOf(id: number): string {
     return this.#texts[id] ?? "";
   }
@@ -109,7 +122,7 @@ export class Automaton {
     return id;
   }
 
-  #work(state: DeviceState, name: string): readonly Move[] {
+  #computeMoves(state: DeviceState, name: string): readonly Move[] {
     const { place, written, heard } = state;
     if (place === undefined) return [];
     const { isMinimal = false } = this.#options;
@@ -121,7 +134,7 @@ export class Automaton {
     return [
       ...moves.flatMap((move) => delivered(move, heard)),
       ...crashes,
-      ...this.#hears(state, moves),
+      ...this.#deliveries(state, moves),
     ];
   }
 
@@ -140,7 +153,8 @@ export class Automaton {
       if (repeated.act !== undefined) stride.acts.push(repeated.act);
       next = repeated.go(stride, next);
     }
-    // A read and the write that it leads to are one move: between them nothing can be told apart.
+    // Fuse a read with the write that follows it, because no other device can observe the state in
+    // between.
     const [only, ...others] = activePlaces(next);
     const pending = only?.place.state.pending;
     const isWrite = pending?.kind === "WriteToLedger" && pending.to === undefined;
@@ -152,7 +166,7 @@ export class Automaton {
     return { when, kind, to, acts: stride.acts, ...(branch === undefined ? {} : { branch }) };
   }
 
-  /** The state that a stride leads to; whoever ends gives back what it holds. */
+  /** Returns the id of the state after a stride. A device that ends releases its locks. */
   #arrived(stride: Stride, place: Place, heard: readonly string[] = []): number {
     const end = place.state.pending;
     if (end?.kind !== "Return" && end?.kind !== "Abort") {
@@ -174,7 +188,10 @@ export class Automaton {
     return new Stride(this.#setting, name, this.#options, written);
   }
 
-  /** Whoever crashes while it tells each of a family something may have told any of them. */
+  /**
+   * Returns the crash moves. A device that crashes while sending to each member of a family may
+   * have reached any subset of them.
+   */
   #crashes({ written }: DeviceState, place: Place): readonly Move[] {
     const told = activePlaces(place).flatMap(({ place: { state, session } }) => {
       const { pending, frames } = state;
@@ -193,8 +210,8 @@ export class Automaton {
     });
   }
 
-  /** A delivery for each event that a move could rest on. */
-  #hears(state: DeviceState, moves: readonly Move[]): readonly Move[] {
+  /** Returns a delivery move for each undelivered event that one of `moves` depends on. */
+  #deliveries(state: DeviceState, moves: readonly Move[]): readonly Move[] {
     const { heard } = state;
     const asked = moves.flatMap(({ when }) =>
       when.filter(isDelivered).flatMap((each) => each.among.map((one) => heardOf(each, one))),
@@ -210,7 +227,10 @@ export class Automaton {
   }
 }
 
-/** A condition compares the order of slots only within one session. */
+/**
+ * Groups slots by session to normalise their order, because a condition compares order only within
+ * one session.
+ */
 function bySession(written: readonly string[]): readonly string[] {
   const groupOf = (slot: string): string =>
     slot.startsWith("[") ? ` ${slot}` : `/${slot.slice(0, slot.lastIndexOf("/") + 1)}`;
@@ -221,7 +241,10 @@ function bySession(written: readonly string[]): readonly string[] {
   });
 }
 
-/** A move is redundant if another has the same effect under some of its conditions, as a timeout has for a peer's abort. */
+/**
+ * Drops each move for which another has the same effect under a subset of its conditions, as a
+ * timeout has for a peer's abort.
+ */
 function withoutRedundant(moves: readonly Move[]): readonly Move[] {
   const effects = new Map<string, (readonly string[])[]>();
   const needed = new Set(
@@ -244,12 +267,18 @@ function heardOf(condition: Condition, one: string) {
   return { text: JSON.stringify([slots, without, one]), condition, one };
 }
 
-/** Locks and common decisions are looked up and not delivered. */
+/**
+ * Checks whether a condition depends on deliveries. Locks and shared decisions are read globally
+ * instead.
+ */
 function isDelivered({ most }: Condition): boolean {
   return most === undefined;
 }
 
-/** A move by what was delivered instead of what is there; nothing where that is too little. */
+/**
+ * Rewrites a move to depend on delivered events instead of the global ledger. Returns no move if
+ * too few were delivered.
+ */
 function delivered(move: Move, heard: readonly string[]): readonly Move[] {
   const isMet = (condition: Condition): boolean => {
     const known = condition.among.filter((one) => heard.includes(heardOf(condition, one).text));

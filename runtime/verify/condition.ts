@@ -1,12 +1,21 @@
-/** What a move asks of the ledger: who has written what. */
+/**
+ * The guards of the model checker's moves: conditions on which devices have written which ledger
+ * slots.
+ */
 
-/** Whether a device has written one of `slots`, and none of `without` before; an abort comes last. */
+/**
+ * A predicate on a device: it has written one of `slots`, and none of `without` before that. An
+ * abort is always a device's last slot.
+ */
 export interface Trait {
   readonly slots: readonly string[];
   readonly without?: readonly string[];
 }
 
-/** Of what a device has written, the first that a trait names decides. */
+/**
+ * Checks whether a device satisfies a trait. Its first written slot that is in `slots` or `without`
+ * decides.
+ */
 export function hasTrait(
   { written }: { readonly written: readonly string[] },
   { slots, without = [] }: Trait,
@@ -15,7 +24,7 @@ export function hasTrait(
   return first !== undefined && slots.includes(first);
 }
 
-/** How many of `among` are to have a trait. */
+/** Requires that from `least` to `most` of the devices in `among` satisfy the trait. */
 export interface Condition extends Trait {
   readonly among: readonly string[];
   readonly least: number;

@@ -1,15 +1,19 @@
 /**
- * Dead-data reduction: removes the slots that no device can still ask about, so that states which differ only in
- * their past are one. A device's future questions come from its automaton, explored with every condition assumed true.
+ * Dead-data reduction: removes the slots that no device can still test, so that states which differ
+ * only in their past merge. A device's future tests are found by exploring its automaton with every
+ * condition assumed true.
  */
 import type { Automaton } from "./automaton.ts";
 
-type World = readonly number[];
+type GlobalState = readonly number[];
 
 /** A set of slots, one bit for each. */
 type Slots = bigint;
 
-/** The safe answer where an automaton is too large to explore, as that of a role that cannot count its iterations is. */
+/**
+ * The set of all slots. It is the safe answer if an automaton is too large to explore, as for a
+ * role that cannot count its iterations.
+ */
 const ALL: Slots = -1n;
 const MAX_MOVES = 50_000;
 const MAX_DEPTH = 400;
@@ -19,13 +23,16 @@ export class DeadSlots {
   readonly #names: readonly string[];
   readonly #isKept: (slot: string) => boolean;
   readonly #bits = new Map<string, Slots>();
-  /** By player and device state. */
+  /** The slots that a device can still test, by player and device state. */
   readonly #asked: Map<number, Slots>[];
   readonly #removable = new Map<number, Slots>();
   readonly #stripped = new Map<number, Map<Slots, number>>();
   #moves = 0;
 
-  /** @param isKept whether a property reads the slot */
+  /**
+   * Starts with empty caches.
+   * @param isKept returns true for a slot that a checked property reads
+   */
   constructor(automaton: Automaton, names: readonly string[], isKept: (slot: string) => boolean) {
     this.#automaton = automaton;
     this.#names = names;
@@ -33,7 +40,7 @@ export class DeadSlots {
     this.#asked = names.map(() => new Map<number, Slots>());
   }
 
-  removeFrom(world: World): World {
+  removeFrom(world: GlobalState): GlobalState {
     const live = world.reduce((slots, id, player) => slots | this.#askedBy(player, id, 0), 0n);
     return world.map((id) => this.#without(id, ~live));
   }
@@ -42,7 +49,8 @@ export class DeadSlots {
   #askedBy(player: number, id: number, depth: number): Slots {
     const known = this.#asked[player]?.get(id);
     if (known !== undefined) return known;
-    // Without its own slots, a device asks at least as much.
+    // Explore the state without its own slots, which tests at least the same slots and is shared by
+    // more states.
     const bare = this.#without(id, ALL);
     const slots =
       bare === id ? this.#explore(player, id, depth) : this.#askedBy(player, bare, depth);

@@ -4,13 +4,16 @@ import { amountsOf } from "../interpreter/amount.ts";
 import { nodeOf } from "../interpreter/frames.ts";
 import type { InterpreterState } from "../interpreter/instruction.ts";
 
-/** How a role that takes part in all of the sessions waits for them. */
+/** The quorum for which a role waits if it takes part in all sessions of a call with `each`. */
 export interface CallQuorum {
   readonly need: number;
   readonly isOptional: boolean;
 }
 
-/** The family of the call at which `state` stands, and the members whose sessions `self` takes part in. */
+/**
+ * Returns the family of the current call with `each`, and the members whose sessions `self` takes
+ * part in.
+ */
 export function membersCalled(state: InterpreterState, self: string) {
   const node = nodeOf(state.frames);
   const family = node?.instruction === "RunSubProtocol" ? node.each : undefined;
@@ -19,7 +22,10 @@ export function membersCalled(state: InterpreterState, self: string) {
   return { family, members: isMember ? [self] : membersOf(state.session.participants, family) };
 }
 
-/** `undefined` unless `state` stands at a call whose sessions it collects. */
+/**
+ * Returns the quorum of the current call, or `undefined` unless the role is collecting the sessions
+ * of a call with `each`.
+ */
 export function callQuorum(state: InterpreterState): CallQuorum | undefined {
   const node = nodeOf(state.frames);
   if (node?.instruction !== "RunSubProtocol" || node.atLeast === undefined) return undefined;

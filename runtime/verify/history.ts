@@ -1,21 +1,27 @@
-/** What each device wrote and read in the outermost session of a run, as vector clocks. */
+/**
+ * Computes vector clocks for each device's writes and reads in the outermost session of a modelled
+ * run.
+ */
 import type { DeviceState } from "./automaton.ts";
 import type { Condition } from "./condition.ts";
 import { UNDOABLE, abortSlot, heldSlot } from "./stride.ts";
 
-/** For each device, how many of its events are in a causal past. */
+/** A vector clock: for each device, the number of its events in a causal past. */
 export type Clock = readonly number[];
 
 export interface DeviceHistory {
-  /** Each clock includes the message itself. */
+  /** The device's messages in order, each with a clock that includes the message itself. */
   readonly sent: readonly { readonly slot: string; readonly clock: Clock }[];
-  /** What it had to know when its script returned; absent if it aborted. */
+  /** The device's minimal causal past when its script returned. Absent if it aborted. */
   readonly returned: Clock | undefined;
-  /** It has performed a step with an `undo`. */
+  /** True if the device has performed a step with an `undo`. */
   readonly hasUndo: boolean;
 }
 
-/** The entries that record a move's reads, among the slots of its device. A quorum's authors are left open. */
+/**
+ * Returns the markers that record a move's reads in its device's `written`. A quorum's authors are
+ * left unspecified.
+ */
 export function readsOf(when: readonly Condition[]): readonly string[] {
   return when.flatMap(({ slots: [slot = "", ...others], among, least }) =>
     least > 0 && others.length === 0 && isHistory(slot)
@@ -24,7 +30,10 @@ export function readsOf(when: readonly Condition[]): readonly string[] {
   );
 }
 
-/** Nested sessions and votes are left out: the decision reads neither. */
+/**
+ * Checks whether a slot belongs to the history. Nested sessions and votes do not, because the
+ * decision on `undo` reads neither.
+ */
 export function isHistory(slot: string): boolean {
   const isOther = /^\[|\/|\.vote(?:#\d+)?$/.test(slot) || slot.startsWith(heldSlot(""));
   return !isOther && slot !== abortSlot("");
@@ -38,7 +47,10 @@ export function isWithin(one: Clock, other: Clock): boolean {
   return one.every((count, device) => count <= (other[device] ?? 0));
 }
 
-/** The least clocks that the reads allow: a fixed point, because the states do not order the devices' moves. */
+/**
+ * Computes the smallest clocks that the reads allow. It iterates to a fixed point, because the
+ * states do not order the devices' moves.
+ */
 export function historiesOf(
   states: readonly DeviceState[],
   names: readonly string[],
@@ -68,7 +80,7 @@ function historyOf(
     const events = known
       .filter((_, at) => author === "*" || author === names[at])
       .flatMap((each) => each.sent.filter(({ slot }) => slot === read));
-    // Any quorum of these events has seen at least this much.
+    // Take the clock that every possible quorum of these events has at least reached.
     const seen = names.map((_, at) => {
       const counts = events.map((each) => each.clock[at] ?? 0).toSorted((a, b) => a - b);
       return counts[Number(least) - 1] ?? 0;

@@ -1,8 +1,11 @@
 /**
- * What a device can do at one place, and what must be so on the ledger for it. The event of a `failover` can count if
- * it was written, and be skipped if its wait can time out or its author has aborted. With `--timeouts any`, a member
- * can time out before it learns the outcome; otherwise a majority that has reached the step finishes the vote, even
- * if its members then crash.
+ * Enumerates a device's possible moves at a position in its script, each with its conditions on the
+ * ledger.
+ *
+ * The event of a `failover` step can count if it was written, and can be skipped if its wait can
+ * time out or its author has aborted. With `--timeouts any`, a member can time out before it learns
+ * the outcome. Otherwise a majority that has reached the step finishes the vote, even if its
+ * members then crash.
  */
 import type { Contribution } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -18,22 +21,22 @@ import { callQuorum } from "./each.ts";
 import { activePlaces, allPlaces, followedBlocks } from "./place.ts";
 import type { Pending, Place, PlacePath, Standing } from "./place.ts";
 import { shortConditions } from "./short-wait.ts";
-import { abortSlot, eventSlot, heldSlot, playersOf, toldBy, voteSlot } from "./stride.ts";
+import { abortSlot, eventSlot, heldSlot, playersOf, symbolicPayload, voteSlot } from "./stride.ts";
 import type { Act, Stride } from "./stride.ts";
-import { badWorld } from "./world.ts";
-import type { StepMeaning, WorldSetting } from "./world.ts";
+import { modelInputError } from "./world.ts";
+import type { StepMeaning, ModelSetting } from "./world.ts";
 
-/** A move before its outcome is worked out. */
+/** A move whose successor state has not been computed yet. */
 export interface PlannedMove {
   readonly when: readonly Condition[];
-  /** Only when nothing else can happen. */
+  /** Set if the move is enabled only when no other move is. */
   readonly isLate?: true;
-  /** A required wait fails at its deadline. */
+  /** Set if the move is the timeout of a required wait. */
   readonly isTimeout?: true;
   readonly act?: Act;
-  /** The branch that is taken, by its choice. */
+  /** The branch that the move takes, as `protocol: choice: branch`. */
   readonly branch?: string;
-  /** The slot of the common decision that it makes. */
+  /** The slot of the shared decision that the move makes. */
   readonly decides?: string;
   readonly go: (stride: Stride, place: Place) => Place;
 }
@@ -41,19 +44,19 @@ export interface PlannedMove {
 type Waiting = Pending<"AwaitEvent" | "AwaitThreshold">;
 
 export class Planner {
-  readonly #setting: WorldSetting;
+  readonly #setting: ModelSetting;
   readonly #self: string;
 
-  constructor(setting: WorldSetting, self: string) {
+  constructor(setting: ModelSetting, self: string) {
     this.#setting = setting;
     this.#self = self;
   }
 
   /**
-   * What can be done next, wherever this device stands.
-   *
-   * @param isMinimal whether to leave out the timeouts that only suspend a block of a race. If a wait can fail at any
-   *   moment, the role can as well leave that block alone, and time out at the race or once the block has won.
+   * Returns the device's next moves, from all active positions in its scripts.
+   * @param isMinimal if true, omits the timeouts that only suspend a block of a race. If a wait can
+   * fail at any moment, the role can equally leave that block idle, and time out at the race or
+   * once the block has won.
    */
   plansIn(place: Place, written: ReadonlySet<string>, isMinimal: boolean): readonly PlannedMove[] {
     const all = allPlaces(place);
@@ -75,7 +78,10 @@ export class Planner {
     });
   }
 
-  /** A selection that this device has made before, so that it has one way on. */
+  /**
+   * Returns the move for a selection that this device has made before, and so has only one possible
+   * outcome.
+   */
   repeatedSelection(place: Place, written: ReadonlySet<string>): PlannedMove | undefined {
     return activePlaces(place)
       .flatMap((standing) => {
@@ -99,18 +105,18 @@ export class Planner {
       case "AwaitEvent":
       case "AwaitThreshold":
         if ("failover" in pending) return this.#voting(standing, pending);
-        return [...this.#waiting(standing, pending, written), ...this.#givingUp(standing, pending)];
+        return [...this.#waiting(standing, pending, written), ...this.#failures(standing, pending)];
       case "AwaitBranch":
         return [
           ...this.#offered(standing, pending),
-          ...(awaitsInterrupt(pending) ? this.#ended(standing) : this.#givingUp(standing)),
+          ...(awaitsInterrupt(pending) ? this.#ended(standing) : this.#failures(standing)),
         ];
       case "AwaitAbort": {
         const among = membersOf(place.state.session.participants, pending.from);
         const when = [{ slots: [abortSlot(place.session)], among, least: 1 }];
         const text = `sees that ${pending.from} aborted`;
-        const go = answers({ kind: "Failed", error: given("Aborted", text) });
-        return [{ when, act: { kind: "does", text }, go }, ...this.#givingUp(standing)];
+        const go = answers({ kind: "Failed", error: modelError("Aborted", text) });
+        return [{ when, act: { kind: "does", text }, go }, ...this.#failures(standing)];
       }
       case "WaitEpochs": {
         const act = {
@@ -122,10 +128,10 @@ export class Planner {
         return [rested, ...this.#ended(standing), ...this.#vetoes(standing, pending)];
       }
       case "CheckForEvent":
-        return this.#looks(standing, pending);
+        return this.#checks(standing, pending);
       case "RunSubProtocol":
-        return [this.#acquiring(standing, pending), ...this.#givingUp(standing)];
-      // Ends, and what a device does alone.
+        return [this.#acquiring(standing, pending), ...this.#failures(standing)];
+      // Final instructions have no moves, and `Stride` runs the purely local ones.
       case "EndOfBlock":
       case "Return":
       case "Abort":
@@ -138,8 +144,9 @@ export class Planner {
   }
 
   /**
-   * The arbiter records any block that it has seen end. That is a move of its own, so several blocks can have ended by
-   * then, and it can crash in between. The other roles wait for the record while their blocks go on.
+   * Returns the moves of an undecided race. The arbiter records any block that it has seen end.
+   * That is a separate move, so several blocks can have ended by then, and it can crash in between.
+   * The other roles wait for the record while their blocks continue.
    */
   #racing(standing: Standing, race: RaceRun): readonly PlannedMove[] {
     const { path, place } = standing;
@@ -168,14 +175,17 @@ export class Planner {
       go: (stride, all) => stride.win(all, path, race, block),
     });
     if (role !== node.first)
-      return [...blocksOf(node.label).map(learnt), ...this.#givingUp(standing)];
+      return [...blocksOf(node.label).map(learnt), ...this.#failures(standing)];
     const ended = Object.keys(node.blocks).filter(
       (_, at) => place.inner[at]?.state.pending?.kind === "EndOfBlock",
     );
     return [...ended.map(recorded), ...this.#ended(standing)];
   }
 
-  /** A nested session is left where one around it ends, at its next wait. */
+  /**
+   * Returns the moves that abandon a nested session at its next wait, because the caller's session
+   * has ended or timed out.
+   */
   #leaving(standing: Standing): readonly PlannedMove[] {
     const { place } = standing;
     const { pending } = place.state;
@@ -187,7 +197,7 @@ export class Planner {
     return [...this.#ended(standing), ...this.#late(this.#overdue(standing, pending.label))];
   }
 
-  /** The deadline of a call with `each` passes. */
+  /** Returns the move in which the deadline of a call with `each` passes. */
   #overdue(standing: Standing, label: string): readonly PlannedMove[] {
     const { path, place } = standing;
     const quorum = callQuorum(place.state);
@@ -199,7 +209,10 @@ export class Planner {
     return [{ when: [], act, go: (stride, all) => stride.answer(all, path, result) }];
   }
 
-  /** Ways to go on from a collect that is over before this device has its own part of it. */
+  /**
+   * Returns the moves in which a `collect` ends before this device has computed its own
+   * contribution.
+   */
   #overtaken({ path, place }: Standing, { open }: Pending<"Compute">): readonly PlannedMove[] {
     if (open === undefined) return [];
     const { step, wait } = open;
@@ -217,7 +230,10 @@ export class Planner {
     return [{ when: [{ slots: [slot], among, least: count }], act, go }, ...late];
   }
 
-  /** Who of a family writes is worked out alike, from all that is given. */
+  /**
+   * Returns the model's assumptions about a computation. The selection of a family member is a
+   * shared decision that depends on all given facts.
+   */
   #meaningOf({ names, purpose, label, facts }: Pending<"Compute">, protocol: string): StepMeaning {
     const meaning = this.#setting.meaning(protocol, label);
     if (names === undefined) return meaning;
@@ -237,7 +253,8 @@ export class Planner {
       picks,
       selector = `${pending.purpose} ${label}`,
     } = this.#meaningOf(pending, protocol);
-    // A device can come to one selection twice.
+    // Bind a selection to the device's own earlier decision too, because it can reach the same
+    // selection twice.
     const bound = this.#setting.players
       .map(({ name }) => name)
       .filter((name) => name !== this.#self || pending.names !== undefined);
@@ -265,7 +282,8 @@ export class Planner {
       const go = (stride: Stride, all: Place) =>
         stride.answer(all, path, stride.computed(pending, protocol, session));
       const own = this.#overtaken(standing, pending);
-      // To compute and write is one move, where the role could also do neither.
+      // Emit no act here: the computation only decides to contribute, and the write follows in the
+      // same move.
       if (own.length > 0) return [{ when: [], go }, ...own];
       return [
         { when: [], act: { kind: "does", label: session + label, text: `computes ${label}` }, go },
@@ -275,13 +293,16 @@ export class Planner {
     if (picks === undefined) return plans(branches, (branch) => branch);
     const other = branches.find((branch) => branch !== picks);
     if (branches.length !== 2 || other === undefined || !branches.includes(picks)) {
-      throw badWorld(`'${label}' must have two branches, one of them ${picks}`, "Name a branch");
+      throw modelInputError(
+        `'${label}' must have two branches, one of them ${picks}`,
+        "Name a branch",
+      );
     }
     const candidates = (from ?? []).flatMap((each) => contributorsTo(pending.facts[each]));
     return plans(candidates, (picked) => (picked === this.#self ? picks : other));
   }
 
-  /** Ways to go on from a wait with what came. */
+  /** Returns the moves that complete a wait with the events that have arrived. */
   #waiting(
     { path, place }: Standing,
     pending: Waiting,
@@ -307,7 +328,7 @@ export class Planner {
     if (!this.#setting.isTracked(wanted.label)) {
       const go = answer(undefined);
       const act = { ...reads, heard: { slot, among: members } };
-      // A pin needs to know that the quorum was reached, but not by whom.
+      // A pin needs to know that the quorum was reached, but not which devices formed it.
       const isCounted = isOptional && this.#setting.isPinned(wanted.label);
       const met = isCounted ? answer(Array.from({ length: need }, () => "")) : go;
       const enough = { when: [{ slots: [slot], among: members, least: need }], act, go: met };
@@ -335,7 +356,10 @@ export class Planner {
     });
   }
 
-  /** Ways to go on from a step with `failover`. The vote is one decision, which needs a majority at the step. */
+  /**
+   * Returns the moves of a step with `failover`. The vote is modelled as one shared decision, which
+   * needs a majority at the step.
+   */
   #voting(standing: Standing, pending: Waiting): readonly PlannedMove[] {
     const { path, place } = standing;
     const { wanted } = pending;
@@ -378,7 +402,10 @@ export class Planner {
     ];
   }
 
-  /** Of the first events of two branches, which a decider some turns ahead has written, the first counts. */
+  /**
+   * Returns the moves that receive another role's choice. If the decider is iterations ahead and
+   * has started several branches, the first that it wrote counts.
+   */
   #offered({ path, place }: Standing, pending: Pending<"AwaitBranch">): readonly PlannedMove[] {
     const { label, alternatives } = pending;
     const slots = alternatives.map(({ wanted }) => this.#wantedBy(wanted, place).slot);
@@ -397,20 +424,20 @@ export class Planner {
         branch: `${place.state.script.protocol}: ${label}: ${branch}`,
         go: (stride, all) => {
           const chosen = stride.answer(all, path, { kind: "Chosen", branch });
-          return this.#follow(stride, chosen, path, toldBy(slot, members[0] ?? ""));
+          return this.#follow(stride, chosen, path, symbolicPayload(slot, members[0] ?? ""));
         },
       };
     });
   }
 
-  /** Takes the event that told of a branch where the branch waits for it. */
+  /** Passes the event that announced a branch to the branch's first wait. */
   #follow(stride: Stride, all: Place, path: PlacePath, told: string): Place {
     const at = activePlaces(all).find((each) => each.path.join() === path.join());
     if (at === undefined) return all;
     const { pending } = at.place.state;
     const isTold = (wanted: Wanted): boolean => {
       const { slot, members } = this.#wantedBy(wanted, at.place);
-      return toldBy(slot, members[0] ?? "") === told;
+      return symbolicPayload(slot, members[0] ?? "") === told;
     };
     if (pending?.kind === "AwaitBranch") {
       const way = pending.alternatives.find(({ wanted }) => isTold(wanted));
@@ -425,7 +452,7 @@ export class Planner {
     return stride.answer(all, path, { kind: "Event", event });
   }
 
-  #looks({ path, place }: Standing, pending: Pending<"CheckForEvent">): readonly PlannedMove[] {
+  #checks({ path, place }: Standing, pending: Pending<"CheckForEvent">): readonly PlannedMove[] {
     const { label, wanted, collected } = pending;
     const { slot, members } = this.#wantedBy(wanted, place);
     const sets = this.#setting.isTracked(label) ? subsets(members) : [[]];
@@ -455,8 +482,11 @@ export class Planner {
     return { when, go: (stride, all) => stride.acquire(all, path) };
   }
 
-  /** Ways to end a wait for nothing. An interrupt has no deadline. */
-  #givingUp(standing: Standing, pending?: Waiting): readonly PlannedMove[] {
+  /**
+   * Returns the moves that fail a wait, by an abort or a timeout. A wait for an interrupt has no
+   * deadline.
+   */
+  #failures(standing: Standing, pending?: Waiting): readonly PlannedMove[] {
     if (pending !== undefined && (pending.onTimeout !== undefined || awaitsInterrupt(pending)))
       return this.#ended(standing, pending);
     const late = this.#late([
@@ -465,7 +495,10 @@ export class Planner {
     return [...this.#ended(standing, pending), ...late];
   }
 
-  /** Enough of a family end the session while others sleep: each of them gives up of itself. */
+  /**
+   * Returns the moves in which a family vetoes the session during a sleep. Each vetoing member
+   * aborts on its own.
+   */
   #vetoes(standing: Standing, { veto, label }: Pending<"WaitEpochs">): readonly PlannedMove[] {
     if (veto === undefined) return [];
     const { session, state } = standing.place;
@@ -481,7 +514,10 @@ export class Planner {
     return [this.#fails(standing, when, "Aborted", "sees the vetoes"), ...own];
   }
 
-  /** The session is over, or too many have left it. */
+  /**
+   * Returns the moves that fail a wait because the session was aborted, or too many of the awaited
+   * members have aborted.
+   */
   #ended(standing: Standing, pending?: Waiting): readonly PlannedMove[] {
     const { place } = standing;
     const { participants } = place.state.session;
@@ -492,7 +528,7 @@ export class Planner {
     const among = Object.values(participants)
       .flatMap((players) => (typeof players === "string" ? [players] : []))
       .filter((one) => one !== this.#self && !(isOptional && members.includes(one)));
-    // Whoever hears of an abort has all that its author wrote before.
+    // A device that receives an abort also has all earlier events of its author.
     const left = { slots, without: waited === undefined ? [] : [waited.slot] };
     const decided = { ...left, among, least: 1 };
     const over = this.#fails(standing, [decided], "Aborted", "receives an abort");
@@ -511,7 +547,7 @@ export class Planner {
     code: "Timeout" | "Aborted",
     why: string,
   ): PlannedMove {
-    const result = { kind: "Failed", error: given(code, why) } as const;
+    const result = { kind: "Failed", error: modelError(code, why) } as const;
     const at = place.state.pending;
     const label = at !== undefined && "wanted" in at ? at.wanted.label : "";
     const text = label === "" ? why : `${why} at ${place.session}${label}`;
@@ -519,7 +555,7 @@ export class Planner {
     return { when, act, go: (stride, all) => stride.answer(all, path, result) };
   }
 
-  /** `plans` at the moment that this world's timeouts allow. */
+  /** Applies the model's `timeouts` setting to moves that happen at a deadline. */
   #late(plans: readonly PlannedMove[]): readonly PlannedMove[] {
     switch (this.#setting.timeouts) {
       case "none":
@@ -539,7 +575,7 @@ export class Planner {
   }
 }
 
-function given(code: "Timeout" | "Aborted", what: string): ProtocolError {
+function modelError(code: "Timeout" | "Aborted", what: string): ProtocolError {
   return new ProtocolError({
     code,
     reason: code === "Aborted" ? "Failed" : code,
@@ -548,7 +584,10 @@ function given(code: "Timeout" | "Aborted", what: string): ProtocolError {
   });
 }
 
-/** The slot that says which way all go who decide from the same. */
+/**
+ * Returns the slot that records a shared decision, so that all devices that decide from the same
+ * facts agree.
+ */
 function decisionSlot(
   decision: string,
   { turns, facts }: Pending<"Compute">,
@@ -564,14 +603,14 @@ function branchesAt({ state }: Place, label: string): readonly string[] {
   const frame = state.frames.at(-1);
   const node = frame?.body[frame.index];
   if (node?.instruction === "Branch") return Object.keys(node.branches);
-  throw badWorld(`'${label}' makes a decision but is not a choice`, "Run aura generate");
+  throw modelInputError(`'${label}' makes a decision but is not a choice`, "Run aura generate");
 }
 
 function eventOf(slot: string, author: string): Contribution<unknown> {
-  return { author, payload: toldBy(slot, author), hash: "" };
+  return { author, payload: symbolicPayload(slot, author), hash: "" };
 }
 
-/** The devices whose contributions a fact holds. */
+/** Returns the authors of the contributions in a collect's value. */
 function contributorsTo(fact: unknown): readonly string[] {
   if (!Array.isArray(fact)) return [];
   return fact.flatMap((each: unknown) => {
@@ -580,7 +619,7 @@ function contributorsTo(fact: unknown): readonly string[] {
   });
 }
 
-/** All sets of `members`, the empty one among them. */
+/** Returns all subsets of `members`, including the empty set. */
 export function subsets(members: readonly string[]): readonly (readonly string[])[] {
   const [first, ...others] = members;
   if (first === undefined) return [[]];

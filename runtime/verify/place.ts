@@ -1,20 +1,20 @@
-/** Where a device stands in its scripts, as the interpreter has it. */
+/** A device's position in its scripts in the model checker: a tree of interpreter states. */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptBody } from "../../dsl/projection/script.ts";
 import type { Facts, Instruction, InterpreterState } from "../interpreter/instruction.ts";
 
-/** A script, or a block of one, under way. */
+/** The state of a running script, or of one of its parallel blocks. */
 export interface Place {
   readonly state: InterpreterState;
-  /** Its session, by the calls that lead there; the outermost is `""`. */
+  /** The session's name, made of the calls that lead to it. The outermost session is `""`. */
   readonly session: string;
-  /** The blocks of its fork, or the script that it calls. */
+  /** The running blocks of the current fork, or the scripts of the current call. */
   readonly inner: readonly Place[];
   /** In a race, the winner that this device knows of. `inner` then has only that block. */
   readonly winner?: string;
 }
 
-/** A place in the tree of places: the index among the inner ones at each level. */
+/** A path in the tree of places: the index into `inner` at each level. */
 export type PlacePath = readonly number[];
 
 export interface Standing {
@@ -22,20 +22,23 @@ export interface Standing {
   readonly place: Place;
 }
 
-/** `place` and all inside it, each before those inside it. */
+/** Returns `place` and all places nested in it, in pre-order. */
 export function allPlaces(place: Place, path: PlacePath = []): readonly Standing[] {
   const inner = place.inner.flatMap((each, index) => allPlaces(each, [...path, index]));
   return [{ path, place }, ...inner];
 }
 
-/** Those that something is to be done at. */
+/** Returns the innermost places that still have an instruction to perform. */
 export function activePlaces(place: Place): readonly Standing[] {
   return allPlaces(place).filter(
     ({ place: { inner, state } }) => inner.length === 0 && state.pending?.kind !== "EndOfBlock",
   );
 }
 
-/** The blocks of the race at this place, while the device waits for another role to name the winner. */
+/**
+ * Returns the blocks of the race at this place, if the device is waiting for another role to
+ * announce the winner.
+ */
 export function followedBlocks({
   state: { pending, script },
   inner,
@@ -50,12 +53,16 @@ export type Pending<Kind extends Instruction["kind"]> = Extract<
   { readonly kind: Kind }
 >;
 
-/** Tells places apart by all that the future depends on. */
+/** Computes a key for a place from everything that its future behaviour depends on. */
 export class PlaceKeys {
   readonly #bodies = new Map<ScriptBody, number>();
   readonly #isTracked: ((label: string) => boolean) | undefined;
 
-  /** @param isTracked if given, other values count only while a pin can read them */
+  /**
+   * Starts with no script bodies numbered.
+   * @param isTracked if given, an untracked value is part of the key only while a pin can still
+   * read it
+   */
   constructor(isTracked?: (label: string) => boolean) {
     this.#isTracked = isTracked;
   }
@@ -96,7 +103,7 @@ export class PlaceKeys {
   }
 }
 
-/** The collects whose present value a later write can pin. */
+/** Returns the labels of the collects whose current value a later write can pin. */
 function pinsAhead({ outer, frames, pending }: InterpreterState): readonly (string | undefined)[] {
   const pinsIn = (body: ScriptBody) =>
     allNodes(body).flatMap((node) => (node.instruction === "WriteToLedger" ? [node.pins] : []));
@@ -105,7 +112,8 @@ function pinsAhead({ outer, frames, pending }: InterpreterState): readonly (stri
     const { body, index, loop } = frame;
     const isAhead = frame === frames.at(-1) && !isPastPayload;
     const repeated = loop === undefined ? [] : body;
-    // The next iteration starts without the values of this one.
+    // Exclude collects inside the loop, because the next iteration starts without the current
+    // values.
     const renewed = new Set(allNodes(repeated).map(({ label }) => label));
     return [
       ...pinsIn(body.slice(isAhead ? index : index + 1)),

@@ -1,4 +1,7 @@
-/** Where one device's next moves are the same whatever the others do first, it alone may go first. */
+/**
+ * Partial-order reduction: if a device's next moves are independent of all other devices' moves,
+ * only that device's moves are explored.
+ */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { isRaceNode } from "../../dsl/projection/race-node.ts";
@@ -10,27 +13,28 @@ import { abortSlot, heldSlot } from "./stride.ts";
 import type { Traits } from "./traits.ts";
 import type { Timeouts } from "./world.ts";
 
-type World = readonly number[];
+type GlobalState = readonly number[];
 
 export class Precedence {
   readonly #automaton: Automaton;
   readonly #traits: Traits;
-  /** Whether any wait can fail at any time. */
-  readonly #isHasty: boolean;
+  /** True if any wait can time out at any moment. */
+  readonly #canTimeOutAnytime: boolean;
   readonly #ahead = new Map<number, ReadonlySet<string>>();
   readonly #locks = new Map<number, string>();
 
   constructor(automaton: Automaton, traits: Traits, timeouts: Timeouts) {
     this.#automaton = automaton;
     this.#traits = traits;
-    this.#isHasty = timeouts === "any";
+    this.#canTimeOutAnytime = timeouts === "any";
   }
 
   /**
-   * Whether no other device can open or close one of `moves`, those of a device in the state `id`, nor see
-   * what passes while they are made. A move that leads where an open one leads does not matter.
+   * Checks that the `moves` of a device in state `id` are independent: no other device can enable
+   * or disable one, and none changes a lock. A disabled move with the same target as an enabled one
+   * is ignored.
    */
-  isSettled(moves: readonly Move[], world: World, id: number): boolean {
+  isSettled(moves: readonly Move[], world: GlobalState, id: number): boolean {
     const open = new Set<number>();
     const closed: Move[] = [];
     for (const move of moves) {
@@ -39,19 +43,20 @@ export class Precedence {
       if (move.when.every((each) => this.#isMet(each, world))) open.add(move.to);
       else closed.push(move);
     }
-    const isClosed = ({ when }: Move) => when.some((each) => this.#isLost(each, world));
+    const isClosed = ({ when }: Move) => when.some((each) => this.#isImpossible(each, world));
     return open.size > 0 && closed.every((move) => open.has(move.to) || isClosed(move));
   }
 
-  /** Whether `condition` holds now and for ever. */
-  #isMet(condition: Condition, world: World): boolean {
+  /** Checks that `condition` holds and can never become false. */
+  #isMet(condition: Condition, world: GlobalState): boolean {
     if (!this.#traits.holds(condition, world)) return false;
-    // Of those who decide alike each may go first: the others follow. A lock comes and goes.
+    // A shared decision counts as stable, because the first device to decide binds the others. A
+    // lock does not.
     return condition.most === undefined || isDecision(condition);
   }
 
-  /** Whether `condition` will never hold. */
-  #isLost(condition: Condition, world: World): boolean {
+  /** Checks that `condition` can never become true. */
+  #isImpossible(condition: Condition, world: GlobalState): boolean {
     const { slots, least, most } = condition;
     if (most !== undefined) return isDecision(condition) && !this.#traits.holds(condition, world);
     const canEnd = slots.some(isAbort) && this.#canAbort(world);
@@ -66,16 +71,19 @@ export class Precedence {
     return canEnd || slots.some((slot) => !isAbort(slot) && ahead.has(labelOf(slot)));
   }
 
-  /** Whether somebody may give up before all are at rest; whoever hears of it does the same. */
-  #canAbort(world: World): boolean {
-    if (this.#isHasty) return true;
+  /**
+   * Checks whether any device can abort while other moves are still enabled. Devices that receive
+   * the abort then abort too.
+   */
+  #canAbort(world: GlobalState): boolean {
+    if (this.#canTimeOutAnytime) return true;
     return world.some((id) => {
       const state = this.#automaton.stateOf(id);
       return state.written.some(isAbort) || this.#aheadOf(state).has(abortSlot(""));
     });
   }
 
-  /** Labels of all that a device may still write. */
+  /** Returns the labels of all steps that a device may still write. */
   #aheadOf(state: DeviceState): ReadonlySet<string> {
     const known = this.#ahead.get(state.id);
     if (known !== undefined) return known;
@@ -111,7 +119,7 @@ function writtenIn(body: ScriptBody): readonly string[] {
         labelOf(wonStep(node.label)),
         ...(allNodes<ScriptNode>([node]).some((each) => "script" in each) ? [abortSlot("")] : []),
       ];
-    // A loop that takes one turn too many gives the session up.
+    // A loop that exceeds its iteration limit aborts the session.
     if (node.instruction === "Abort" || node.instruction === "Again") return [abortSlot("")];
     return node.instruction === "WriteToLedger" ? [node.label] : [];
   });
@@ -125,7 +133,7 @@ function isAbort(slot: string): boolean {
   return slot.endsWith(abortSlot(""));
 }
 
-/** The label in a slot: `Lock/Grant.keeper 1#2` is one of `Grant`. */
+/** Extracts the step's label from a slot: `Lock/Grant.keeper 1#2` gives `Grant`. */
 function labelOf(slot: string): string {
   return /[^/.#]+(?=[^/]*$)/.exec(slot)?.[0] ?? "";
 }

@@ -1,16 +1,17 @@
 /**
- * The same small world for another checker: Promela, for SPIN (Holzmann: "The SPIN Model Checker", 2003). One
- * process, one indivisible step for each move of each device; so SPIN and the search count the same states.
+ * Exports the model as Promela, to cross-check it with SPIN (Holzmann, "The SPIN Model Checker",
+ * 2003). It has one process, with one atomic step for each move of each device, so SPIN and the
+ * built-in search count the same states.
  */
 import { Automaton } from "./automaton.ts";
 import type { DeviceState, Move } from "./automaton.ts";
 import { hasTrait } from "./condition.ts";
 import type { Condition, Trait } from "./condition.ts";
 import { heldSlot } from "./stride.ts";
-import type { WorldSetting } from "./world.ts";
+import type { ModelSetting } from "./world.ts";
 
-/** What no two devices may say differently: the result, and who holds a lock. */
-type Topic = (state: DeviceState) => string | undefined;
+/** Extracts a value on which no two devices may differ: the result, or the holder of a lock. */
+type AgreedValue = (state: DeviceState) => string | undefined;
 
 interface Device {
   readonly index: number;
@@ -18,8 +19,11 @@ interface Device {
   readonly states: readonly DeviceState[];
 }
 
-/** The text of the model. A broken property is a violated assertion: `stuck`, or two values that differ. */
-export function promelaOf(setting: WorldSetting, faults: number): string {
+/**
+ * Returns the model's Promela source. A violated property fails an assertion: `stuck`, or two
+ * values that differ.
+ */
+export function promelaOf(setting: ModelSetting, faults: number): string {
   return new PromelaModel(setting, faults).text();
 }
 
@@ -29,10 +33,10 @@ class PromelaModel {
   readonly #names: readonly string[];
   readonly #devices: readonly Device[];
   readonly #traits = new Map<string, Trait>();
-  readonly #topics: readonly Topic[];
+  readonly #topics: readonly AgreedValue[];
   readonly #values = new Map<string, number>();
 
-  constructor(setting: WorldSetting, faults: number) {
+  constructor(setting: ModelSetting, faults: number) {
     this.#faults = faults;
     this.#automaton = new Automaton(setting, { isFused: true, isLazy: true, canCrash: faults > 0 });
     this.#names = setting.players.map(({ name }) => name);
@@ -54,7 +58,7 @@ class PromelaModel {
       ({ ending: { results = [] } = {} }) =>
         results.length === 0 ? undefined : `result ${JSON.stringify(results)}`,
       ...[...locks].map(
-        (lock): Topic =>
+        (lock): AgreedValue =>
           ({ written }) =>
             written.find((slot) => slot.startsWith(lock)),
       ),
@@ -124,7 +128,10 @@ class PromelaModel {
     ];
   }
 
-  /** What others can see of a device, where that changes; nothing else may be in SPIN's state. */
+  /**
+   * Returns the assignments that update a device's externally visible state. SPIN's state must
+   * contain nothing else, or the state counts would differ.
+   */
   #changes(
     { index }: Device,
     before: DeviceState | undefined,
@@ -160,10 +167,10 @@ class PromelaModel {
     return this.#automaton.movesOf(id, this.#names[index] ?? "");
   }
 
-  /** Every state that a device could come to, whatever the others did. */
+  /** Returns every state that a device can reach, with all conditions assumed true. */
   #reachable(first: number, name: string): readonly DeviceState[] {
     const ids = new Set([first]);
-    // A set is walked with what is added on the way.
+    // Iterating a Set also visits the items that are added meanwhile.
     for (const id of ids) for (const { to } of this.#automaton.movesOf(id, name)) ids.add(to);
     return [...ids].map((id) => this.#automaton.stateOf(id));
   }

@@ -1,4 +1,7 @@
-/** All that can happen in a small world, breadth first: what is found first is shortest. */
+/**
+ * The model checker's breadth-first search of all reachable states, which finds shortest
+ * counterexamples first.
+ */
 import { Automaton } from "./automaton.ts";
 import type { Move } from "./automaton.ts";
 import { DeadSlots } from "./dead-slots.ts";
@@ -7,29 +10,29 @@ import { Precedence } from "./precedence.ts";
 import { heldSlot } from "./stride.ts";
 import { Symmetry } from "./symmetry.ts";
 import { Traits } from "./traits.ts";
-import type { WorldSetting } from "./world.ts";
+import type { ModelSetting } from "./world.ts";
 
-/** What leaves out states that show nothing new; each can be turned off. */
+/** Switches for the state-space reductions. All are on by default. */
 export interface Reductions {
-  /** A wait looks at the ledger itself; otherwise each delivery is a step. */
+  /** Waits read the global ledger directly. If false, each delivery is a separate step. */
   readonly view?: boolean;
-  /** To read, compute and write is one step. */
+  /** A read, a computation and a write are fused into one step. */
   readonly steps?: boolean;
-  /** A device that nobody can disturb goes first. */
+  /** Partial-order reduction: a device whose moves are independent of all others moves first. */
   readonly order?: boolean;
-  /** The members of a family are alike. */
+  /** Symmetry reduction: the members of a family are interchangeable. */
   readonly symmetry?: boolean;
-  /** Slots that no device can still ask about are removed. */
+  /** Dead-data reduction: slots that no device can still test are removed. */
   readonly dead?: boolean;
 }
 
 export interface SearchOptions {
-  /** Most devices that crash. */
+  /** The maximum number of devices that crash. */
   readonly faults: number;
-  /** Most states to look at. */
+  /** The maximum number of states to explore. */
   readonly limit: number;
   readonly reductions: Reductions;
-  /** Whether states keep what each device wrote and read, for the check of `undo`. */
+  /** If true, states record each device's writes and reads, for the check of `undo`. */
   readonly hasHistory?: boolean;
   /** Called for each state that is explored. */
   readonly onState?: (() => void) | undefined;
@@ -47,18 +50,21 @@ export const claims = Object.freeze({
 export type Claim = keyof typeof claims;
 
 /** The state of each device, in the order of the players. */
-export type WorldState = readonly number[];
+export type GlobalState = readonly number[];
 
-/** One step of one device, and the world after it. */
-export interface Taken {
+/** One move of one device, with the resulting global state. */
+export interface Transition {
   readonly player: number;
   readonly move: Move;
-  readonly world: WorldState;
+  readonly world: GlobalState;
 }
 
-/** A step as part of a run, in which each device keeps its name. */
-export interface RunStep extends Taken {
-  /** The names of the devices throughout the run, by the position that each has in this step. */
+/** A move in a counterexample, with the symmetry reduction's renaming undone. */
+export interface RunStep extends Transition {
+  /**
+   * The name that each position's device has throughout the run. Symmetry reduction permutes the
+   * positions between steps.
+   */
   readonly names: readonly string[];
 }
 
@@ -70,24 +76,27 @@ export interface Found {
 export class StateSearch {
   readonly automaton: Automaton;
   readonly names: readonly string[];
-  /** How runs ended: of each role how many in which way, and how many results there were. */
+  /**
+   * The distinct outcomes of runs, each listing how every device ended and the number of different
+   * results.
+   */
   readonly outcomes = new Set<string>();
-  /** The branches that somebody took. */
+  /** The branches that were taken in at least one run. */
   readonly branches = new Set<string>();
   /** The states in which all devices have ended. */
-  readonly ends: WorldState[] = [];
+  readonly ends: GlobalState[] = [];
   readonly #options: SearchOptions;
   readonly #traits: Traits;
   readonly #precedence: Precedence;
   readonly #symmetry: Symmetry | undefined;
   readonly #dead: DeadSlots | undefined;
-  readonly #worlds: WorldState[] = [];
+  readonly #worlds: GlobalState[] = [];
   readonly #parents: number[] = [];
   readonly #ids = new Map<string, number>();
   readonly #violations = new Map<Claim, number>();
   readonly #roles: readonly string[];
 
-  constructor(setting: WorldSetting, options: SearchOptions) {
+  constructor(setting: ModelSetting, options: SearchOptions) {
     const { reductions, faults, hasHistory = false } = options;
     this.#options = options;
     this.automaton = new Automaton(setting, {
@@ -118,9 +127,8 @@ export class StateSearch {
   }
 
   /**
-   * Looks at every state, or until all `sought` are violated.
-   *
-   * @returns whether the limit allowed it
+   * Explores every state, or stops once all `sought` properties are violated.
+   * @returns false if the search stopped at the state limit
    */
   run(sought?: readonly Claim[]): boolean {
     for (let at = 0; at < this.#worlds.length; at += 1) {
@@ -138,12 +146,12 @@ export class StateSearch {
     return true;
   }
 
-  /** The shortest way to each property that does not hold. */
+  /** Returns the shortest path found to each violated property. */
   found(): readonly Found[] {
     return [...this.#violations].map(([property, at]) => ({ property, path: this.#pathTo(at) }));
   }
 
-  #add(world: WorldState, parent: number): void {
+  #add(world: GlobalState, parent: number): void {
     const canonical = this.#canonical(world).world;
     const key = keyOf(canonical);
     if (this.#ids.has(key)) return;
@@ -152,12 +160,15 @@ export class StateSearch {
     this.#parents.push(parent);
   }
 
-  /** The steps from `world`: those of one device alone where the others cannot matter. */
-  #next(world: WorldState): readonly Taken[] {
+  /**
+   * Returns the transitions from a global state. If one device's moves are independent of the
+   * others', it returns only those.
+   */
+  #next(world: GlobalState): readonly Transition[] {
     const crashed = world.filter((id) => this.automaton.stateOf(id).ending?.kind === "crashed");
     const canCrash = crashed.length < this.#options.faults;
-    const all = world.map((id, player) => this.#open(world, id, player, canCrash));
-    const isOpen = (taken: Taken): boolean => taken.move.kind === "step";
+    const all = world.map((id, player) => this.#enabled(world, id, player, canCrash));
+    const isOpen = (taken: Transition): boolean => taken.move.kind === "step";
     if (this.#options.reductions.order !== false) {
       const alone = all.find((steps, player) => {
         const id = world[player] ?? 0;
@@ -170,7 +181,12 @@ export class StateSearch {
     return steps.some(isOpen) ? steps.filter(({ move }) => move.kind !== "late") : steps;
   }
 
-  #open(world: WorldState, id: number, player: number, canCrash: boolean): readonly Taken[] {
+  #enabled(
+    world: GlobalState,
+    id: number,
+    player: number,
+    canCrash: boolean,
+  ): readonly Transition[] {
     return this.automaton
       .movesOf(id, this.names[player] ?? "")
       .filter(({ kind }) => canCrash || kind !== "crash")
@@ -178,7 +194,7 @@ export class StateSearch {
       .map((move) => ({ player, move, world: world.with(player, move.to) }));
   }
 
-  #judge(world: WorldState, at: number, steps: readonly Taken[]): void {
+  #judge(world: GlobalState, at: number, steps: readonly Transition[]): void {
     const states = world.map((id) => this.automaton.stateOf(id));
     const results = states.flatMap(({ ending }) =>
       (ending?.results ?? []).map((result) => JSON.stringify([result])),
@@ -203,7 +219,7 @@ export class StateSearch {
     if (!this.#violations.has(property)) this.#violations.set(property, at);
   }
 
-  #canonical(whole: WorldState) {
+  #canonical(whole: GlobalState) {
     const world = this.#dead?.removeFrom(whole) ?? whole;
     return this.#symmetry?.canonical(world) ?? { world, from: world.map((_, index) => index) };
   }
@@ -225,6 +241,6 @@ export class StateSearch {
   }
 }
 
-function keyOf(world: WorldState): string {
+function keyOf(world: GlobalState): string {
   return String.fromCodePoint(...world.map((id) => (id < 0xd800 ? id : id + 0x800)));
 }

@@ -4,16 +4,15 @@ import type { Quorum } from "../interpreter/wait-rule.ts";
 import type { Condition, Trait } from "./condition.ts";
 
 export interface StepSlots {
-  /** The slot of the step's events, and that of the session's aborts. */
+  /** The slot of the step's events. `left` is the slot of the session's aborts. */
   readonly slot: string;
   readonly left: string;
-  /** Whether an `accept` may refuse an event, so that its author may be in any state. */
+  /** True if an `accept` may reject an event, so that a written event may or may not count. */
   readonly isChecked: boolean;
 }
 
 /**
- * Each condition alone ends the wait.
- *
+ * Returns the conditions under which a wait ends below its quorum. Any one of them is enough.
  * @param counted the authors whose events count, if the model tracks them
  */
 export function shortConditions(

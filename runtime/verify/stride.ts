@@ -1,4 +1,7 @@
-/** One stride of a device: what it does until it needs the others, by the interpreter that devices run. */
+/**
+ * Runs the production interpreter for one move of the model, called a stride: from one instruction
+ * that depends on other devices to the next.
+ */
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -21,12 +24,12 @@ import type { Calling } from "../origin/child-session.ts";
 import { callQuorum, membersCalled } from "./each.ts";
 import type { CallQuorum } from "./each.ts";
 import type { PlacePath, Pending, Place } from "./place.ts";
-import { badWorld } from "./world.ts";
-import type { WorldSetting } from "./world.ts";
+import { modelInputError } from "./world.ts";
+import type { ModelSetting } from "./world.ts";
 
 export const actKinds = ["writes", "reads", "does", "aborts", "crashes", "returns"] as const;
 
-/** One thing that a device does. Only `text` is prose. */
+/** One action of a device in a trace. Only `text` is meant for display. */
 export interface Act {
   readonly kind: (typeof actKinds)[number];
   /** The step's path: `Vote`, or `Lock#1/Request` in the second iteration of a call. */
@@ -34,29 +37,34 @@ export interface Act {
   readonly text: string;
   /** The block that an arbiter records as the winner. */
   readonly winner?: string;
-  /** Whose events it may have read; where not given, the text says all. */
+  /**
+   * For a read, the slot and its possible authors, from which the trace names the actual senders.
+   */
   readonly heard?: { readonly slot: string; readonly among: readonly string[] };
 }
 
-/** Among the slots of a device with a history: it has performed a step with an `undo`. */
+/** A marker in a device's `written`, which means that it has performed a step with an `undo`. */
 export const UNDOABLE = "has undo";
 
 interface StrideOptions {
-  /** Whether computing is no move of its own. */
+  /** If true, a computation is part of the surrounding move. */
   readonly isFused: boolean;
   readonly hasHistory?: boolean;
 }
 
 export class Stride {
-  /** Slots that hold an event of this device, and what else the others may ask about it. */
+  /**
+   * The slots that hold an event of this device, plus markers such as held locks that conditions
+   * can test.
+   */
   readonly written: Set<string>;
   readonly acts: Act[] = [];
-  readonly #setting: WorldSetting;
+  readonly #setting: ModelSetting;
   readonly #self: string;
   readonly #options: StrideOptions;
 
   constructor(
-    setting: WorldSetting,
+    setting: ModelSetting,
     self: string,
     options: StrideOptions,
     written: Iterable<string>,
@@ -67,55 +75,60 @@ export class Stride {
     this.written = new Set(written);
   }
 
-  /** Goes on to where the others matter. */
+  /** Runs the interpreter until it reaches an instruction that depends on other devices. */
   settle(first: Step, session: string): Place {
     for (let step = first; ;) {
-      const answer = this.#alone(step, session);
+      const answer = this.#localAnswer(step, session);
       if (answer === undefined) {
         const { state, instruction } = step;
         if ("failover" in instruction) this.written.add(voteSlot(session, instruction.wanted));
-        return this.#rise({ state, session, inner: this.#enter(step, session) });
+        return this.#propagate({ state, session, inner: this.#enter(step, session) });
       }
       step = proceed(step.state, answer);
     }
   }
 
-  /** Answers the instruction at `path`, and goes on. */
+  /**
+   * Answers the instruction at `path`, and continues to the next one that depends on other devices.
+   */
   answer(place: Place, path: PlacePath, result: InstructionResult): Place {
     return this.change(place, path, ({ state, session, inner }) => {
-      // Whoever is no longer waited for here has given up there, too.
+      // Abort the nested sessions that this answer stops waiting for.
       if (inner.length > 0) inner.forEach((each) => this.#abandon(each));
-      return this.settle(proceed(this.#own(state), result), session);
+      return this.settle(proceed(this.#withSelf(state), result), session);
     });
   }
 
-  /** Devices that are alike share their states: which of them it is, is said where it matters. */
-  #own(state: InterpreterState): InterpreterState {
+  /**
+   * Sets `self` to this device. Symmetric devices share their states, so a stored state may name
+   * another member.
+   */
+  #withSelf(state: InterpreterState): InterpreterState {
     return { ...state, session: { ...state.session, self: this.#self } };
   }
 
-  /** Changes what is at `path`, and what that means for the scripts around it. */
+  /** Replaces the place at `path`, and propagates any ended scripts to their callers. */
   change(place: Place, [first, ...rest]: PlacePath, by: (place: Place) => Place): Place {
     if (first === undefined) return by(place);
     const inner = place.inner.map((each, index) =>
       index === first ? this.change(each, rest, by) : each,
     );
-    return this.#rise({ ...place, inner });
+    return this.#propagate({ ...place, inner });
   }
 
-  /** Writes what is to be written at `path`: to a family, to all its members. */
+  /** Performs the write at `path`. A send to a family writes all members' messages at once. */
   write(place: Place, path: PlacePath): Place {
     return this.change(place, path, ({ state, session }) => {
-      let step = { state: this.#own(state), instruction: state.pending };
+      let step = { state: this.#withSelf(state), instruction: state.pending };
       for (;;) {
         const { instruction } = step;
         if (instruction?.kind !== "WriteToLedger") {
-          throw badWorld("a write was left in its middle", "Report this");
+          throw modelInputError("a write was left in its middle", "Report this");
         }
         const { label, to } = instruction;
         const slot = eventSlot(session, instruction);
         this.written.add(slot);
-        const payload = this.#setting.isTracked(label) ? toldBy(slot, this.#self) : 0;
+        const payload = this.#setting.isTracked(label) ? symbolicPayload(slot, this.#self) : 0;
         const next = proceed(step.state, { kind: "Written", payload });
         const isNext = next.state.sent > 0 && next.instruction.kind === "Compute";
         if (!isNext) {
@@ -131,7 +144,7 @@ export class Stride {
             text: `writes ${session}${label}${whom}`,
           });
           this.#take(state.script.protocol, label, this.#self);
-          this.#give(state.script.protocol, label);
+          this.#release(state.script.protocol, label);
           return this.settle(next, session);
         }
         step = proceed(next.state, { kind: "Computed", value: 0 });
@@ -144,16 +157,16 @@ export class Stride {
     return this.change(place, path, (racing) => {
       const own = racing.inner[Object.keys(node.blocks).indexOf(winner)];
       for (const block of racing.inner) if (block !== own) this.#abandon(block);
-      return this.#rise({
+      return this.#propagate({
         ...racing,
-        state: this.#own(racing.state),
+        state: this.#withSelf(racing.state),
         winner,
         inner: own === undefined ? [] : [own],
       });
     });
   }
 
-  /** Runs the script that is called at `path`, which takes a lock. */
+  /** Takes the lock of the call at `path`, and starts the called script. */
   acquire(place: Place, path: PlacePath): Place {
     return this.change(place, path, (caller) => {
       const { state, session } = caller;
@@ -165,7 +178,7 @@ export class Stride {
         label: session + pending.label,
         text: `takes part in ${session}${pending.label}`,
       });
-      return this.#rise({ ...caller, inner: [this.#called(pending, state, session)] });
+      return this.#propagate({ ...caller, inner: [this.#called(pending, state, session)] });
     });
   }
 
@@ -175,26 +188,29 @@ export class Stride {
     this.written.add(heldSlot(takes)).add(`${heldSlot(takes)} by ${party}`);
   }
 
-  #give(protocol: string, label: string): void {
+  #release(protocol: string, label: string): void {
     const { gives } = this.#setting.meaning(protocol, label);
     if (gives !== undefined) this.giveBack(heldSlot(gives));
   }
 
-  /** Gives back the locks whose slots begin like this. */
+  /** Releases the locks whose slots start with `slot`. */
   giveBack(slot: string): void {
     for (const each of this.written) if (each.startsWith(slot)) this.written.delete(each);
   }
 
-  /** The value that this device computes or decides for: alike everywhere from the same facts, or its own. */
+  /**
+   * Returns a symbolic value for a computation. A shared computation's value depends only on its
+   * input facts, and any other is unique to this device.
+   */
   valueOf({ label, turns, facts }: Pending<"Compute">, protocol: string, session: string): unknown {
     const { from } = this.#setting.meaning(protocol, label);
     const at = `${session}${label}${turnText(turns)}`;
-    if (from === undefined) return toldBy(at, this.#self);
+    if (from === undefined) return symbolicPayload(at, this.#self);
     return [at, from.map((each) => facts[each] ?? null)];
   }
 
-  /** The answer where no other device has a say. */
-  #alone({ state, instruction }: Step, session: string): InstructionResult | undefined {
+  /** Answers an instruction that depends on no other device, or returns `undefined`. */
+  #localAnswer({ state, instruction }: Step, session: string): InstructionResult | undefined {
     switch (instruction.kind) {
       case "Compute": {
         const refusal = shortPin({ state, instruction });
@@ -209,7 +225,7 @@ export class Stride {
         const { label, kind } = instruction;
         if (this.#setting.isTracked(label)) {
           const what = `the result depends on '${label}', which differs from run to run`;
-          throw badWorld(what, "Broadcast the value and return that step");
+          throw modelInputError(what, "Broadcast the value and return that step");
         }
         if (kind === "GetCurrentEpoch") return { kind: "CurrentEpoch", epoch: 0 };
         return { kind: "LedgerState", state: { epoch: 0, nonce: 0, heads: [] } };
@@ -261,8 +277,8 @@ export class Stride {
     return this.settle(start(script, { params, participants }), own);
   }
 
-  /** Where inner scripts have ended, their end is the answer that the outer one waits for. */
-  #rise(place: Place): Place {
+  /** Resumes a fork or call with the outcome of its inner scripts, if those have ended. */
+  #propagate(place: Place): Place {
     const { state, session, inner, winner } = place;
     const { pending } = state;
     const ends = inner.map((each) => each.state.pending);
@@ -283,7 +299,7 @@ export class Stride {
     if (quorum !== undefined) return this.#collect(place, quorum);
     const [end] = ends;
     if (end?.kind === "Return") {
-      this.#give(state.script.protocol, pending.label);
+      this.#release(state.script.protocol, pending.label);
       return this.settle(proceed(state, { kind: "SubProtocol", result: end.result }), session);
     }
     if (failed === undefined) return place;
@@ -292,7 +308,10 @@ export class Stride {
     return this.settle(proceed(state, { kind: "SubProtocol", result: undefined }), session);
   }
 
-  /** A block that has lost stays as it is, unless all have or still wait for their interrupts. Any other failure ends the session. */
+  /**
+   * Handles failed blocks of an undecided race. A block that has lost is left alone, unless all
+   * blocks have lost or still wait for their interrupts. Any other failure ends the session.
+   */
   #racing(place: Place, { node }: RaceRun): Place {
     const errors = place.inner.flatMap(({ state: { pending } }) =>
       pending?.kind === "Abort" ? pending.error : [],
@@ -304,7 +323,7 @@ export class Stride {
     return error === undefined ? place : this.#fail(place, error);
   }
 
-  /** The sessions of a call with `each` are over when enough have completed, or too few are left. */
+  /** Ends a call with `each` once enough of its sessions have completed, or too few remain. */
   #collect(place: Place, { need, isOptional }: CallQuorum): Place {
     const ended = (kind: string) => place.inner.filter((each) => each.state.pending?.kind === kind);
     const have = ended("Return").length;
@@ -316,7 +335,7 @@ export class Stride {
       return this.#fail(place, failure.error);
     if (have < need && have < left) return place;
     place.inner.forEach((each) => this.#abandon(each));
-    // No agreed value is made from a View.
+    // A dummy result is enough, because no agreed value can depend on a View.
     return this.settle(proceed(place.state, { kind: "SubProtocol", result: 0 }), place.session);
   }
 
@@ -325,7 +344,7 @@ export class Stride {
     return this.settle(proceed(state, { kind: "Failed", error }), session);
   }
 
-  /** Nested sessions are given up with the one around them, and each says so. */
+  /** Writes an abort for an unfinished nested session, and for all sessions nested in it. */
   #abandon({ session, inner, state }: Place): void {
     if (state.pending?.kind === "Return") return;
     if (state.outer.length === 0 && session !== "") this.written.add(abortSlot(session));
@@ -341,7 +360,7 @@ export function playersOf(
   return Object.values(roles).flatMap((role) => membersOf(session.participants, role));
 }
 
-/** The slot of an event in a session: each of its authors has one. */
+/** Returns the name of an event's slot in a session. Each author has its own slot of that name. */
 export function eventSlot(
   session: string,
   { label, iteration, to }: Pick<Pending<"WriteToLedger">, "label" | "iteration" | "to">,
@@ -350,7 +369,10 @@ export function eventSlot(
   return `${session}${step}${iteration === 0 ? "" : `#${iteration}`}`;
 }
 
-/** A member that has reached a step with `failover` votes on it. */
+/**
+ * Returns the slot that a member writes on reaching a step with `failover`, which stands for its
+ * vote.
+ */
 export function voteSlot(session: string, { label, iteration }: Wanted): string {
   return eventSlot(session, { label, iteration, to: "vote" });
 }
@@ -363,8 +385,11 @@ export function heldSlot(lock: string): string {
   return `lock ${lock}`;
 }
 
-/** An event says one thing to all who read it, so its slot and author stand for what it says. */
-export function toldBy(slot: string, author: string): string {
+/**
+ * Returns the symbolic value of a payload. All readers see the same payload, so its slot and author
+ * identify it.
+ */
+export function symbolicPayload(slot: string, author: string): string {
   return `${slot} of ${author}`;
 }
 

@@ -1,16 +1,19 @@
-/** The members of a family are alike: states that differ only in who is who are one. */
+/**
+ * Symmetry reduction: the members of a family are interchangeable, so states that differ only in
+ * their names are merged.
+ */
 import { getOrMake } from "../get-or-make.ts";
 import type { Facts, ScriptSession, Turn } from "../interpreter/instruction.ts";
 import type { Automaton, DeviceEnd, DeviceState } from "./automaton.ts";
 import type { Place } from "./place.ts";
-import type { WorldSetting } from "./world.ts";
+import type { ModelSetting } from "./world.ts";
 
 type Names = ReadonlyMap<string, string>;
 
-/** A state under other names. */
+/** A global state after its members have been permuted. */
 interface Renamed {
   readonly world: readonly number[];
-  /** Who each device was before, by position. */
+  /** For each position, the position that its device had before. */
   readonly from: readonly number[];
 }
 
@@ -21,21 +24,24 @@ export class Symmetry {
   readonly #pattern: RegExp;
   readonly #shapes = new Map<number, string>();
   readonly #mentions = new Map<number, readonly number[]>();
-  /** By permutation. */
+  /** The cached renamings of device states, by permutation. */
   readonly #renamed = new Map<string, { names: Names; ids: Map<number, number> }>();
 
-  constructor(setting: WorldSetting, automaton: Automaton) {
+  constructor(setting: ModelSetting, automaton: Automaton) {
     this.#automaton = automaton;
     this.#names = setting.players.map(({ name }) => name);
     this.#families = setting.families.map((names) =>
       names.map((name) => this.#names.indexOf(name)),
     );
-    // Only members of families have a number to their name.
+    // Only the members of families have a number in their name, as in `voter 2`.
     const roles = setting.families.flatMap(([first = ""]) => first.replace(/ \d$/, ""));
     this.#pattern = new RegExp(`\\b(?:${roles.join("|")}) \\d\\b`, "g");
   }
 
-  /** The one among all states that differ from `world` in names only which stands for them. */
+  /**
+   * Returns the representative of all global states that differ from `world` only in the members'
+   * names.
+   */
   canonical(world: readonly number[]): Renamed {
     const from = world.map((_, index) => index);
     for (const members of this.#families) {
@@ -58,7 +64,10 @@ export class Symmetry {
     return { world: from.map((source) => rename(world[source] ?? 0)), from };
   }
 
-  /** How often the world names a member. It orders members in like states, such as a leader and a follower. */
+  /**
+   * Counts a member's mentions in the global state. This breaks ties between members in similar
+   * states, such as a leader and a follower.
+   */
   #prominence(world: readonly number[], member: number): number {
     return world.reduce((sum, id) => sum + (this.#mentionsIn(id)[member] ?? 0), 0);
   }
@@ -78,7 +87,7 @@ export class Symmetry {
     return one < other ? -1 : 1;
   }
 
-  /** What a state looks like when all names are taken out of it. */
+  /** Returns a state's text with all member names masked. */
   #shapeOf(id: number): string {
     const known = this.#shapes.get(id);
     if (known !== undefined) return known;
@@ -155,9 +164,10 @@ export class Symmetry {
   }
 
   /**
-   * What a device computes from, and whom of a family it waits for or writes to.
-   *
-   * @param isSelected whether the receivers were selected; a whole family is written to in one order under any names
+   * Renames the members in a pending instruction: in its input facts, and as its sender or
+   * receiver.
+   * @param isSelected true if the receivers were selected. A whole family is written to in a fixed
+   * order under any names
    */
   #pending(
     pending: Place["state"]["pending"],
@@ -194,7 +204,10 @@ export class Symmetry {
     return wait.only === undefined ? wait : { ...wait, only: this.#text(wait.only, names) };
   }
 
-  /** `text` with its names changed; one that holds values is read, for sets in it have an order. */
+  /**
+   * Renames the members in a text. A JSON text is parsed, so that the sets in it can be sorted
+   * again.
+   */
   #text(text: string, names: Names): string {
     if (text.startsWith("[")) return JSON.stringify(this.#value(JSON.parse(text), names));
     return text.replaceAll(this.#pattern, (name) => names.get(name) ?? name);

@@ -55,7 +55,10 @@ export function traceOf({ path }: Found, search: StateSearch): readonly TraceSte
   );
 }
 
-/** Undoes the renaming by symmetry. A wait reads from those of its senders that had written by then. */
+/**
+ * Describes an act with the symmetry reduction's renaming undone. A read names those of its senders
+ * that had written by then.
+ */
 function describeAct(
   { text, heard }: Act,
   { world, names }: RunStep,

@@ -1,19 +1,22 @@
-/** Looks up conditions: every state asks for the same few, of the same few states of devices. */
+/**
+ * Evaluates the conditions of moves with a cache, because all global states test the same few
+ * conditions on the same few device states.
+ */
 import type { Automaton } from "./automaton.ts";
 import { hasTrait } from "./condition.ts";
 import type { Condition } from "./condition.ts";
 
-interface Asked {
-  /** Positions of the devices that the condition is about. */
+interface CachedCondition {
+  /** The positions of the devices in the condition's `among`. */
   readonly players: readonly number[];
-  /** The answer for each state of a device, once it was asked for; conditions of one trait share it. */
+  /** The cached answers, by device state id. Conditions with the same trait share this array. */
   readonly known: (boolean | undefined)[];
 }
 
 export class Traits {
   readonly #automaton: Automaton;
   readonly #names: readonly string[];
-  readonly #asked = new Map<Condition, Asked>();
+  readonly #asked = new Map<Condition, CachedCondition>();
   readonly #known = new Map<string, (boolean | undefined)[]>();
 
   constructor(automaton: Automaton, names: readonly string[]) {
@@ -21,14 +24,14 @@ export class Traits {
     this.#names = names;
   }
 
-  /** Whether enough devices have the trait, and not too many. */
+  /** Checks that the number of devices with the condition's trait is within its bounds. */
   holds(condition: Condition, world: readonly number[]): boolean {
     const { least, most = Infinity } = condition;
     const have = this.count(condition, world);
     return have >= least && have <= most;
   }
 
-  /** How many of the devices that `condition` is about have its trait, or `could` have it. */
+  /** Counts the condition's devices that have its trait, or for which `could` returns true. */
   count(condition: Condition, world: readonly number[], could?: (id: number) => boolean): number {
     const { players, known } = this.#ask(condition);
     let count = 0;
@@ -40,7 +43,7 @@ export class Traits {
     return count;
   }
 
-  #ask(condition: Condition): Asked {
+  #ask(condition: Condition): CachedCondition {
     const before = this.#asked.get(condition);
     if (before !== undefined) return before;
     const { slots, without, among } = condition;

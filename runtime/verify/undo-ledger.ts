@@ -1,4 +1,7 @@
-/** A ledger of the roles that decide on `undo`: their messages, and the records with which they end. */
+/**
+ * The model ledger for the check of `undo`. It holds the messages and end records of the deciders:
+ * the roles whose records decide whether steps are kept or undone.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { labelOf } from "../event/addressed.ts";
 import { abortedStep, completedStep, confirmedStep } from "../event/record.ts";
@@ -13,12 +16,18 @@ export type EntryKind = "message" | "confirmation" | "completion" | "timeout" | 
 
 export interface Entry extends ModelEvent {
   readonly kind: EntryKind;
-  /** Its player. The roles of a server have one `author`. */
+  /**
+   * The name of the player that wrote the entry. Unlike `author`, it differs between the roles of a
+   * server.
+   */
   readonly name: string;
-  /** Its author's position among the deciders, and its own among that author's entries. */
+  /**
+   * The author's position among the deciders. `index` is the entry's position among that author's
+   * entries.
+   */
   readonly decider: number;
   readonly index: number;
-  /** Includes the entry itself. */
+  /** The entry's vector clock, which includes the entry itself. */
   readonly clock: Clock;
 }
 
@@ -36,11 +45,17 @@ function abortPayload(code: "Timeout" | "Aborted"): ModelEvent["payload"] {
   return { reason: abortRecord(error, []).reason, blamed: [] };
 }
 
-/** Makes each entry once. Its `hash` is a number that stands for it and for its author's earlier entries. */
+/**
+ * Interns ledger entries. An entry's `hash` is a number that identifies it together with its
+ * author's earlier entries.
+ */
 export class EntryTable {
   readonly #entries = new Map<string, Entry>();
 
-  /** @param slot of a message */
+  /**
+   * Returns the entry that follows a decider's `earlier` entries.
+   * @param slot the slot, if the entry is a message
+   */
   after(
     earlier: readonly Entry[],
     { name, script: { role } }: Player,
@@ -109,7 +124,7 @@ export function traceStepOf({ name, kind, step, clock }: Entry, all: Entries): T
   }
 }
 
-/** The latest entry of each other device in a causal past. */
+/** Describes a causal past for a trace, by the latest entry of each other device. */
 export function seenText(device: string, clock: Clock, all: Entries): string {
   const latest = all
     .flatMap((entries, decider) => entries[(clock[decider] ?? 0) - 1] ?? [])

@@ -18,7 +18,7 @@ import type { CommitPoint } from "../session/undo/commit-rule.ts";
 import { failsWithoutServer, outlookOf, serverDecision } from "../session/undo/decision.ts";
 import type { Decision } from "../session/undo/decision.ts";
 import { holdOf } from "../session/undo/hold.ts";
-import type { Player, WorldSetting } from "./world.ts";
+import type { Player, ModelSetting } from "./world.ts";
 
 /** The fields of an event that the rules read. */
 export type ModelEvent = Pick<
@@ -31,21 +31,23 @@ export interface ModelLedger {
   readonly isBefore: (first: string, second: string) => boolean;
 }
 
-/** No role has this name. */
+/** The server's device id in the model. It cannot collide with a role's name. */
 const SERVER = "the server";
 
 export class UndoRule {
-  /** The author of its events. */
+  /** The device id under which the role writes its events. */
   readonly device: string;
-  /** Whether it waits at its end even with nothing to undo. */
+  /** True if the role waits before completing even when it has nothing to undo. */
   readonly alwaysHolds: boolean;
-  /** Whether the last decision has looked at who is asking. If not, it is every role's. */
+  /**
+   * True if the last decision depended on this role's identity. Otherwise it applies to every role.
+   */
   isPersonal = false;
   readonly commitPoints: readonly CommitPoint[];
   readonly #role: Finishing;
   #ledger: ModelLedger = { events: [], isBefore: () => false };
 
-  constructor(setting: WorldSetting, player: Player) {
+  constructor(setting: ModelSetting, player: Player) {
     const isServer = setting.server?.includes(player.script.role) === true;
     this.device = isServer ? SERVER : player.name;
     this.alwaysHolds =
@@ -66,13 +68,19 @@ export class UndoRule {
     return requiredRoles(this.#role.env);
   }
 
-  /** The further roles whose events the server's rule reads. Ask before any ledger is given. */
+  /**
+   * The roles whose events the server's rule also reads. Read this before passing any ledger to the
+   * rule.
+   */
   get servedRoles(): readonly string[] {
     const senders = sendersOf(this.#role).map(({ role }) => role);
     return [...serverRoles(this.#role.env), ...decisiveRoles(this.#role.env), ...senders];
   }
 
-  /** What the role does with its steps once it has aborted; `undefined` while it is in doubt. */
+  /**
+   * Returns whether the role keeps or undoes its steps after aborting, or `undefined` while it is
+   * in doubt.
+   */
   decisionAt(ledger: ModelLedger): Decision | undefined {
     this.#ledger = ledger;
     this.isPersonal = false;
@@ -83,9 +91,9 @@ export class UndoRule {
   }
 
   /**
-   * Whether the role, having aborted, must wait for a commit point before it undoes.
-   *
-   * @param hasOwn whether the ledger has the role's own messages
+   * Checks whether the role, having aborted, must wait for a possible commit point before it
+   * undoes.
+   * @param hasOwn true if the ledger has the role's own messages
    */
   awaitsCommitAt(ledger: ModelLedger, hasOwn: boolean): boolean {
     this.#ledger = ledger;
@@ -94,7 +102,10 @@ export class UndoRule {
     return awaitedCommitters(env, env.script.role, points).length > 0;
   }
 
-  /** How many commit points count. The past of a server's abort stands for its final record. */
+  /**
+   * Counts the commit points that take effect. The causal past of a server's abort stands in for
+   * its final record.
+   */
   commitsAt(ledger: ModelLedger): number {
     this.#ledger = ledger;
     const { env } = this.#role;
@@ -103,7 +114,8 @@ export class UndoRule {
     const client = { ...env, device: { ...env.device, id: "" } };
     return env.ledger.events({ session: "" }).filter((event) => {
       if (!this.isCommit(event)) return false;
-      // The model does not order the events of a server's several roles.
+      // If the server has several roles, count only its own commit points, because the model does
+      // not order those roles' events.
       if (event.author === SERVER || served > 1) return event.author === SERVER;
       return abort ? ledger.isBefore(event.hash, abort.hash) : isBinding(client, event);
     }).length;
@@ -115,7 +127,10 @@ export class UndoRule {
     );
   }
 
-  /** What the role does once its script has returned, if it has something to undo. */
+  /**
+   * Returns whether a role with something to undo completes, aborts or waits after its script has
+   * returned.
+   */
   holdAt(ledger: ModelLedger): "completes" | "aborts" | "waits" {
     this.#ledger = ledger;
     const step = holdOf(this.#role)
@@ -128,7 +143,7 @@ export class UndoRule {
 }
 
 function roleOf(
-  setting: WorldSetting,
+  setting: ModelSetting,
   { name, script }: Player,
   current: () => ModelLedger,
   onSelf: () => void,
@@ -146,7 +161,7 @@ function roleOf(
       (event) => (step ?? event.step) === event.step && authors?.includes(event.author) !== false,
     );
   const isBefore = (first: string, second: string): boolean => current().isBefore(first, second);
-  // Every finite deadline has passed when the clock is next read.
+  // The clock jumps at each reading, so that every finite deadline has passed by the next one.
   let epoch = 0;
   const time = { epoch: (): number => (epoch += 1_000_000) };
   const env = {
@@ -184,7 +199,7 @@ function roleOf(
 }
 
 function standIn(parts: object): Finishing;
-// The rules take a whole role, but read only these parts of it.
+// An unchecked cast: the rules take a whole role, but read only the parts given here.
 function standIn(parts: object): object {
   return parts;
 }

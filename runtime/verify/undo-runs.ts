@@ -3,17 +3,21 @@ import { historiesOf } from "./history.ts";
 import type { Clock, DeviceHistory } from "./history.ts";
 import type { StateSearch } from "./search.ts";
 
-/** Every clock has one entry for each decider. */
+/**
+ * One run of the scripts. Its clocks have one entry for each decider, a player whose records decide
+ * on `undo`.
+ */
 export interface UndoRun {
   readonly deciders: readonly DeviceHistory[];
-  /** The other players that have something to undo and whose scripts return. */
+  /** The players that are not deciders, have something to undo, and whose scripts return. */
   readonly followers: readonly { readonly player: number; readonly returned: Clock }[];
 }
 
 /**
+ * Extracts the maximal runs from a search's final states.
  * @param search a finished search that has recorded histories
  * @param deciders the players whose records decide
- * @param hasMessages whether their messages count, or only their ends
+ * @param hasMessages true if the deciders' messages matter, and not only their ends
  */
 export function undoRunsOf(
   search: StateSearch,
@@ -38,7 +42,10 @@ export function undoRunsOf(
   return longest(runs);
 }
 
-/** A device can abort anywhere, so a run covers those that stop earlier. */
+/**
+ * Drops the runs that are prefixes of others. A device can abort anywhere, so a longer run covers
+ * them.
+ */
 function longest(runs: readonly UndoRun[]): readonly UndoRun[] {
   const kept: { run: UndoRun; parts: ReadonlySet<string> }[] = [];
   const all = runs.map((run) => ({ run, parts: new Set(partsOf(run)) }));
@@ -49,7 +56,10 @@ function longest(runs: readonly UndoRun[]): readonly UndoRun[] {
   return kept.map(({ run }) => run);
 }
 
-/** A clock numbers its own message, so equal parts are in equal places. */
+/**
+ * Lists a run's messages and returns as strings. Each clock includes its own message, so equal
+ * strings are at equal positions.
+ */
 function partsOf({ deciders, followers }: UndoRun): readonly string[] {
   const own = deciders.flatMap(({ sent, returned, hasUndo }, at) => [
     ...sent.map((message) => [at, message]),

@@ -1,8 +1,10 @@
 /**
- * Checks compensation. Along each run of the scripts it builds every causally closed ledger, one entry at a time, while
- * any role may be cancelled or time out at any point. Those ledgers are also all that a device can have seen, so the
- * roles agree unless one ledger contains both a part that keeps and a part that undoes. Likewise, no commit
- * point may count beyond those that a role knew of when it undid its steps.
+ * Model-checks compensation. For each run of the scripts, it builds every causally closed ledger
+ * one entry at a time, while any role may be cancelled or time out at any point.
+ *
+ * Those ledgers are also all the views that a device can have. So the roles agree unless one ledger
+ * contains both a view that keeps and a view that undoes. Likewise, no commit point may count
+ * beyond those that a role knew of when it undid its steps.
  */
 import { confirmedStep } from "../event/record.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -19,25 +21,31 @@ import { UndoRule } from "./undo-rule.ts";
 import type { ModelEvent, ModelLedger } from "./undo-rule.ts";
 import { undoRunsOf } from "./undo-runs.ts";
 import type { UndoRun } from "./undo-runs.ts";
-import type { Player, WorldSetting } from "./world.ts";
+import type { Player, ModelSetting } from "./world.ts";
 
 interface Party {
   readonly player: Player;
   readonly rule: UndoRule;
 }
 
-/** A ledger, and what roles can have concluded from its parts. */
+/**
+ * A model ledger, with the conclusions that roles can have drawn from any causally closed part of
+ * it.
+ */
 interface Ledger {
   readonly entries: Entries;
-  /** The entries in one order of writing. */
+  /** The entries in one possible order of writing, for traces. */
   readonly order: readonly Entry[];
-  /** The rules' answers, by question. Runs that have this ledger in common share them. */
+  /** The cached answers of the rules, by question. Runs that reach the same ledger share them. */
   readonly answers: Map<string, string>;
   outcomes: Partial<Record<Decision, TraceStep>>;
-  /** The most commit points that count in a part, and the fewest in one at which a role undoes. */
+  /**
+   * The highest number of effective commit points in any part of the ledger. `undone` has the
+   * lowest in a part at which a role undoes.
+   */
   commits: number;
   undone?: Undone | undefined;
-  /** By decider: the least parts at which it may complete although it has something to undo. */
+  /** For each decider with something to undo, the minimal causal pasts at which it may complete. */
   releases: readonly (readonly Clock[])[];
 }
 
@@ -49,26 +57,33 @@ interface Undone {
 export class UndoSearch {
   /** The shortest trace for each violated property. */
   readonly violations = new Map<Claim, readonly TraceStep[]>();
-  readonly #setting: WorldSetting;
+  readonly #setting: ModelSetting;
   readonly #options: SearchOptions;
   readonly #parties: readonly Party[];
   readonly #deciders: readonly Party[];
-  /** Among peers, the other roles only delay a completion. They count as finished, which allows every order. */
+  /**
+   * Among peers, the confirmations of the roles that do not decide. Those only delay a completion,
+   * so assuming them allows every order.
+   */
   readonly #assumed: readonly ModelEvent[];
   readonly #hasRequired: boolean;
-  /** By ledger. */
+  /** The rules' cached answers, by ledger key. */
   readonly #answers = new Map<string, Map<string, string>>();
   /**
-   * By record: the places of the entries that the rules have looked for in its past. A record's past is the least
-   * possible, plus any of these. Anything else in it changes no answer.
+   * For each end record, the entries that the rules have looked for in its causal past. The search
+   * tries the record's minimal past plus any of those entries, because no other entry changes an
+   * answer.
    */
   readonly #sought = new Map<string, Set<string>>();
   readonly #entries = new EntryTable();
   #isStable = false;
   #scriptStates = 0;
 
-  /** @param setting one in which a wait can time out at any moment */
-  constructor(setting: WorldSetting, options: SearchOptions) {
+  /**
+   * Determines which roles decide.
+   * @param setting a model in which any wait can time out at any moment
+   */
+  constructor(setting: ModelSetting, options: SearchOptions) {
     this.#setting = setting;
     this.#options = options;
     this.#parties = setting.players.map((player) => ({
@@ -95,7 +110,7 @@ export class UndoSearch {
       }));
   }
 
-  /** Among peers without required roles, no role waits at its end. */
+  /** True if roles wait before they complete, which peers without required roles do not. */
   get #hasHolds(): boolean {
     return this.#hasRequired || this.#setting.server !== undefined;
   }
@@ -104,9 +119,13 @@ export class UndoSearch {
     return this.#scriptStates + this.#answers.size;
   }
 
-  /** @returns whether the limit allowed the whole search */
+  /**
+   * Runs the search. Returns false if it stopped at the state limit.
+   * @returns true if the search was exhaustive
+   */
   run(): boolean {
-    // A crash only leaves records unwritten, as every smaller ledger does.
+    // Crashes need no search, because a crash only leaves records unwritten, as every smaller
+    // ledger does.
     const scripts = new StateSearch(this.#setting, {
       ...this.#options,
       faults: 0,
@@ -124,7 +143,10 @@ export class UndoSearch {
     return true;
   }
 
-  /** Goes by the number of entries, so that a ledger has inherited from all of its parts when it is judged. */
+  /**
+   * Explores a run's ledgers in order of size, so that each has inherited the conclusions of all
+   * its parts before it is checked.
+   */
   #explore(run: UndoRun): boolean {
     const none = run.deciders.map(() => []);
     let layer: readonly Ledger[] = [
@@ -173,7 +195,7 @@ export class UndoSearch {
     return getOrMake(this.#answers, key, () => new Map<string, string>());
   }
 
-  /** Adds what roles do if this ledger is all that they have seen. */
+  /** Records each role's decision for the case that it has seen exactly this ledger. */
   #conclude(ledger: Ledger, run: UndoRun): void {
     const { entries } = ledger;
     const whole = entries.map(({ length }) => length);
@@ -249,7 +271,10 @@ export class UndoSearch {
     if (party !== undefined) violate("doubt", does(party.player.name, "stays in doubt"));
   }
 
-  /** The roles with an `undo` that have aborted. One that does not decide may have, at any point. */
+  /**
+   * Returns the roles with an `undo` that have aborted. A role that is not a decider may have
+   * aborted at any point, so it is always included.
+   */
   #aborted(entries: Entries): readonly Party[] {
     return this.#parties.filter((party) => {
       const own = entries[this.#deciders.indexOf(party)];
@@ -257,7 +282,7 @@ export class UndoSearch {
     });
   }
 
-  /** The roles that have something to undo, and wait to complete. */
+  /** Returns the roles that have something to undo, and are waiting to complete. */
   #held(entries: Entries, run: UndoRun): readonly Party[] {
     const isHeld = (at: number): boolean =>
       this.#holds(run, at) && entries[at]?.at(-1)?.kind === "confirmation";
@@ -273,12 +298,15 @@ export class UndoSearch {
     return deciders[at]?.hasUndo === true || this.#deciders[at]?.rule.alwaysHolds === true;
   }
 
-  /** The deciders on the same device, including this one. They complete together or not at all. */
+  /**
+   * Returns the deciders on the party's device, including itself. They complete together or not at
+   * all.
+   */
   #siblings({ rule }: Party): readonly number[] {
     return this.#deciders.flatMap((each, at) => (each.rule.device === rule.device ? at : []));
   }
 
-  /** The least pasts at which all of these deciders may complete. */
+  /** Returns the minimal causal pasts at which all the given deciders may complete. */
   #completions(
     { entries, releases }: Ledger,
     run: UndoRun,
@@ -335,7 +363,10 @@ export class UndoSearch {
     return [...aborts, ...records(this.#hasHolds ? "confirmation" : "completion", returned)];
   }
 
-  /** A server sends no commit point once one of its roles has aborted. */
+  /**
+   * Checks whether a message is a commit point that a server would not send, because one of its
+   * roles has aborted.
+   */
   #isTooLate(message: Entry, party: Party, entries: Entries): boolean {
     return (
       party.rule.isCommit(message) &&
@@ -395,7 +426,7 @@ export class UndoSearch {
   }
 }
 
-/** Whether the ledger has the messages that a script has read, and not an abort in the place of one. */
+/** Checks that the ledger has all messages in `clock`, and no abort in the place of one. */
 function hasMessagesOf(clock: Clock, entries: Entries): boolean {
   return clock.every((count, at) => count === 0 || entries[at]?.[count - 1]?.kind === "message");
 }

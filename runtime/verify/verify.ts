@@ -1,7 +1,7 @@
 /**
- * Checks every run of a protocol in a small world: the scripts that devices run, by the interpreter that
- * devices run, with all orders, crashes and timeouts. The actions of the author's are not run: a value is
- * known by where it comes from.
+ * The model checker's entry point. It explores every run of a protocol with a few devices, over all
+ * interleavings, crashes and timeouts, using the production scripts and interpreter. Actions are
+ * not run: each value is a symbol for its origin.
  */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
@@ -13,23 +13,23 @@ import { endlessLoops, winnersAt } from "../interpreter/endless.ts";
 import { diagramOf, traceOf } from "./trace.ts";
 import type { TraceStep } from "./trace.ts";
 import { UndoSearch } from "./undo-search.ts";
-import { WorldSetting, withCalled } from "./world.ts";
-import type { SmallWorld } from "./world.ts";
+import { ModelSetting, withCalled } from "./world.ts";
+import type { ModelOptions } from "./world.ts";
 
-export interface VerifyOptions extends SmallWorld {
-  /** Most devices that crash, at any moment. */
+export interface VerifyOptions extends ModelOptions {
+  /** The maximum number of devices that crash, each at any moment. */
   readonly faults: number;
-  /** Most states to look at. */
+  /** The maximum number of states to explore. */
   readonly limit?: number;
   readonly reductions?: Reductions;
   /** Called for each state that is explored. */
   readonly onState?: () => void;
 }
 
-/** A run that breaks a property, the shortest there is. */
+/** A shortest run that violates a property. */
 interface Counterexample {
   readonly property: Claim;
-  /** What does not hold: "every device ends". */
+  /** The statement of the violated property, such as "every device ends". */
   readonly broken: string;
   readonly trace: readonly TraceStep[];
   /** The trace as sentences. */
@@ -39,29 +39,32 @@ interface Counterexample {
 }
 
 export interface Verification {
-  /** Nothing is wrong, as far as was looked. */
+  /** True if the search found no violation and no unreachable branch. Check `isExhaustive` too. */
   readonly holds: boolean;
-  /** How many states were looked at. */
+  /** The number of states explored. */
   readonly states: number;
-  /** Those among them in which all devices have ended. */
+  /** The number of explored states in which all devices have ended. */
   readonly ends: number;
-  /** Whether that was all of them. */
+  /** True if every reachable state was explored. */
   readonly isExhaustive: boolean;
   /** Set if only the check of compensation stopped at the limit. */
   readonly unfinished?: "compensation";
   readonly counterexamples: readonly Counterexample[];
-  /** What never happens though it should be possible: a branch, or a run in which every device completes. */
+  /**
+   * The outcomes that should be possible but never occur: a branch, or a run in which every device
+   * completes.
+   */
   readonly unreached: readonly string[];
-  /** The ways in which runs end. */
+  /** The distinct outcomes of the runs. */
   readonly outcomes: readonly string[];
 }
 
 const defaultLimit = 200_000;
 
 /**
- * Checks every run of `scripts`, one a role.
- *
- * @throws ProtocolError `InvalidInput` for what cannot be checked, or for a world that does not fit
+ * Model-checks a protocol, given one script for each role.
+ * @throws ProtocolError `InvalidInput` if the protocol cannot be checked, or the options do not fit
+ * it
  */
 export function verify(
   scripts: Readonly<Record<string, Script>>,
@@ -70,16 +73,19 @@ export function verify(
   return verifierOf(scripts, options)(options.faults);
 }
 
-/** As `verify`, for several numbers of crashes. The check of compensation does not depend on them, and runs once. */
+/**
+ * Like `verify`, but returns a function of the number of crashes. The check of compensation does
+ * not depend on that number, and runs once.
+ */
 export function verifierOf(
   scripts: Readonly<Record<string, Script>>,
   options: Omit<VerifyOptions, "faults">,
 ): (faults: number) => Verification {
   const { reductions = {}, limit = defaultLimit, onState } = options;
   const searching = { faults: 0, reductions, limit, onState };
-  const setting = new WorldSetting(scripts, options);
+  const setting = new ModelSetting(scripts, options);
   const undo = Object.values(scripts).some(hasUndoSteps)
-    ? new UndoSearch(new WorldSetting(scripts, { ...options, timeouts: "any" }), searching)
+    ? new UndoSearch(new ModelSetting(scripts, { ...options, timeouts: "any" }), searching)
     : undefined;
   const isExhaustive = undo?.run() ?? true;
   const compensation = {
@@ -96,7 +102,7 @@ interface CompensationCheck extends Pick<Verification, "isExhaustive" | "states"
 
 function check(
   scripts: Readonly<Record<string, Script>>,
-  setting: WorldSetting,
+  setting: ModelSetting,
   searching: SearchOptions,
   compensation: CompensationCheck,
 ): Verification {
@@ -127,10 +133,13 @@ function check(
   };
 }
 
-/** The runs that were found, or shorter ones: where one device goes first, a run can be longer than it must. */
+/**
+ * Returns shortest counterexamples. It searches again without partial-order reduction, which can
+ * make a run longer than necessary.
+ */
 function shortest(
   search: StateSearch,
-  setting: WorldSetting,
+  setting: ModelSetting,
   options: SearchOptions,
 ): readonly Counterexample[] {
   const found = search.found();
@@ -156,17 +165,20 @@ function counterexampleOf(
   return { property, broken: claims[property], trace, steps, diagram: diagramOf(trace, names) };
 }
 
-/** Every branch of every choice, and every block that can win a race, as a search names them. */
+/**
+ * Lists every branch of every choice, and every block that can win a race, under the names that the
+ * search uses.
+ */
 function branchesOf(scripts: readonly Script[]): readonly string[] {
   const all = withCalled(scripts).flatMap(({ steps, protocol, role }) =>
     allNodes(steps).flatMap((node) =>
-      waysAt(node, role).map((way) => `${protocol}: ${node.label}: ${way}`),
+      branchesAt(node, role).map((way) => `${protocol}: ${node.label}: ${way}`),
     ),
   );
   return [...new Set(all)];
 }
 
-function waysAt(node: ScriptNode, role: string): readonly string[] {
+function branchesAt(node: ScriptNode, role: string): readonly string[] {
   if (node.instruction === "Branch") return Object.keys(node.branches);
   return isRaceNode(node) ? winnersAt(node, role) : [];
 }

@@ -1,4 +1,7 @@
-/** A small world: who plays what, and what is assumed of the values that no action computes here. */
+/**
+ * The model checker's configuration: the devices of each role, and the assumptions about values,
+ * since no action is run.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { allNodes, changedBody } from "../../dsl/projection/script.ts";
 import type { Recursion, Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
@@ -8,57 +11,72 @@ import { membersOf } from "../event/session.ts";
 /** When a wait may reach its deadline: never, at any moment, or when nothing else can happen. */
 export type Timeouts = "none" | "any" | "late";
 
-/** What a choreography says of a step and its scripts do not. */
+/** Facts about a step that its choreography has, but its scripts do not. */
 export interface StepMeaning {
-  /** Every device computes or decides this alike, from these facts; where absent, each for itself. */
+  /**
+   * The facts from which every device computes or decides the same value. If absent, each device
+   * has its own value.
+   */
   readonly from?: readonly string[];
   /** Names the function of `only`. Steps with the same one select the same member from the same values. */
   readonly selector?: string;
-  /** The branch of the one who is picked out of the collect that is `from`; the others take another. */
+  /**
+   * The branch taken by the one device that is picked from the collect in `from`. The other devices
+   * take the other branch.
+   */
   readonly picks?: string;
-  /** Whoever does this step holds the lock from then on; a call waits until nobody else does. */
+  /**
+   * The lock that a device acquires with this step. A call waits until no other device holds it.
+   */
   readonly takes?: string;
-  /** Whoever has done this step no longer holds the lock. */
+  /** The lock that a device releases with this step. */
   readonly gives?: string;
 }
 
-export interface SmallWorld {
-  /** How many devices play each family. Any other role is played by one. */
+export interface ModelOptions {
+  /** The number of devices in each family. Every other role has one device. */
   readonly devices: Readonly<Record<string, number>>;
-  /** Numeric parameters by name; a quorum without one is more than half of its family. */
+  /** Numeric params by name. A quorum without a value here is a majority of its family. */
   readonly params?: Readonly<Record<string, number>>;
   readonly timeouts: Timeouts;
-  /** Most turns of a loop, where it may take more. */
+  /** The maximum number of iterations of each loop. Defaults to 2. */
   readonly turns?: number;
-  /** The roles that a server plays, as with `serve`. Their end then decides what is undone. Empty for a server without a role. */
+  /**
+   * The roles that a server plays, as with `serve`. Their outcome then decides which steps are
+   * undone. Empty for a server without a role.
+   */
   readonly server?: readonly string[] | undefined;
   readonly meaning?: (protocol: string, label: string) => StepMeaning | undefined;
 }
 
-/** One device of a world, in its one role. */
+/** One device of the model, with the script of its only role. */
 export interface Player {
   readonly name: string;
   readonly script: Script;
 }
 
-export class WorldSetting {
+export class ModelSetting {
   readonly participants: Participants;
   readonly players: readonly Player[];
-  /** Names of the devices of each family: they are alike. */
+  /** The device names of each family. The members of one family are interchangeable. */
   readonly families: readonly (readonly string[])[];
   readonly timeouts: Timeouts;
-  readonly server: SmallWorld["server"];
-  /** Facts that the result, or what all decide alike, is made from. Of others no value is kept. */
+  readonly server: ModelOptions["server"];
+  /**
+   * The labels of the facts that the result or a shared decision depends on. The model keeps no
+   * other values.
+   */
   readonly #tracked: ReadonlySet<string>;
   readonly #pinned: ReadonlySet<string | undefined>;
   readonly #undoable: ReadonlySet<string>;
-  readonly #options: SmallWorld;
+  readonly #options: ModelOptions;
   readonly #cut = new Map<Script, Script>();
 
-  constructor(scripts: Readonly<Record<string, Script>>, options: SmallWorld) {
+  constructor(scripts: Readonly<Record<string, Script>>, options: ModelOptions) {
     const { devices, timeouts } = options;
     const unknown = Object.keys(devices).find((role) => !Object.hasOwn(scripts, role));
-    if (unknown !== undefined) throw badWorld(`there is no role '${unknown}'`, "Name a family");
+    if (unknown !== undefined)
+      throw modelInputError(`there is no role '${unknown}'`, "Name a family");
     requireServable(
       options.server ?? [],
       Object.keys(scripts).filter((role) => !Object.hasOwn(devices, role)),
@@ -90,7 +108,7 @@ export class WorldSetting {
     return this.#options.meaning?.(protocol, label) ?? {};
   }
 
-  /** Whether a role of the protocol, or of one that it calls, takes part in the step. */
+  /** Checks whether a role takes part in a step of `protocol`, which may be a called protocol. */
   performs(protocol: string, role: string, label: string): boolean {
     return withCalled(this.players.map(({ script }) => script))
       .filter((script) => script.protocol === protocol && script.role === role)
@@ -105,12 +123,15 @@ export class WorldSetting {
     return this.#tracked.has(label);
   }
 
-  /** Whether a pin names this collect, and so depends on whether it reached its quorum. */
+  /** Checks whether a pin names this collect, and so depends on whether it reached its quorum. */
   isPinned(label: string): boolean {
     return this.#pinned.has(label);
   }
 
-  /** The script with its loops cut down, and without what only a session can say. */
+  /**
+   * Returns the script with bounded loops, and without the amounts that only a real session can
+   * compute.
+   */
   bounded(script: Script): Script {
     const known = this.#cut.get(script);
     if (known !== undefined) return known;
@@ -121,7 +142,7 @@ export class WorldSetting {
     return cut;
   }
 
-  /** The numbers that the steps of `script` name. */
+  /** Returns the numeric params that the script's quorums and loop bounds refer to. */
   paramsOf(
     { steps, recursions = [] }: Script,
     participants: Participants,
@@ -154,7 +175,7 @@ export class WorldSetting {
       const { length } = membersOf(participants, "from" in node ? node.from : (node.each ?? ""));
       if (count >= 1 && count <= length) continue;
       const what = `'${node.label}' waits for ${count} of ${length} devices`;
-      throw badWorld(what, "Raise --devices, or lower the quorum with --param");
+      throw modelInputError(what, "Raise --devices, or lower the quorum with --param");
     }
     return params;
   }
@@ -164,15 +185,18 @@ export class WorldSetting {
   }
 }
 
-export function badWorld(what: string, todo: string): ProtocolError {
+export function modelInputError(what: string, todo: string): ProtocolError {
   return new ProtocolError({ code: "InvalidInput", what, todo });
 }
 
-/** @param singles the roles that one device plays */
+/**
+ * Throws unless every role of the server is a single-device role.
+ * @param singles the roles that one device plays
+ */
 export function requireServable(server: readonly string[], singles: readonly string[]): void {
   const wrong = server.find((role) => !singles.includes(role));
   if (wrong === undefined) return;
-  throw badWorld(
+  throw modelInputError(
     `a server cannot play '${wrong}'`,
     `Name roles of one device: ${singles.join(", ") || "there are none"}`,
   );
@@ -180,7 +204,7 @@ export function requireServable(server: readonly string[], singles: readonly str
 
 function namesOf(role: string, count: number): readonly string[] {
   if (!Number.isSafeInteger(count) || count < 1 || count > 9) {
-    throw badWorld(
+    throw modelInputError(
       `${count} devices for '${role}' is outside the model checker's range`,
       "Name 1 to 9",
     );
@@ -189,8 +213,8 @@ function namesOf(role: string, count: number): readonly string[] {
 }
 
 /**
- * A body in which no amount is a function: time has no length, a loop takes a few turns, and a quorum
- * is a parameter that is named like its step.
+ * Removes computed amounts from a list of steps. Durations become 0, loops are bounded, and a
+ * computed quorum becomes a param named after its step.
  */
 function simplified(steps: ScriptBody, turns: number): ScriptBody {
   return changedBody(steps, (body) =>
@@ -229,17 +253,17 @@ function simplified(steps: ScriptBody, turns: number): ScriptBody {
   );
 }
 
-/** A loop or a recursion that takes a few turns. */
+/** Limits a loop or recursion to `turns` iterations. */
 function shortened<Loop extends Pick<Recursion, "atMost">>(loop: Loop, turns: number): Loop {
   const { atMost } = loop;
   if (atMost === undefined || typeof atMost === "string") return loop;
   return { ...loop, atMost: typeof atMost === "number" ? Math.min(atMost, turns) : turns };
 }
 
-/** All scripts that `scripts` run, themselves among them. */
+/** Returns the scripts, and all scripts that they call directly or indirectly. */
 export function withCalled(scripts: readonly Script[]): readonly Script[] {
   const all = new Set(scripts);
-  // A set is walked with what is added on the way.
+  // Iterating a Set also visits the items that are added meanwhile.
   for (const { steps } of all) {
     for (const node of allNodes(steps)) {
       if (node.instruction === "RunSubProtocol") all.add(node.script);
@@ -250,7 +274,7 @@ export function withCalled(scripts: readonly Script[]): readonly Script[] {
 
 function trackedIn(
   scripts: readonly Script[],
-  meaning: WorldSetting["meaning"],
+  meaning: ModelSetting["meaning"],
 ): ReadonlySet<string> {
   const tracked = new Set<string>();
   const nodes = withCalled(scripts).flatMap((script) =>
@@ -262,7 +286,7 @@ function trackedIn(
     );
   for (const { steps } of scripts) results(steps).forEach((label) => tracked.add(label));
   for (const { node, protocol } of nodes) {
-    // Who of a family writes is worked out alike, as a choice by everyone is.
+    // Selecting a family's writer is a shared decision, so its inputs are tracked too.
     if ("agreed" in node) node.agreed.forEach((label) => tracked.add(label));
     if (node.instruction !== "Branch") continue;
     for (const label of meaning(protocol, node.label).from ?? []) tracked.add(label);

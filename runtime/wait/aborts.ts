@@ -1,4 +1,4 @@
-/** How the aborts of a session end a wait. */
+/** Ends a role's waits when its session is aborted, and builds the resulting errors. */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Blame, ErrorPlace, ProtocolErrorReason } from "../../dsl/errors/errors.ts";
 import type { WaitScope, Watch } from "./watch.ts";
@@ -10,7 +10,9 @@ export interface AbortCause {
   readonly detail: string | undefined;
   /** The record's text, for messages. */
   readonly sentence: string;
-  /** The record quotes another device's abort, whose reason and detail these are. */
+  /**
+   * Set if the record quotes another device's abort, from which `reason` and `detail` then come.
+   */
   readonly isPassedOn?: true;
 }
 
@@ -18,24 +20,33 @@ export interface AbortCause {
 export interface Aborts {
   /** The devices that have aborted. */
   readonly by: readonly string[];
-  /** Those of them that aborted the awaited role. */
+  /** The devices that have aborted in the role that this wait is for. */
   readonly left: readonly string[];
   /** The author and the text of the first abort record. */
   readonly first?: { readonly author: string; readonly reason: string };
-  /** The abort that ends the session, or else the wait. If its author passed another on, that one. */
+  /**
+   * The abort that ends the session, or else the one that ends the wait. For a forwarded abort,
+   * this is the original.
+   */
   readonly cause?: AbortCause | undefined;
-  /** Whether the aborts end the session for the waiting role. */
+  /** True if the aborts end the session for the waiting role. */
   readonly decided: boolean;
 }
 
 export interface SessionWait extends WaitScope {
-  /** @param isOptional whether the wait can continue without the awaited role */
+  /**
+   * Reads the session's abort records.
+   * @param isOptional true if the wait can continue without the awaited role
+   */
   readonly aborts: (isOptional?: boolean) => Aborts;
-  /** Whether the step is in a block of a race, also through a call. */
+  /** True if the step is in a block of a race, directly or through a call. */
   readonly isInRace?: boolean;
 }
 
-/** Advice after a failure without blame. A role cannot know its peers' side effects, so no advice is simply to repeat a session. */
+/**
+ * The advice after a failure without blame. A role cannot know its peers' side effects, so errors
+ * never advise simply repeating a session.
+ */
 export const checkBeforeRepeat = "Check what the session has already done before you repeat it";
 
 /** Advice after a failure with blame. */
@@ -48,9 +59,12 @@ export const reachDevices: string = `Make sure that these devices are reachable.
 export const computeAlike =
   "Check that schemas and steps at everyone do not depend on a library version, locale, clock or mutable state; or let one role compute the value and broadcast it";
 
-/** A watch without a deadline that ends when the session is aborted. Other waits extend it. */
+/**
+ * Returns a watch without a deadline that ends when the session is aborted. Other waits extend it.
+ */
 export function abortWatch(wait: SessionWait): Watch<ProtocolError, never> {
-  // Runs for every action, and spreading `wait` is several times slower.
+  // Copy the fields by name, because this runs for every action and spreading `wait` is several
+  // times slower.
   const { ledger, sessions, time, signals, place, backlog } = wait;
   return {
     ledger,
@@ -86,7 +100,7 @@ export function abortedError(
   return new ProtocolError({ code: "Aborted", reason, detail, what, todo, where, blamed });
 }
 
-/** The error, if at least `needed` members of the vetoing family have aborted. */
+/** Returns a `Vetoed` error if at least `needed` members of the vetoing family have aborted. */
 export function vetoError(
   { left, first }: Aborts,
   needed: number,
@@ -104,7 +118,10 @@ export function vetoError(
   });
 }
 
-/** Another device wrote the text. In quotes, it cannot pass for part of the message. */
+/**
+ * Quotes an abort's reason. Another device wrote it, so it must not pass for part of the error
+ * message.
+ */
 function quotedReason(text: string | undefined): string {
   return text === undefined ? "" : `, for the reason ${JSON.stringify(text)}`;
 }

@@ -5,24 +5,45 @@ import type { StallPeriod } from "./stall-periods.ts";
 
 export type BacklogScope = Pick<SessionState, "id" | "participants">;
 
-/** While there are such events, the device offers no invitation, starts no action and lets no wait time out. */
+/**
+ * Reports on the events that a device has yet to receive from its relay or server. While there are
+ * any, the device offers no invitation, starts no action and lets no wait time out.
+ */
 export interface Backlog {
-  /** Must become false after a bounded time, even if the relay does not answer. */
+  /**
+   * Returns true while events are outstanding. It must become false after a bounded time, even if
+   * the relay does not answer.
+   */
   isUnread(): boolean;
-  /** Calls back when `isUnread` may have changed. Returns how to unsubscribe. */
+  /** Calls `wake` when `isUnread` may have changed. Returns a function that unsubscribes. */
   watch(wake: () => void): () => void;
-  /** On a server: whether an answer that was stored before this deadline has yet to become a message. */
+  /**
+   * On a server, returns true if an answer that was stored before this deadline has not become a
+   * message yet.
+   */
   readonly holds?: (deadline: number) => boolean;
-  /** @internal Whether a failed step of the server waits for the operator. No timer fires meanwhile. */
+  /**
+   * @internal Returns true while a failed step of the server waits for the operator. No timer fires
+   * meanwhile.
+   */
   readonly isStalled?: () => boolean;
-  /** @internal The stalls that have ended. */
+  /** @internal Returns the stalls that have ended. */
   readonly stallPeriods?: () => readonly StallPeriod[];
-  /** @internal On a server: the time in which its roles were not run. */
+  /** @internal On a server, tracks the time in which its roles were not run. */
   readonly lateness?: Lateness;
-  /** On a client: when it last sent events that had waited for a connection, or `-Infinity`. */
+  /**
+   * On a client, returns the epoch in which it last sent events that had waited for a connection,
+   * or `-Infinity`.
+   */
   readonly lateDelivery?: () => number;
-  /** @internal On a client: when its server was last stalled, or `-Infinity`. An action that runs and can stall counts too. */
+  /**
+   * @internal On a client, returns the epoch in which its server was last stalled, or `-Infinity`.
+   * A running action that can stall counts too.
+   */
   readonly lastStall?: () => number;
-  /** The part that concerns one session, if the host can tell. On such a part, it adds a session that the first calls. */
+  /**
+   * Narrows the backlog to one session, if the host can. Calling it on a narrowed backlog adds a
+   * session that the first one calls.
+   */
   of?(session: BacklogScope): Backlog;
 }

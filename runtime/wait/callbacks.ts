@@ -13,7 +13,7 @@ import { waitUntil } from "../time/wait-until.ts";
 
 interface Call {
   readonly session: string;
-  /** Awaits the user's promise, and so stands for it in a stack trace. */
+  /** Awaits the user's promise, and so represents it in an async stack trace. */
   readonly frame: () => Promise<unknown>;
   /** Set once the call is known to await `close`. */
   onReturn?: () => void;
@@ -22,10 +22,13 @@ interface Call {
 /** The running `once` actions and callbacks of one host. */
 export class Callbacks {
   readonly running = new Set<Call>();
-  /** Notified when `awaitsClose` may have become true. */
+  /** Notified when the answer of `awaitsClose` may have become true. */
   readonly changes = new Notifier();
 
-  /** Use the result in place of `returned`: a trace ends at a promise that has a second handler. */
+  /**
+   * Tracks a user function's promise. Await the result instead of `returned`, because an async
+   * stack trace ends at a promise that has a second handler.
+   */
   follow<Value>(session: string, returned: Awaitable<Value>): Awaitable<Value> {
     if (!isPromise(returned)) return returned;
     const frame = async (): Promise<Value> => {
@@ -42,7 +45,10 @@ export class Callbacks {
     return frame();
   }
 
-  /** Whether the session has running functions, and all of them await `close`. By default, of all sessions. */
+  /**
+   * Checks that the session has running functions, and that all of them await `close`. Without
+   * `session`, it checks all sessions.
+   */
   awaitsClose(session?: string): boolean {
     const calls = [...this.running].filter((call) => call.session === (session ?? call.session));
     return calls.length > 0 && calls.every(({ onReturn }) => onReturn !== undefined);
@@ -57,7 +63,7 @@ interface ShutdownOptions {
   readonly onChange?: () => void;
 }
 
-/** One shutdown, for all the calls of `close` that wait for it. */
+/** One shutdown, shared by all the calls of `close` that wait for it. */
 export class Shutdown {
   readonly #closed: Promise<void>;
   readonly #options: ShutdownOptions;
@@ -77,13 +83,16 @@ export class Shutdown {
     closed.then(end, end);
   }
 
-  /** Return this from `close`. For any caller but the functions that it cuts off, it also waits for those. */
+  /**
+   * Returns the promise for `close` to return. A tracked function that awaits it waits only for the
+   * shutdown. Any other caller also waits for those functions.
+   */
   async wait(): Promise<void> {
     const { time } = this.#options;
     const isOver = (): boolean =>
       this.#isClosed && (this.#callers.size === 0 || time.epoch() >= this.#deadline);
     await aMoment();
-    // A function may keep the promise, and await it later.
+    // Check again every second, because a function may keep the promise and await it later.
     while (!this.#markCallers()) {
       const deadline = { time, epoch: this.#after(1000) };
       if (await waitUntil(isOver, { watch: this.#changes.watch, deadline })) break;
@@ -91,7 +100,7 @@ export class Shutdown {
     return this.#closed;
   }
 
-  /** Returns whether any followed function awaits the current one. */
+  /** Marks the tracked functions that await the current call. Returns true if there are any. */
   #markCallers(): boolean {
     const { hosts, onChange } = this.#options;
     const running = hosts().flatMap((host) => [...host.running]);
@@ -117,7 +126,10 @@ export class Shutdown {
   }
 }
 
-/** A trace gives only the names of strict functions, so each frame has a name of its own meanwhile. */
+/**
+ * Finds the calls that are on the current async stack. A trace gives only the names of strict
+ * functions, so each frame gets a unique name meanwhile.
+ */
 function awaitingAmong(calls: readonly Call[]): readonly Call[] {
   if (calls.length === 0) return [];
   for (const [index, { frame }] of calls.entries())
@@ -128,7 +140,10 @@ function awaitingAmong(calls: readonly Call[]): readonly Call[] {
   return found;
 }
 
-/** Uses V8's stack trace API. Empty in other engines, and if `Error` is frozen. */
+/**
+ * Returns the function names on the async stack, using V8's stack trace API. The list is empty in
+ * other engines, or if `Error` is frozen.
+ */
 function namesOnStack(): readonly unknown[] {
   const limit: unknown = Reflect.get(Error, "stackTraceLimit");
   const prepare: unknown = Reflect.get(Error, "prepareStackTrace");

@@ -1,6 +1,9 @@
 let reason: unknown;
 
-/** Aborts with one shared `AbortError`. Each plain `abort()` takes a stack trace, and a server pauses roles at every prompt. */
+/**
+ * Aborts a controller with one shared `AbortError`. A plain `abort()` captures a stack trace, which
+ * is costly because a server pauses roles at every prompt.
+ */
 export function fire(controller: AbortController): void {
   controller.abort((reason ??= AbortSignal.abort().reason));
 }

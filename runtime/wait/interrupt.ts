@@ -8,20 +8,20 @@ import { waitFor } from "./watch.ts";
 
 export interface Interruption {
   readonly wait: () => SessionWait;
-  /** The error, if the session has ended. */
+  /** Returns the session's error, if it has ended. */
   readonly end: () => ProtocolError | undefined;
-  /** Epochs that the promise still gets after the end. */
+  /** Returns the grace period, in epochs, that the promise gets after the session's end. */
   readonly grace: () => number;
-  /** Whether the promise gets no more time. */
+  /** Returns true if the grace period must end at once. */
   readonly isUrgent: () => boolean;
   /** Aborts the role, and returns its first error. */
   readonly abort: (error: ProtocolError) => ProtocolError;
 }
 
 /**
- * Runs the task. Its waits for events end by themselves.
- *
- * @throws ProtocolError the session's end, after dropping the task
+ * Runs a task, and interrupts its waits for user promises if the session ends. Its waits for events
+ * end by themselves.
+ * @throws ProtocolError the session's error, after closing the task
  */
 export function* interruptible<Result>(task: Task<Result>, by: Interruption): Task<Result> {
   const running: Iterator<Pause, Result, void> = task;
@@ -59,7 +59,7 @@ function* awaitPromise(
   };
   const error = yield* waitFor({ ...watch, check: () => isSettled || end() });
   if (error === true) return;
-  // A further end, such as this device's own, can shorten the grace.
+  // Loop, because another abort, such as this device's own, can shorten the grace period.
   for (let deadline = Infinity; ;) {
     const epochs = grace();
     deadline = Math.min(deadline, nowOf(watch.time) + epochs);

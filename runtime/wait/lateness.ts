@@ -1,6 +1,7 @@
 /**
- * A server's lateness is nobody's fault: time in which its roles could have acted, but were not run, counts against no
- * deadline between them. Sleeps, waits for clients and the deadlines of open prompts keep running.
+ * Compensates for a server's lateness. An outage, in which its roles could have acted but were not
+ * run, does not count against deadlines between those roles. Sleeps, waits for clients and the
+ * deadlines of open prompts keep running.
  */
 import { Notifier } from "../time/notifier.ts";
 import type { TimeSource } from "../time/time-source.ts";
@@ -11,48 +12,69 @@ import type { Outage } from "./outages.ts";
 export interface Awaited {
   readonly session: string;
   readonly labels: readonly string[];
-  /** The epoch at which the wait began or the prompt opened, also if that was before a restart. */
+  /** The epoch at which the wait began or the prompt opened, even if that was before a restart. */
   readonly since: number;
   /** Set for a sleep, and for a wait that involves a client. Stalls extend those, but lateness does not. */
   readonly ignoresLateness?: true;
-  /** The deadline is a date. Nothing extends it if the message is left to a prompt. */
+  /** Set if the deadline is a date. Nothing extends it if the message comes from a prompt. */
   readonly isDated?: true;
-  /** Called at the deadline. Returns true if an action of the server is at fault and has been stalled, so that the wait continues. */
+  /**
+   * Called at the deadline. Returns true if the server's action for the message is overdue and has
+   * been stalled, so that the wait continues.
+   */
   readonly stallAuthor?: () => boolean;
   /** Set with `stallAuthor` if a timeout would fail the waiting role. */
   readonly isRequired?: true;
 }
 
-/** The epochs by which a timer may be late in a process that is only busy. */
+/**
+ * The number of epochs by which a timer may be late in a busy process without counting as an
+ * outage.
+ */
 export const JITTER = 1;
-/** The share of a wait's remaining time that a suspension can take before a probe notices it. */
+/**
+ * The probe timer's interval, as a fraction of the remaining wait. It bounds the part of a
+ * suspension that goes unnoticed.
+ */
 const PROBE_SHARE = 1 / 8;
 
-/** One for all of the server's roles in a session. The host stores `outages`, and reports those that no timer shows. */
+/**
+ * Tracks the outages of all the server's roles in one session. The host stores `outages`, and
+ * reports those that no late timer reveals.
+ */
 export class Lateness {
   readonly #changes = new Notifier();
   /** Calls back when a deadline may have moved closer. */
   readonly watch: Notifier["watch"] = this.#changes.watch;
-  /** Set by a host that stores prompts: the epoch at which it stored this one, or `Infinity` until it has. */
+  /**
+   * Returns the epoch at which the host stored a prompt, or `Infinity` until it has. Set only by a
+   * host that stores prompts.
+   */
   openingOf: ((idempotencyKey: string) => number) | undefined;
   readonly #time: TimeSource;
   readonly #parties: ReadonlySet<string>;
   readonly #ongoing = new Set<{ readonly from: number }>();
-  /** Each with the epoch at which it expired, or `Infinity` while it is open. */
+  /** The known prompts, each with the epoch at which it expired, or `Infinity` while it is open. */
   readonly #prompts = new Map<Awaited, number>();
-  /** The ends of the waits, each with its messages if lateness extends it. */
+  /**
+   * A function for each running wait that returns its deadline, mapped to the awaited messages if
+   * lateness extends the wait.
+   */
   readonly #timers = new Map<() => number, Awaited | undefined>();
   #past: readonly Outage[];
   #probe: { readonly at: number; readonly cancel: () => void } | undefined;
 
-  /** @param parties the ids of the server's parties */
+  /**
+   * Starts from the stored `earlier` outages.
+   * @param parties the ids of the server's parties
+   */
   constructor(time: TimeSource, parties: readonly string[], earlier: readonly Outage[] = []) {
     this.#time = time;
     this.#parties = new Set(parties);
     this.#past = earlier;
   }
 
-  /** An outage that has not ended counts until now. */
+  /** All outages so far. One that has not ended counts until now. */
   get outages(): readonly Outage[] {
     let all = this.#past;
     for (const { from } of this.#ongoing) all = withOutage(all, [from, this.#time.epoch()]);
@@ -63,14 +85,17 @@ export class Lateness {
     return parties.every((party) => this.#parties.has(party));
   }
 
-  /** Begins an outage, and returns how to end it. */
+  /** Begins an outage, and returns a function that ends it. */
   begin(from: number = this.#time.epoch()): () => void {
     const outage = { from: Math.floor(from) };
     this.#ongoing.add(outage);
     return () => void (this.#ongoing.delete(outage) && this.#add(outage.from));
   }
 
-  /** A wait for the answer to an open prompt is extended only by the outages before that prompt opened. */
+  /**
+   * Returns the outages that extend a wait. A wait for the answer to a prompt is extended only by
+   * the outages before that prompt opened.
+   */
   outagesFor({ session, labels, since }: Awaited): readonly Outage[] {
     const { outages } = this;
     if (outages.length === 0) return outages;
@@ -85,7 +110,9 @@ export class Lateness {
       .map(([from, to]) => [from, Math.min(to, until)]);
   }
 
-  /** Whether a prompt for one of these messages is open, or has expired while the wait lasted. */
+  /**
+   * Checks whether a prompt for one of the awaited messages is open, or expired during the wait.
+   */
   hasPromptFor({ session, labels, since }: Awaited): boolean {
     return [...this.#prompts].some(
       ([prompt, end]) =>
@@ -95,7 +122,10 @@ export class Lateness {
     );
   }
 
-  /** Registers an open prompt, and returns how to close it. The waits for one that has expired get no further time. */
+  /**
+   * Registers an open prompt, and returns a function that closes it. Waits for an expired prompt
+   * get no further extension.
+   */
   addPrompt(prompt: Awaited): (end: "expired" | "withdrawn") => void {
     const spansOutage = (): boolean =>
       prompt.isDated === true || this.outages.some(([, to]) => to > prompt.since);
@@ -103,18 +133,20 @@ export class Lateness {
     if (spansOutage()) this.#changes.notify();
     return (end) => {
       this.#prompts.delete(prompt);
-      // The copy keeps the opening after the host has removed the prompt.
+      // Keep a copy, which preserves the opening time after the host has removed the prompt.
       if (end === "expired" && spansOutage()) this.#prompts.set({ ...prompt }, this.#time.epoch());
     };
   }
 
-  /** Registers a wait that ends at the given epoch, and returns how to remove it. */
+  /** Registers a wait whose deadline `end` returns. Returns a function that removes it. */
   addTimer(end: () => number, awaited: Awaited | undefined): () => void {
     this.#timers.set(end, awaited);
     return () => void this.#timers.delete(end);
   }
 
-  /** When the first of the server's running waits for this message ends, if it has one. */
+  /**
+   * Returns the earliest deadline of the server's running waits for this message, if there are any.
+   */
   endOfWait(session: string, label: string): number | undefined {
     const ends = [...this.#timers].flatMap(([end, awaited]) =>
       awaited?.session === session && awaited.labels.includes(label) ? end() : [],
@@ -122,22 +154,25 @@ export class Lateness {
     return ends.length === 0 ? undefined : Math.min(...ends);
   }
 
-  /** The server's running waits for this message. */
+  /** Returns the server's running waits for this message. */
   waitsFor(session: string, label: string): readonly Awaited[] {
     return [...this.#timers.values()].flatMap((awaited) =>
       awaited?.session === session && awaited.labels.includes(label) ? awaited : [],
     );
   }
 
-  /** Call before a wait ends by time. An overdue timer shows that the process was suspended or lacked its lease. */
+  /**
+   * Records an outage if a timer is overdue, which shows that the process was suspended or lacked
+   * its lease. Call it before a wait times out.
+   */
   checkTimers(): void {
     const ends = Array.from(this.#timers.keys(), (end) => end());
     this.#addIfOverdue(Math.min(this.#probe?.at ?? Infinity, ...ends));
   }
 
   /**
-   * Call while a role works. Its work stops when the process is suspended, which may be long before a wait ends. So an
-   * earlier timer is kept, whose delay shows when that was.
+   * Keeps a short timer running, whose delay shows when the process was suspended. Call it while a
+   * role works, because a suspension may begin long before any deadline.
    */
   probe(): void {
     const now = this.#time.epoch();

@@ -1,9 +1,15 @@
 /** The periods in which a server's roles could have acted but were not run, and how they extend a deadline. */
 
-/** In whole epochs. A list of outages is sorted, and none overlaps another. */
+/**
+ * A period, in whole epochs, in which a server's roles were not run. Lists of outages are sorted
+ * and have no overlaps.
+ */
 export type Outage = readonly [from: number, to: number];
 
-/** A stream is woken any number of times, and each write of its session repeats the list. */
+/**
+ * Bounds the list, because a stream can be woken any number of times and each write of its session
+ * stores the whole list.
+ */
 const MAX_OUTAGES = 16;
 
 export function withOutage(outages: readonly Outage[], [from, to]: Outage): readonly Outage[] {
@@ -16,7 +22,7 @@ export function withOutage(outages: readonly Outage[], [from, to]: Outage): read
   return all.length > MAX_OUTAGES ? withoutShortest(all) : all;
 }
 
-/** The deadline of a wait whose time stands still during the outages after `since`. */
+/** Extends a deadline by the outages that fall between `since` and that deadline. */
 export function extendedBy(outages: readonly Outage[], deadline: number, since: number): number {
   return outages.reduce((end, [from, to]) => {
     const start = Math.max(from, Math.floor(since));
@@ -24,7 +30,10 @@ export function extendedBy(outages: readonly Outage[], deadline: number, since: 
   }, deadline);
 }
 
-/** Adds the shortest outage to the next one, so that a wait that spans both keeps all its time. */
+/**
+ * Merges the shortest outage into the next one, so that a wait that spans both keeps its whole
+ * extension.
+ */
 function withoutShortest(outages: readonly Outage[]): readonly Outage[] {
   const lengths = outages.slice(0, -1).map(([from, to]) => to - from);
   const length = Math.min(...lengths);

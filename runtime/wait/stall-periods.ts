@@ -1,14 +1,22 @@
-/** A session's time stands still during a stall, for all its roles alike. So no role gets ahead of the stalled one. */
+/**
+ * Extends deadlines after a stall, in which a server's failed step waits for the operator. Time
+ * stops for all roles of the session, so that none gets ahead of the stalled role.
+ */
 import { extendedBy, withOutage } from "./outages.ts";
 import type { Outage } from "./outages.ts";
 
-/** The whole epochs of a step's first attempt, of its stall and of the stall's end. A list is sorted and has no overlaps. */
+/**
+ * The epochs of a step's first attempt, of its stall, and of the stall's end. Lists of periods are
+ * sorted and have no overlaps.
+ */
 export type StallPeriod = readonly [from: number, stalledAt: number, to: number];
 
-/** Each write of the session repeats the list. */
+/** Bounds the list, because each write of the session stores all of it. */
 const MAX_PERIODS = 16;
 
-/** Adds the period that has ended last. Steps that were stalled at the same time share one. */
+/**
+ * Appends the most recent stall period. Steps that were stalled at the same time share one period.
+ */
 export function withStallPeriod(
   periods: readonly StallPeriod[],
   added: StallPeriod,
@@ -20,7 +28,7 @@ export function withStallPeriod(
   const all: readonly StallPeriod[] = [...before, [from, stalledAt, Math.max(...joined.flat())]];
   const [first, second, ...rest] = all;
   if (all.length <= MAX_PERIODS || first === undefined || second === undefined) return all;
-  // A timer that spans the two oldest keeps all its time.
+  // Merge the two oldest periods, so that a timer that spans both keeps its whole extension.
   const length = first[2] - first[0];
   return [[second[0] - length, second[1] - length, second[2]], ...rest];
 }
@@ -36,9 +44,9 @@ export function countedBack(periods: readonly StallPeriod[], now: number): Stall
 }
 
 /**
- * The end of a timer that began at `since`. One that began during the failed attempts gets the whole period, because the
- * retry takes the stalled role back to the first attempt.
- *
+ * Extends the deadline of a timer that began at `since`. A timer that began during the failed
+ * attempts gets the whole period, because the retry takes the stalled role back to its first
+ * attempt.
  * @param outages further time that does not count against this timer
  */
 export function afterStalls(

@@ -8,21 +8,21 @@ import type { Task } from "../task.ts";
 import { waitFor } from "./watch.ts";
 import type { Watch } from "./watch.ts";
 
-/** Calls the function. Its signal is created on first use. */
+/** Calls the user's function. Its abort signal is created on first use. */
 type Run<Value> = (signal: () => AbortSignal) => Awaitable<Value>;
 
-/** How the function ended. */
+/** The outcome of the user's function. */
 type Settled<Value> =
   | { readonly status: "answered"; readonly answer: Value }
   | { readonly status: "threw"; readonly error: unknown };
 
 /**
- * The function's signal fires when it has answered or is no longer needed.
- *
- * @param needed ends when the answer is no longer needed
- * @param onLate receives what the function returns or throws after that, or after the task was dropped
+ * Calls a user's function, and waits until it settles or its answer is not needed any more. Its
+ * signal fires in both cases.
+ * @param needed a watch that ends when the answer is not needed any more
+ * @param onLate receives the function's outcome if that comes later, or after the task was dropped
  * @param onPending called if the function does not answer at once
- * @returns how the function ended, or the result of `needed`
+ * @returns the function's outcome, or the result of `needed`
  */
 export function* answerOf<Value, Over>(
   run: Run<Value>,

@@ -1,4 +1,7 @@
-/** How a task waits inside a session: until a check gives an answer, or until a deadline. */
+/**
+ * `waitFor`, the primitive with which a role waits inside a session: until a check gives an answer,
+ * or until a deadline.
+ */
 import type { ErrorPlace } from "../../dsl/errors/errors.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import type { Task, WakeCondition } from "../task.ts";
@@ -8,13 +11,15 @@ import type { Backlog } from "./backlog.ts";
 import type { Awaited, Lateness } from "./lateness.ts";
 import { afterStalls, stalledTime } from "./stall-periods.ts";
 
-/** What wakes every wait of a role. */
+/** The sources of change that wake every wait of a role. */
 export interface WaitScope {
   readonly ledger: Ledger;
-  /** The role's session and its callers. Each of their events triggers a check. */
+  /**
+   * The ids of the role's session and of its callers. Each event in one of them triggers a check.
+   */
   readonly sessions: readonly string[];
   readonly time: TimeSource;
-  /** Each fires when this device aborts one of those sessions. */
+  /** Signals that fire when this device aborts the role's session or one of its callers. */
   readonly signals: readonly AbortSignal[];
   /** Called before each pause. `condition` is lazy because most roles have no observer. */
   readonly onWaiting: (condition: () => WakeCondition) => void;
@@ -25,21 +30,27 @@ export interface WaitScope {
 export interface Watch<Answer, Late> extends WaitScope {
   /** Runs before each check, to validate the events that have arrived. */
   readonly judge?: () => Task<unknown>;
-  /** The answer, or `undefined` to keep waiting. */
+  /** Returns the wait's result, or `undefined` to keep waiting. */
   readonly check: () => Answer | undefined;
-  /** The end of the wait in epochs, or `Infinity`. Events that arrive at that moment still count. */
+  /**
+   * The epoch at which the wait times out, or `Infinity`. Events that arrive at that moment still
+   * count.
+   */
   readonly deadline: number;
   /** Set if stalls or the server's lateness extend the deadline. */
   readonly awaited?: Awaited | undefined;
   readonly atDeadline: () => Late;
   readonly order?: DueOrder;
-  /** Subscribes to other sources of change, and returns how to unsubscribe. */
+  /** Subscribes to other sources of change, and returns a function that unsubscribes. */
   readonly listen?: (wake: () => void) => () => void;
-  /** Given while a user's function runs: whether it is computing, and not waiting for input. */
+  /**
+   * Set while a user's function runs. Returns true if the function is computing, and false if it
+   * may be waiting for input.
+   */
   readonly isBusy?: () => boolean;
   /** The promise of the user's function that the role waits for. */
   readonly call?: Promise<unknown>;
-  /** It ends with the wait of another role, so observers see only that one. */
+  /** Set if this wait ends with another role's wait, so that observers see only the other. */
   readonly isPassive?: true;
   /** The remaining fields describe the wait to observers and to the simulator. */
   readonly kind: WakeCondition["kind"];
@@ -49,7 +60,10 @@ export interface Watch<Answer, Late> extends WaitScope {
   readonly missing: () => readonly string[];
 }
 
-/** Checks after each event that is admitted or retracted, and once more at the deadline. */
+/**
+ * Waits until `check` gives an answer. It checks after each event that is admitted or retracted,
+ * and once more at the deadline.
+ */
 export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer | Late> {
   const { time, deadline, judge, check, atDeadline, onWaiting, order, isBusy } = watch;
   const lateness = deadline === Infinity ? undefined : watch.backlog?.lateness;
@@ -58,8 +72,9 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
   let isHeld = false;
   let wakeUp = (): void => undefined;
   let disarm = (): void => undefined;
-  // A change of the backlog alone is no news for observers, unless a stall has moved the deadline.
-  let isNews = true;
+  // Observers are not notified of a change in the backlog alone, unless a stall has moved the
+  // deadline.
+  let mustNotify = true;
   let toldStalled = 0;
   const wake = (): void => {
     changes += 1;
@@ -67,7 +82,7 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
   };
   const unwatch = watch.backlog?.watch(wake);
   const stops = subscribe(watch, () => {
-    isNews = true;
+    mustNotify = true;
     wake();
   });
   const unfollow = latenessOf(watch) && lateness?.watch(wake);
@@ -97,12 +112,12 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       if (changes !== seen) continue;
       if (isDue(watch)) return atDeadline();
       if (changes !== seen) continue;
-      // The backlog's end wakes a wait that is past its deadline.
+      // A held wait sets no timer, because the backlog wakes it when the hold ends.
       isHeld = watch.backlog?.isStalled?.() === true || (isPast(watch) && isHeldBack(watch));
       const stalled = stalledTime(watch.backlog?.stallPeriods?.() ?? []);
-      const mustTell = isNews || stalled !== toldStalled;
+      const mustTell = mustNotify || stalled !== toldStalled;
       toldStalled = stalled;
-      isNews = false;
+      mustNotify = false;
       if (mustTell) onWaiting(condition);
       const calls = watch.call && [watch.call];
       const asking = isBusy === undefined ? {} : ({ isAsking: true } as const);
@@ -119,19 +134,25 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
   }
 }
 
-/** Whether the deadline has passed. The awaited events may be in the backlog, so that is read first. An action of the server that has missed it may stall instead. */
+/**
+ * Checks whether the wait has timed out. It has not while the awaited events may be in the backlog,
+ * or if the server's overdue action stalls instead.
+ */
 export function isDue(watch: Timing): boolean {
   return isPast(watch) && !isHeldBack(watch) && watch.awaited?.stallAuthor?.() !== true;
 }
 
-/** A deadline is only ever extended, so its extensions matter once it has passed. */
+/**
+ * Checks whether the extended deadline has passed. The extension is computed only after the
+ * original deadline, since it never shortens a wait.
+ */
 function isPast(watch: Timing): boolean {
   if (watch.deadline === Infinity) return false;
   const now = nowOf(watch.time);
   return now >= watch.deadline && now >= endOf(watch);
 }
 
-/** The deadline, extended by stalls and by the server's lateness. */
+/** Returns the deadline, extended by stalls and by the server's lateness. */
 export function endOf(timing: Omit<Timing, "time">): number {
   const { deadline, awaited, backlog } = timing;
   if (awaited === undefined) return deadline;
@@ -140,7 +161,7 @@ export function endOf(timing: Omit<Timing, "time">): number {
   return afterStalls(backlog?.stallPeriods?.() ?? [], deadline, awaited.since, outages);
 }
 
-/** The server's lateness, if it extends this wait. */
+/** Returns the server's lateness, if it extends this wait. */
 export function latenessOf({
   awaited,
   backlog,

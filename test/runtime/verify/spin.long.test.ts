@@ -8,7 +8,7 @@ import { describe, expect, it } from "vitest";
 import { promelaOf } from "../../../runtime/verify/promela.ts";
 import { verify } from "../../../runtime/verify/verify.ts";
 import type { VerifyOptions } from "../../../runtime/verify/verify.ts";
-import { WorldSetting } from "../../../runtime/verify/world.ts";
+import { ModelSetting } from "../../../runtime/verify/world.ts";
 import { testWith } from "../../tools.ts";
 import { withOptions } from "./fixtures.ts";
 import { calm, offer, worlds } from "./worlds.ts";
@@ -34,7 +34,7 @@ async function spin(model: string) {
 
 describe("SPIN", { concurrent: true }, () => {
   it("is given a model with an option for each move", () => {
-    expect(promelaOf(new WorldSetting(offer, calm), 0)).toMatchInlineSnapshot(`
+    expect(promelaOf(new ModelSetting(offer, calm), 0)).toMatchInlineSnapshot(`
       "/* 0: alice, 1: bob */
       #define BUSY ((s[0] == 0) || (s[1] == 2 && (has[0]) >= 1) || (s[1] == 2 && (has[2]) >= 1) || (s[1] == 2 && (has[2]) >= 1))
       #define LATE (false)
@@ -63,7 +63,7 @@ describe("SPIN", { concurrent: true }, () => {
       reductions: { order: false, symmetry: false, dead: false },
     };
     const { counterexamples, states, ends } = verify(scripts, all);
-    const found = await spin(promelaOf(new WorldSetting(scripts, all), all.faults));
+    const found = await spin(promelaOf(new ModelSetting(scripts, all), all.faults));
     expect(found.errors > 0).toBe(counterexamples.length > 0);
     // SPIN's process begins before the world does, and where all have ended it stops, and is gone.
     expect(found.states).toBe(1 + states + 2 * ends);
