@@ -1,4 +1,4 @@
-/** Checks the options of `connect`, as a caller that was not type-checked may give them. */
+/** Validates the options of `connect` at run time, since JavaScript callers can pass anything. */
 import type { Duration } from "../../dsl/model/duration.ts";
 import { requireAccountless } from "../../runtime/session/parties/requirements.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
@@ -32,11 +32,11 @@ export interface GivenOptions extends OrphanHandlers {
 
 export interface ClientOptions extends GivenOptions {
   readonly url: string;
-  /** Sorted. */
+  /** The client's roles, sorted. */
   readonly roles: string[];
   readonly signal: AbortSignal;
   readonly progress: Progress;
-  /** In seconds. */
+  /** A clock whose epochs are seconds. */
   readonly time: TimeSource;
 }
 
@@ -68,12 +68,18 @@ export function checked(
   return { ...options, url, roles, time, signal: anySignal([cancel, signal]) };
 }
 
-/** Not for a session in a folder, whose params have been accepted. */
+/**
+ * Validates the params of a new session. A session resumed from a folder skips this, because its
+ * params were already accepted.
+ */
 export function requireNewParams(protocol: AnyProtocol, { room, params }: GivenOptions): void {
   if (room === undefined || params !== undefined) requireParams(protocol, params ?? {});
 }
 
-/** @throws ProtocolError `InvalidInput` if the function throws, or returns no valid credential */
+/**
+ * Calls the user's `credential` function and validates its result.
+ * @throws ProtocolError `InvalidInput` if the function throws, or returns no valid credential
+ */
 export async function freshCredential(get: () => unknown): Promise<string | undefined> {
   let credential: unknown;
   try {

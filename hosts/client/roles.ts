@@ -1,4 +1,7 @@
-/** Runs a client's roles on the session's ledger, and answers what that ledger says of the other parties. */
+/**
+ * Runs a client's roles on the session's ledger, and reads the other parties' progress from that
+ * ledger.
+ */
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Device } from "../../runtime/event/device.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
@@ -33,7 +36,7 @@ import type { Frame } from "../wire/web-frames.ts";
 import { SERVER } from "../wire/roles.ts";
 
 interface ClientRolesOptions {
-  /** With all versions. */
+  /** The protocol including its earlier versions. `version` is the one that this session runs. */
   readonly protocol: AnyProtocol;
   readonly version: AnyProtocol;
   readonly options: ClientOptions;
@@ -41,9 +44,12 @@ interface ClientRolesOptions {
   readonly device: Device;
   readonly link: Link;
   readonly stored: StoredSession | undefined;
-  /** Stops the roles so that they can resume. */
+  /** Pauses the roles without aborting the session, so that a later run can resume them. */
   readonly off: AbortSignal;
-  /** Whether the server may have events that cannot be fetched now. */
+  /**
+   * Returns true while the client is disconnected, so that the server may have events that it
+   * cannot fetch.
+   */
   readonly isOffline: () => boolean;
   readonly serverState: NonNullable<ServerRule["serverState"]>;
   readonly observe: (notice: Notice) => void;
@@ -52,19 +58,28 @@ interface ClientRolesOptions {
 export class ClientRoles {
   readonly party: PartyLedger;
   readonly host: SessionHost;
-  /** With the params as the application reads them. */
+  /**
+   * The session, with its params converted to the form that the application's current version
+   * reads.
+   */
   readonly session: Session;
   readonly roster: Roster;
-  /** Tells a room's server of a changed wait. */
+  /** In a room, tells the server if the client's current wait has changed. */
   readonly reportWait: (() => void) | undefined;
   run: SessionRun<unknown> | undefined;
   readonly #options: ClientRolesOptions;
   readonly #opened: Session;
-  /** Of the current waits, by session, role and step. Each is announced again after every event, and when it is postponed. */
+  /**
+   * The deadlines of the current waits, by session, role and step. Roles announce each wait again
+   * after every event, and whenever it is extended.
+   */
   readonly #deadlines = new Map<string, number>();
-  /** When a connection last began with events that the server lacked, and how many had been written by then. */
+  /**
+   * The time of the last reconnection that delivered events late, and the number of events written
+   * by then.
+   */
   #lateDelivery = { at: -Infinity, offered: 0 };
-  /** The server's latest report of a stall, on this client's clock. */
+  /** The server's latest report of a stall, converted to this client's clock. */
   #stall = { at: -Infinity, isOngoing: false, isPaused: false };
   #stallPeriods: readonly StallPeriod[] = [];
   readonly #pauses = new Notifier();
@@ -109,7 +124,8 @@ export class ClientRoles {
         lateDelivery: () => this.#lateDelivery.at,
         lastStall: () =>
           this.#stall.isOngoing && !isOffline() ? nowOf(options.time) : this.#stall.at,
-        // A timeout would end a session whose outcome a later connection can still fetch.
+        // With a folder, hold timeouts back while offline. Otherwise they would abort a session
+        // whose outcome a later connection can still fetch.
         isUnread: () =>
           link.backlog.isUnread() || (stored !== undefined && isOffline() && this.isOverdue),
       },
@@ -122,7 +138,7 @@ export class ClientRoles {
     });
   }
 
-  /** The roles have nothing left to do but wait for the server. */
+  /** True once the client's roles have returned, and only wait for the server. */
   get haveReturned(): boolean {
     return this.host.hasReturned(this.#opened);
   }
@@ -139,7 +155,7 @@ export class ClientRoles {
     return this.#options.options.time.epoch() >= Math.min(...this.#deadlines.values());
   }
 
-  /** The current wait, as a room's server is told of it. */
+  /** The current wait, in the form that is reported to a room's server. */
   get waiting(): Frame<"events">["waiting"] {
     const { progress, time } = this.#options.options;
     const [wait] = progress.waits;
@@ -155,7 +171,7 @@ export class ClientRoles {
     return events.flatMap((event) => (abortCauseOf(event) ? event.author : []));
   }
 
-  /** Whether each of these parties has completed all of its roles. */
+  /** Returns true if every party selected by `isMeant` has completed all its roles. */
   haveCompleted(isMeant: (id: string) => boolean): boolean {
     const records = recordsIn(this.party.ledger, this.session.id);
     return this.roster.parties.every(
@@ -163,7 +179,10 @@ export class ClientRoles {
     );
   }
 
-  /** Call for each new connection, with the number of this client's events that the server has. Each event counts once. */
+  /**
+   * Records a late delivery if a new connection carries events that the server lacks. `have` is the
+   * number of this client's events that the server has. Each event counts as late only once.
+   */
   reconnected(have: number): void {
     const {
       link: { offered },
@@ -182,7 +201,10 @@ export class ClientRoles {
     if (isPaused !== wasPaused) this.#pauses.notify();
   }
 
-  /** Drops the old segments of streams, once the server has this client's events in them. */
+  /**
+   * Prunes the finished segments of streams, once the server has acknowledged this client's events
+   * in them.
+   */
   dropPassed(): void {
     const { party } = this;
     const { link, stored, device } = this.#options;
@@ -204,7 +226,7 @@ export class ClientRoles {
     );
   }
 
-  /** Starts or resumes the roles, unless they have been started. */
+  /** Starts or resumes the roles. Later calls return the same run. */
   start(): SessionRun<unknown> {
     if (this.run !== undefined) return this.run;
     const { protocol, version, options, device } = this.#options;
@@ -217,7 +239,8 @@ export class ClientRoles {
       actions,
       onOrphan,
       progress,
-      // Roles that have completed only compute their result again, and cannot be cancelled.
+      // Roles that have already completed only recompute their result, so they do not get the
+      // cancellation signal.
       ...(!this.haveCompleted((id) => id === device.id) && { signal }),
     }));
   }
@@ -236,7 +259,7 @@ export class ClientRoles {
 
   #observe(notice: Notice): void {
     const wait = `${notice.session} ${notice.role} ${notice.step}`;
-    // The end of a pause between attempts is no deadline.
+    // A notice with `attempt` is a backoff before a retry, whose end is not a deadline.
     if (notice.kind === "waiting" && notice.attempt === undefined)
       this.#deadlines.set(wait, notice.deadline);
     else if (notice.kind === "received" || notice.kind === "slept") this.#deadlines.delete(wait);
@@ -244,14 +267,17 @@ export class ClientRoles {
   }
 }
 
-/** Sends each change of the first wait. The server records waits only once its own roles have ended. */
+/**
+ * Reports each change of the client's first wait to the server. It does so only after the server's
+ * own roles have ended, because the server records waits only then.
+ */
 function reportWaits(progress: Progress, link: Link): () => void {
-  let told = "";
+  let lastReported = "";
   const report = (): void => {
     const [wait] = progress.waits;
     const news = String([link.isPeerDone, wait?.step, wait?.epoch, wait?.from]);
-    if (link.isPeerDone && !link.isDone && news !== told) link.flush();
-    told = news;
+    if (link.isPeerDone && !link.isDone && news !== lastReported) link.flush();
+    lastReported = news;
   };
   progress.watch(report);
   return report;

@@ -1,10 +1,15 @@
-/** Who takes part in a client's session. */
+/**
+ * Builds and validates the roster of a client's session: its parties, with their roles and keys.
+ */
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { sameValue } from "../../runtime/value/canonical.ts";
 import { SERVER, otherRoles } from "../wire/roles.ts";
 import type { Frame } from "../wire/web-frames.ts";
 
-/** Without a room, the server plays every role that the client does not. */
+/**
+ * Builds the roster of a session without a room, in which the server plays every role that the
+ * client does not.
+ */
 export function pairRoster(
   protocol: AnyProtocol,
   hello: Frame<"hello">,
@@ -25,7 +30,10 @@ export function pairRoster(
   return { type: "roster", parties: [party(welcome.client, hello.roles, hello), server], params };
 }
 
-/** Whether a room's roster has this client and the server as they introduced themselves, and a valid cast. */
+/**
+ * Checks that a room's roster matches the handshake of this client and the server, and that it
+ * fills every role correctly.
+ */
 export function isValidRoster(
   { roles }: AnyProtocol,
   hello: Frame<"hello">,

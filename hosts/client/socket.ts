@@ -1,4 +1,7 @@
-/** A client's connection to the server. It gives up once the server no longer keeps the session. */
+/**
+ * A client's WebSocket connection to the server. It reconnects for as long as the server may still
+ * have the session.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 import { printable } from "../../runtime/event/show.ts";
@@ -17,38 +20,55 @@ interface ClientSocketOptions {
   readonly subprotocol: string;
   readonly time: TimeSource;
   readonly credential: ClientOptions["credential"];
-  /** Without one, the connection waits for `greet`. */
+  /**
+   * Returns the first frame for a new connection. If it returns `undefined`, the connection waits
+   * until `greet` is called.
+   */
   readonly greeting: (credential: string | undefined) => Frame<"hello" | "resume"> | undefined;
-  /** The server has refused this login. Returns whether that is dealt with. Otherwise the login gets a while to be renewed. */
+  /**
+   * Called when the server denies the login. Returns true if it has handled that. Otherwise the
+   * socket retries for a while, so that the login can be renewed.
+   */
   readonly onDenied: (refusal: Frame<"refusal">) => boolean;
-  /** `send` writes to the connection that the frame came on. */
+  /** Called for each frame from the server. `send` replies on the same connection. */
   readonly onFrame: (frame: Frame, send: (frame: Frame) => void) => void;
   readonly ping: () => void;
-  /** A connection was lost. Another may follow. */
+  /** Called when a connection is lost and the socket will try again. */
   readonly onLoss: () => void;
   /**
-   * Whether to keep dialling beyond the usual limit.
-   *
-   * @param wasAdmitted whether the server has ever answered this socket
+   * Returns true to keep reconnecting beyond the usual time limit.
+   * @param wasAdmitted true if the server has ever answered this socket
    */
   readonly isPatient: (wasAdmitted: boolean) => boolean;
-  /** Whether to keep dialling a server that has the session, and has refused it for this many seconds. */
+  /**
+   * Returns true to keep retrying after the server has temporarily refused to resume the session
+   * for this many seconds.
+   */
   readonly outwaits: (refusal: Frame<"refusal">, seconds: number) => boolean;
-  /** No connection follows. If the failure is temporary, the server may still have the session. */
+  /**
+   * Called when the socket stops reconnecting. If the failure is temporary, the server may still
+   * have the session.
+   */
   readonly onFailure: (error: unknown, isTemporary: boolean) => void;
 }
 
 interface Connection {
   readonly reply: (bytes: Uint8Array) => void;
-  /** Absent until the credential function has answered. */
+  /** The connection's credential. Absent until the `credential` function has returned. */
   login?: { readonly credential: string | undefined };
 }
 
-/** With `PATIENCE`, this keeps a link of 35 kbit/s connected, on which the longest event takes 15 seconds. */
+/**
+ * The ping interval. With `PATIENCE` missed pings allowed, a 35 kbit/s link stays connected while
+ * it carries the largest event, which takes 15 seconds.
+ */
 const PING_SECONDS = 5;
-/** For so long after the last frame, the client dials every second. */
+/** For this long after the last frame, the client retries every second instead of backing off. */
 const EAGER_SECONDS = 15;
-/** How long temporary refusals may last in any case, before admission and afterwards. */
+/**
+ * The minimum time to retry after temporary refusals: of a first hello here, and of a resume in the
+ * next constant.
+ */
 const REFUSED_SECONDS = 4;
 const REFUSED_RESUME_SECONDS = 15;
 const PATIENCE = 4;
@@ -64,9 +84,9 @@ export class ClientSocket {
   #connection: Connection | undefined;
   #credentialError: ProtocolError | undefined;
   #heardAt = -Infinity;
-  /** When the latest unbroken series of temporary refusals began. */
+  /** The time at which the current series of consecutive temporary refusals began. */
   #refusedAt: number | undefined;
-  /** Why the latest connection failed. */
+  /** The reason why the latest connection failed. */
   #cause = "";
   #refusal: Frame<"refusal"> | undefined;
 
@@ -79,9 +99,11 @@ export class ClientSocket {
       settings: OPTIONS,
       time,
       pingInterval: PING_SECONDS,
-      // The server is silent while it authenticates. The handshake has a time limit of its own.
+      // Tolerate any silence before the first frame, since the server sends nothing while it
+      // authenticates. The handshake has its own timeout.
       patience: () => (this.#heardAt === -Infinity && this.isOpen ? Infinity : PATIENCE),
-      // The server acts without a lost client after a few seconds, and the client may have cancelled meanwhile.
+      // Retry quickly at first. The server continues without a lost client after a few seconds, and
+      // the client may have a cancellation to deliver.
       backoff: (failures) => {
         const max = time.epoch() < this.#heardAt + EAGER_SECONDS ? 1 : MAX_RETRY_SECONDS;
         return failures === 0 ? 0 : backoff(failures - 1, { first: 1, max });
@@ -97,12 +119,12 @@ export class ClientSocket {
     return this.#socket.isOpen;
   }
 
-  /** Whether the server cannot be reached, or has refused the latest connection for now. */
+  /** True if the server is unreachable, or has temporarily refused the latest connection. */
   get isFailing(): boolean {
     return !this.isOpen || this.#refusedAt !== undefined;
   }
 
-  /** The error for that. */
+  /** The error that describes why the socket cannot connect. */
   get failure(): ProtocolError {
     if (this.#refusedAt !== undefined && this.#refusal !== undefined) return refused(this.#refusal);
     if (this.#credentialError !== undefined) return this.#credentialError;
@@ -115,7 +137,7 @@ export class ClientSocket {
     });
   }
 
-  /** Greets on the current connection, if it has its credential. */
+  /** Sends the greeting on the current connection, if its credential is ready. */
   greet(): void {
     if (this.#connection?.login === undefined) return;
     const { login, reply } = this.#connection;
@@ -165,10 +187,14 @@ export class ClientSocket {
     return true;
   }
 
-  /** The next connection may reach another process. */
+  /**
+   * Reconnects after a temporary refusal, since the next connection may reach another server
+   * process.
+   */
   #retry(refusal: Frame<"refusal">): void {
     const { time, outwaits, onLoss } = this.#options;
-    // A login that has expired during an outage gets its own time.
+    // Restart the retry period if a login is denied after an outage, so that it has time to be
+    // renewed.
     if (refusal.isDenied === true && this.#refusal?.isDenied !== true) this.#refusedAt = undefined;
     const seconds = time.epoch() - (this.#refusedAt ??= time.epoch());
     const isEarly =
@@ -178,7 +204,7 @@ export class ClientSocket {
     this.#refusal = refusal;
     this.#socket.reconnect();
     if (isEarly) onLoss();
-    else this.#giveUp(refused(refusal));
+    else this.#fail(refused(refusal));
   }
 
   #lost({ cause = "" }: ConnectionLoss, credentialError?: ProtocolError): void {
@@ -191,10 +217,10 @@ export class ClientSocket {
     const isEarly =
       this.#socket.failures < FIRST_ATTEMPTS || time.epoch() < this.#heardAt + RESUME_SECONDS;
     if (isEarly || isPatient(this.#heardAt > -Infinity)) onLoss();
-    else this.#giveUp(this.failure);
+    else this.#fail(this.failure);
   }
 
-  #giveUp(error: ProtocolError): void {
+  #fail(error: ProtocolError): void {
     this.close();
     this.#options.onFailure(error, true);
   }

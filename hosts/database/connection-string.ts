@@ -1,17 +1,23 @@
-/** Recognizes the connection strings of other drivers, so that none becomes the name of a folder. */
+/** Recognizes database connection strings, so that one is never mistaken for a folder name. */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 
 const SCHEMES =
   "postgres(?:ql)?|pg|pgsql|jdbc|odbc|prisma|mysql2?|mariadb|mssql|sqlserver|cockroachdb|mongodb|rediss?|libsql|sqlite3?|file|socket";
 const KEYWORDS = "host|hostaddr|dbname|service|server|database|data ?source|driver|dsn|filename";
-/** These count in any text. `path.resolve` leaves a URL behind a folder, with one slash. */
+/**
+ * Patterns that identify a connection string anywhere in the text. `path.resolve` turns a URL into
+ * a path with a folder before it and one slash after the scheme.
+ */
 const ANYWHERE = [
   new RegExp(`[\\\\/][\\s"']*(?:${SCHEMES})(?:[+:][\\w+:-]*)?:[\\\\/]`, "i"),
   /\b(?:password|pwd)\s*=/i,
   /\/\/[^/]*:[^/]*@/,
 ];
-/** These count unless the text begins like a path. A scheme has two characters or more, unlike a Windows drive. */
+/**
+ * Patterns that apply only if the text does not begin like a path. A scheme has at least two
+ * characters, unlike a Windows drive letter.
+ */
 const AT_START = [
   /^[^\\/]*[\w+.-]{2}:[\\/]/,
   new RegExp(`^(?:${SCHEMES})(?:\\+\\w+)?:`, "i"),
@@ -23,9 +29,10 @@ const AT_START = [
 ];
 
 /**
- * Such a text may hold a password, so no error may repeat it.
- *
- * @param file a folder with this entry counts as a folder whatever its name, since an earlier release has made it
+ * Returns true if the text looks like a connection string. It may then contain a password, so no
+ * error may print it.
+ * @param file the database's file name. A folder that contains this file is accepted whatever its
+ * name, since an earlier release created it
  */
 export function isConnectionString(text: string, file: string, cwd = "."): boolean {
   const bare = text.replace(/^[\s"'`]+/, "");

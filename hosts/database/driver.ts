@@ -2,7 +2,10 @@
 import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 
-/** Awaits the `import()` of a module that needs the package `name`. */
+/**
+ * Awaits the `import()` of a module that needs the driver package `name`, and turns a failure into
+ * an error with installation advice.
+ */
 export async function withDriver<Module>(
   name: "libsql" | "pg",
   loading: Promise<Module>,

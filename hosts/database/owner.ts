@@ -1,20 +1,26 @@
-/** The program that a database belongs to, as its errors speak of it. */
+/**
+ * Describes the program that owns a database, the relay or a server, so that shared code can word
+ * its errors.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Fault } from "../../dsl/errors/file-error.ts";
 
 export interface DatabaseOwner {
-  /** As in "restart the relay". */
+  /** The program's name, as in "restart the relay". */
   readonly program: string;
-  /** As in "cannot use its database". */
+  /** The program's word for its database, as in "cannot use its database". */
   readonly store: string;
-  /** How an error begins, if it is not that program's own. */
+  /** The opening words of an error, replacing the default "the PROGRAM cannot use its STORE". */
   readonly subject?: string;
-  /** What to call PostgreSQL's server, so that it is not taken for the program. */
+  /**
+   * The term for the PostgreSQL server in errors, chosen so that it is not confused with the
+   * program.
+   */
   readonly postgres: string;
-  /** Another way to make space on a full disk, as in "or delete the messages". */
+  /** Advice on another way to free disk space, as in "or delete the messages". */
   readonly freeSpace: string;
   readonly closed: Fault;
-  /** How long to wait for another process to leave a SQLite folder. */
+  /** How long to wait for another process to release a SQLite folder's lock. */
   readonly lockWaitMs: number;
   readonly inUse: (holder: string, folder: string) => ProtocolError;
 }
@@ -25,7 +31,7 @@ export const RELAY: DatabaseOwner = {
   postgres: "server",
   freeSpace: "delete an account's messages with `aura relay revoke NAME --purge`",
   closed: { what: "the relay has been closed", todo: "Start it again" },
-  // A relay that is stopping gives its connections two seconds to close.
+  // Slightly longer than the two seconds that a stopping relay gives its connections to close.
   lockWaitMs: 2500,
   inUse: (holder, folder) =>
     new ProtocolError({

@@ -1,13 +1,13 @@
 /**
- * A `pg` client that ignores how the application has configured the driver, which the two may share. Only the defaults
- * that say where and how to connect still apply.
+ * A `pg` client that ignores the driver's global configuration, which the application may have
+ * changed. Only the defaults for where and how to connect still apply.
  */
 import { Client, types } from "pg";
 import type { ClientConfig, CustomTypesConfig } from "pg";
 import { soon } from "../../runtime/time/wall-clock.ts";
 import { urlError } from "./postgres-errors.ts";
 
-/** By type id. Other types stay text, so a query returns a list as JSON. */
+/** Result parsers by type id. All other types stay text, so a query must return a list as JSON. */
 const PARSERS = new Map<number, (text: string) => unknown>([
   [types.builtins.BOOL, (text) => text === "t"],
   [types.builtins.BYTEA, (text) => Buffer.from(text.slice("\\x".length), "hex")],
@@ -24,7 +24,8 @@ const TIMEOUTS = [
 ];
 
 export class IsolatedClient extends Client {
-  // pg has no options that switch binary results and timeouts off once `pg.defaults` has them.
+  // These internal fields are overwritten directly, because no option disables binary results or
+  // timeouts that `pg.defaults` has enabled.
   declare binary: boolean;
   declare readonly connectionParameters: Record<string, unknown>;
 
@@ -40,7 +41,11 @@ export class IsolatedClient extends Client {
   }
 }
 
-/** Each client reads the URL's TLS files anew. A pool also makes clients in callbacks, where a throw would end the process. */
+/**
+ * Returns the error that constructing a client would throw, for example for a missing TLS file. It
+ * must be caught early, because a pool creates clients in callbacks where a throw would end the
+ * process.
+ */
 function failureOf({ connectionString = "" }: ClientConfig): Error | undefined {
   try {
     return void new Client(connectionString);

@@ -1,4 +1,7 @@
-/** What a PostgreSQL failure means for an operator. No error repeats any part of the password. */
+/**
+ * Translates PostgreSQL failures into errors with advice for an operator. No error includes any
+ * part of the password.
+ */
 import { isError } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { fileError, UNKNOWN_REMEDY } from "../../dsl/errors/file-error.ts";
@@ -21,7 +24,7 @@ function connection({ postgres }: DatabaseOwner): string {
   return `Check the URL's host, port, password and sslmode, and that the ${postgres} is running and reachable`;
 }
 
-/** By SQLSTATE, or by Node's error code. */
+/** Returns the table of advice, matched against the SQLSTATE or Node's error code. */
 function adviceFor(owner: DatabaseOwner): readonly Advice[] {
   const { program, postgres, freeSpace } = owner;
   return [
@@ -70,7 +73,10 @@ function adviceFor(owner: DatabaseOwner): readonly Advice[] {
 }
 
 export class PostgresErrors {
-  /** The server and database, unless they may be a part of the password. */
+  /**
+   * The database and server name for errors. Undefined if the URL is ambiguous, so that they may be
+   * part of the password.
+   */
   readonly #name: string | undefined;
   readonly #owner: DatabaseOwner;
   readonly #faults = new WeakMap<ProtocolError, Fault>();
@@ -110,7 +116,7 @@ export class PostgresErrors {
     return error;
   }
 
-  /** The cause and the advice, without the database's name. */
+  /** Returns an error's cause and advice without the database's name. */
   faultOf(cause: unknown): Fault {
     const error = this.of(cause);
     return this.#faults.get(error) ?? error;
@@ -125,11 +131,15 @@ export class PostgresErrors {
   }
 }
 
-/** The error for a URL that `pg` refuses before it connects. It reads the certificate files then. */
+/**
+ * Returns the error for a URL that `pg` rejects before connecting, which is also when it reads the
+ * certificate files.
+ */
 export function urlError(url: string, cause: unknown): ProtocolError {
   const code = errorCode(cause);
   if (isError(cause) && "syscall" in cause) {
-    // Reading a folder fails without a path. A value that is no path may be the key itself.
+    // The error from reading a folder has no `path`, so take the paths from the URL. Never print a
+    // value that is the key itself.
     const given = [...url.matchAll(/[?&]ssl(?:root)?(?:cert|key)=([^&#]*)/g)].map(
       ([, path]) => path,
     );
@@ -152,7 +162,10 @@ export function urlError(url: string, cause: unknown): ProtocolError {
   });
 }
 
-/** An unencoded `/`, `?` or `#` in a password ends the URL's authority early, and leaves the real `@` behind it. */
+/**
+ * Detects a password with an unencoded `/`, `?` or `#`, which ends the URL's authority before the
+ * real `@`.
+ */
 function isAmbiguous(url: string): boolean {
   return /^[a-z]+:\/\/[^/?#]*:[^/?#]*[/?#].*@/s.test(
     url.replace(/[?&](?:user|password)=[^&]*/g, ""),

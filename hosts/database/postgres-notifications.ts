@@ -1,7 +1,9 @@
 /**
- * Tells other processes of writes, and hears of theirs: by `LISTEN` where that works, and by polling. A transaction that
- * notifies holds a lock of the whole server until its commit is on disk (`PreCommit_Notify` in PostgreSQL's async.c). So
- * notices follow their writes, in batches whose commits do not wait for the disk.
+ * Announces this process's writes to other processes, and learns of theirs, through
+ * `LISTEN`/`NOTIFY` where that works and through polling.
+ * A transaction that notifies holds a server-wide lock until its commit is on disk
+ * (`PreCommit_Notify` in PostgreSQL's async.c). So notices are sent after their writes, in batches
+ * whose commits do not wait for the disk.
  */
 import type { Notification } from "pg";
 import { toHex } from "../../runtime/crypto/hash.ts";
@@ -15,28 +17,37 @@ import type { PostgresPool, PostgresSession } from "./postgres-pool.ts";
 import { hearsWhileIdle, keepsBackend } from "./postgres-probe.ts";
 import { NOT_DURABLE } from "./postgres-settings.ts";
 
-/** Polling finds the writes whose notices are dropped. */
+/**
+ * The limit on queued notices. Further ones are dropped, and other processes find those writes by
+ * polling.
+ */
 const MAX_NOTICES = 4096;
 const CHECK_MS = 2000;
 const RETRY_MS = 500;
 const FLUSH_MS = 250;
 export const NOTIFY = `SELECT count(pg_notify($1, payload)) FROM ${NOT_DURABLE}, unnest($2::text[]) AS payload`;
 
-/** Other traffic on the same connection. A call that rejects ends the connection. */
+/**
+ * Additional traffic that shares the notification connection. If one of its calls rejects, the
+ * connection is replaced.
+ */
 export interface SideChannel {
   readonly channel: string;
   readonly receive: (payload: string) => void;
   readonly connect: (session: PostgresSession, isListening: boolean) => Promise<void>;
-  /** When `exchange` is due. Call `wake` if that becomes earlier. */
+  /**
+   * Returns the time at which `exchange` must next be called. Call `Notifications.wake` if that
+   * time becomes earlier.
+   */
   readonly dueAt: () => number;
   readonly exchange: (session: PostgresSession) => Promise<void>;
   readonly disconnect: () => void;
 }
 
 export interface Subscriber extends Watch {
-  /** A notice is a sender, a word and any text, with a space between them. The sender `process` is ignored. */
+  /** Called for each notice from another process. A notice's payload is "SENDER WORD TEXT". */
   readonly onNotice: (word: string, text: string, sender: string) => void;
-  /** Notifications may have been missed. */
+  /** Called after each new connection, because notifications may have been missed. */
   readonly onReconnect: () => void;
   readonly side?: SideChannel;
 }
@@ -50,7 +61,7 @@ export class Notifications {
   readonly #changes = new Notifier();
   readonly #notices = new Set<string>();
   #poller: VersionPoller | undefined;
-  /** Of the latest connection. */
+  /** True if `LISTEN` works on the latest connection. */
   #isListening = false;
   #isConnected = false;
   #isClosed = false;
@@ -61,7 +72,10 @@ export class Notifications {
     this.#channel = channel;
   }
 
-  /** Rejects if the first attempt fails. Otherwise it reconnects until `close`. */
+  /**
+   * Starts listening and polling. Rejects if the first connection fails, and otherwise keeps
+   * reconnecting until `close`.
+   */
   async listen(listener: Subscriber): Promise<void> {
     void this.#stayConnected(await this.#connect(listener), listener);
     if (this.#isClosed) return;
@@ -73,7 +87,7 @@ export class Notifications {
     });
   }
 
-  /** Call it after the write's commit. */
+  /** Queues a notice about a write. Call this after the write has committed. */
   announce(key: WatchedKey, notice: string): void {
     if (this.#notices.size < MAX_NOTICES) this.#notices.add(notice);
     this.#poller?.touch(key);
@@ -113,7 +127,8 @@ export class Notifications {
 
   async #canListen(session: PostgresSession): Promise<boolean> {
     if (!(await keepsBackend(session, this.#pool))) return false;
-    // Some proxies refuse it. If the connection has failed instead, so does its next statement.
+    // Some proxies refuse `LISTEN`. If the connection has failed instead, its next statement will
+    // fail too.
     return session.query(`LISTEN ${this.#probe}`).then(
       () => hearsWhileIdle(session, this.#pool, this.#probe, this.#clock),
       () => false,
@@ -134,7 +149,10 @@ export class Notifications {
       await this.#connect(listener).then(use, () => undefined);
   }
 
-  /** Ends when the connection is lost. An idle one sends empty batches, or it would never notice that it is half-open. */
+  /**
+   * Sends batches of notices until the connection is lost or closed. An idle connection sends empty
+   * batches to detect that it is half-open.
+   */
   async #send(session: PostgresSession, side: SideChannel | undefined): Promise<void> {
     const clock = this.#clock;
     let isLost = false;
@@ -154,7 +172,8 @@ export class Notifications {
       if (isCheck || batch.length > 0) await session.query(NOTIFY, [this.#channel, batch]);
       if (sideAt() <= clock.epoch()) await side?.exchange(session);
       if (!isCheck) continue;
-      // A pooler's mode can change under its connections.
+      // Check again that notifications arrive, because a pooler's mode can change while its
+      // connections stay open.
       const isInDoubt = this.#isListening && !session.isDirect;
       if (isInDoubt && !(await hearsWhileIdle(session, this.#pool, this.#probe, clock))) return;
       checkAt = clock.epoch() + CHECK_MS;

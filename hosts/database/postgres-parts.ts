@@ -1,23 +1,32 @@
-/** The objects that make up a store in PostgreSQL: how to tell that each is there, and how to make it. */
+/**
+ * The schema objects of a PostgreSQL store, each with SQL that tests for it and SQL that creates
+ * it.
+ */
 import { escapeIdentifier, escapeLiteral } from "pg";
 import { revokeFromWebRoles } from "./postgres-privileges.ts";
 import { createIndex, createTable } from "./tables.ts";
 import type { Table, TableIndex } from "./tables.ts";
 
-/** Its SQL runs with the store's schema first in the search path. */
+/**
+ * One schema object, such as a table or an index. Its SQL runs with the store's schema first in the
+ * search path.
+ */
 export interface StorePart {
-  /** As in "the index aura_digests". */
+  /** The object's name in errors, such as "the index aura_digests". */
   readonly name: string;
-  /** A condition. */
+  /** An SQL condition that is true if the object exists. */
   readonly isThere: string;
   readonly make: string;
-  /** Whether the store would fail or give wrong answers without it. */
+  /** True if the store would fail or give wrong answers without the object. */
   readonly isNeeded: boolean;
 }
 
 const SCHEMA = "(SELECT oid FROM pg_namespace WHERE nspname = current_schema())";
 
-/** Unlike `to_regclass`, it looks in no other schema. */
+/**
+ * Returns an SQL expression for a relation's OID. Unlike `to_regclass`, it looks only in the
+ * current schema.
+ */
 function oidOf(table: string): string {
   return `(SELECT oid FROM pg_class WHERE relname = '${table}' AND relnamespace = ${SCHEMA})`;
 }
@@ -32,7 +41,7 @@ export function schemaPart(schema: string): StorePart {
 }
 
 export function tablePart(table: Table): StorePart {
-  // Bytes are encrypted, and would not compress.
+  // Turn off compression for BYTEA columns, whose contents are encrypted and would not compress.
   const storage = [...table.columns.matchAll(/(\w+) BYTEA/g)].map(
     ([, column]) => `ALTER TABLE ${table.name} ALTER ${column} SET STORAGE EXTERNAL`,
   );
@@ -45,7 +54,10 @@ export function tablePart(table: Table): StorePart {
   };
 }
 
-/** Logical replication refuses to change the rows of a published table that has neither this nor a primary key. */
+/**
+ * Gives a table without a primary key a replica identity. Without one, PostgreSQL refuses to update
+ * or delete rows of a table that is published for logical replication.
+ */
 export function replicaIdentityPart({ name }: Table): StorePart {
   return {
     name: `the replica identity of ${name}`,
@@ -60,7 +72,7 @@ export function indexParts({ name, key, indexes = [] }: Table): StorePart[] {
   const exists = (shape: string): string =>
     `EXISTS (SELECT FROM pg_index WHERE indrelid = ${oidOf(name)} AND indisvalid AND ${shape})`;
   const parts = indexes.map((index) => {
-    // A unique index that has lost its condition refuses valid rows.
+    // A partial unique index that was recreated without its `WHERE` clause would reject valid rows.
     const tooStrict = index.isUnique && index.where !== undefined ? uniqueOn(index.on) : "false";
     const stale = `indexrelid = ${oidOf(index.name)} OR ${tooStrict}`;
     return {
@@ -80,20 +92,29 @@ export function indexParts({ name, key, indexes = [] }: Table): StorePart[] {
   return [primary, ...parts];
 }
 
-/** A condition on `pg_index`. A migration tool may rename an index, or make it again without its condition. */
+/**
+ * Returns a condition on `pg_index` that matches an index by its definition, because a migration
+ * tool may rename it or drop its `WHERE` clause.
+ */
 function shapeOf({ on, where, isUnique }: TableIndex): string {
   return `indisunique = ${isUnique === true} AND (indpred IS NULL) = ${where === undefined}
     AND strpos(replace(pg_get_indexdef(indexrelid), '"', ''), '(${on})') > 0`;
 }
 
-/** The same, for an index that makes these columns unique in all rows. Their order does not matter to that. */
+/**
+ * Returns a condition on `pg_index` that matches a non-partial unique index on these columns, in
+ * any order.
+ */
 function uniqueOn(columns: string): string {
   const sorted = columns.split(", ").toSorted().join();
   return `(indisunique AND indpred IS NULL AND '{${sorted}}' = ARRAY(
     SELECT attname FROM pg_attribute WHERE attrelid = indrelid AND attnum = ANY (indkey) ORDER BY attname))`;
 }
 
-/** An index that has become a constraint's goes only with that. */
+/**
+ * Returns SQL that drops a table's matching indexes. An index that backs a constraint is removed by
+ * dropping the constraint.
+ */
 function dropIndexes(table: string, condition: string): string {
   return `DO $drop$ DECLARE _drop text; BEGIN FOR _drop IN
     SELECT coalesce('ALTER TABLE ${table} DROP CONSTRAINT ' || quote_ident(conname), 'DROP INDEX ' || indexrelid::regclass)
@@ -122,14 +143,17 @@ export function functionPart(name: string, definition: string): StorePart {
 export interface DeleteTrigger {
   readonly name: string;
   readonly table: string;
-  /** As in "FOR EACH ROW". */
+  /** The trigger's granularity clause, such as "FOR EACH ROW". */
   readonly each: string;
   readonly body: string;
-  /** Makes up for the deletions that the trigger has missed. */
+  /** SQL that cleans up after the deletions made while the trigger was missing. */
   readonly catchUp: string;
 }
 
-/** The function keeps to its table's schema, also when an operator deletes rows under another search path. */
+/**
+ * Returns the parts for a delete trigger and its function. The function uses its table's schema,
+ * even if an operator deletes rows under another search path.
+ */
 export function triggerParts({ name, table, each, body, catchUp }: DeleteTrigger): StorePart[] {
   const definition = `() RETURNS trigger LANGUAGE plpgsql SET search_path = pg_catalog AS $$ BEGIN
     PERFORM set_config('search_path', quote_ident(TG_TABLE_SCHEMA), true); ${body}; RETURN NULL; END $$`;

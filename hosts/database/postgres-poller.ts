@@ -1,19 +1,26 @@
 /**
- * Reads the versions of the sessions or channels that this process follows. Where `LISTEN` works, it only finds the
- * writes whose process died before it could notify. Elsewhere it is how all writes are noticed.
+ * Polls the versions of the sessions or channels that this process follows. Where `LISTEN` works,
+ * polling only catches writes whose process died before notifying. Elsewhere it is how all writes
+ * are noticed.
  */
 import { Notifier } from "../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
 
-/** A service and its session, or an account and its channel. The first has no space. */
+/**
+ * Identifies a watched item: a service and its session, or an account and its channel. `owner` must
+ * not contain a space.
+ */
 export type WatchedKey = readonly [owner: string, name: string];
 
 export interface Watch {
   readonly keys: () => Iterable<WatchedKey>;
-  /** An expression for the version of `watched.owner` and `watched.name`. Null counts as 0. */
+  /**
+   * An SQL expression for the version of the item `watched.owner`, `watched.name`. Null counts as
+   * 0.
+   */
   readonly version: string;
-  /** Also called for a version that has not changed. */
+  /** Called with each polled version, even if it has not changed. */
   readonly onVersion: (owner: string, name: string, version: number) => void;
 }
 
@@ -26,12 +33,18 @@ interface PollerOptions extends Watch {
 const BUSY_MS = 10;
 const IDLE_MS = 100;
 const NOTIFIED_MS = 1000;
-/** With many keys, these rates space the rounds out. Active keys are also read in between. */
+/**
+ * The maximum polling rates, which space out full rounds when there are many keys. Recently written
+ * keys are also polled between those rounds.
+ */
 const KEYS_PER_MS = { polling: 10, notified: 4 };
 const ACTIVE_MS = 2000;
 const STATEMENT_KEYS = 2000;
 
-/** An answer is likeliest just after a message, so polls begin quickly and slow down. */
+/**
+ * Returns the delay until the next poll. It grows with the time since the last write, because a
+ * reply is likeliest just after a message.
+ */
 export function pollDelay(quietMs: number): number {
   return Math.ceil(Math.min(BUSY_MS + quietMs / 4, IDLE_MS));
 }
@@ -50,7 +63,7 @@ export class VersionPoller {
     void this.#run();
   }
 
-  /** The key has just been written. */
+  /** Marks a key as just written, so that it is polled more often for a while. */
   touch(key: WatchedKey): void {
     if (this.#options.isNotified()) return;
     this.#activeAt = this.#options.clock.epoch();
@@ -72,12 +85,15 @@ export class VersionPoller {
       await this.#wait(now + delay, () => this.#activeAt !== activeAt);
       await this.#wait(now + Math.max(BUSY_MS, rest), () => false);
       if (this.#isClosed) return;
-      // The store's other calls report a failure.
+      // Ignore a failed poll and back off. The store's other calls will report the failure.
       rest = await this.#round().catch(() => NOTIFIED_MS);
     }
   }
 
-  /** Returns the least time until the next. */
+  /**
+   * Polls the keys that are due, and returns the minimum delay in milliseconds before the next
+   * round.
+   */
   async #round(): Promise<number> {
     const { clock, isNotified, keys } = this.#options;
     const now = clock.epoch();

@@ -1,10 +1,13 @@
 /**
- * Connections to PostgreSQL, with a deadline on every call.
+ * A PostgreSQL connection pool with a deadline on every call.
  *
- * The server cancels a slow statement before the client's deadline, so a missed deadline means that the connection is
- * dead. The others usually are too, and the whole pool is replaced. The server may not know: the new pool's first
- * connection ends the old sessions, which frees their locks and slots, and keeps a delayed statement from running later.
- * Sessions behind a pooler are not ours to end. Neither is one that waits for a standby: that would expose its rows.
+ * The server cancels a slow statement before the client's deadline, so a missed deadline means that
+ * the connection is dead. The other connections usually are too, so the whole pool is replaced.
+ *
+ * The server may not have noticed, so the new pool's first connection terminates the old sessions.
+ * That frees their locks and slots, and keeps a delayed statement from running later. Sessions
+ * behind a pooler are spared because they are shared, and those waiting for a standby because
+ * terminating them would expose their unconfirmed rows.
  */
 import { Socket } from "node:net";
 import { Client, DatabaseError, Pool } from "pg";
@@ -39,9 +42,15 @@ import {
 import type { StandbyState } from "./postgres-standby.ts";
 import { addressOf } from "./postgres-url.ts";
 
-/** The seventh of the documented connections is the one that ends the sessions of a replaced pool. */
+/**
+ * One less than the seven connections that the docs state. The seventh terminates the sessions of a
+ * replaced pool.
+ */
 const POOL_SIZE = 6;
-/** A resolver tries its second name server after five seconds. */
+/**
+ * The connection timeout. It exceeds the five seconds after which a DNS resolver tries its second
+ * name server.
+ */
 const CONNECT_MS = 6000;
 const GOODBYE_MS = 1000;
 
@@ -52,27 +61,35 @@ const END_OLD_SESSIONS = `
     AND pid <> ALL ($3)`;
 const END_ATTEMPTS = 20;
 const END_PAUSE_MS = 25;
-/** After these the connection is still good. After others, such as a read-only server, a new one may reach another server. */
+/**
+ * The SQLSTATEs after which a connection can be reused. After any other, such as a read-only
+ * server, it is replaced, because a new one may reach another server.
+ */
 const HARMLESS: ReadonlySet<string | undefined> = new Set(["57014", "55P03", "40P01", "53100"]);
 
 export interface PostgresSession {
-  /** On a direct connection, a statement with `values` is prepared once. */
+  /**
+   * Runs a statement. On a direct connection, a statement with `values` is prepared once and
+   * reused.
+   */
   readonly query: <Row extends object>(
     text: string,
     values?: readonly unknown[],
   ) => Promise<readonly Row[]>;
-  /** Whether no pooler is in between. */
+  /** True if the connection reaches PostgreSQL without a pooler such as PgBouncer. */
   readonly isDirect: boolean;
   readonly client: ClientBase;
-  /** Ends the session. */
+  /** Closes the connection instead of returning it to the pool. */
   readonly discard: () => void;
 }
 
-/** One pool, until it is replaced. */
+/**
+ * One underlying `pg` pool. It is replaced by a new generation when its connections are found dead.
+ */
 interface Generation {
   readonly pool: Pool;
   readonly sockets: Set<Socket>;
-  /** How to fail each call in progress. */
+  /** The reject function of each call in progress. */
   readonly calls: Set<(error: Error) => void>;
   ready: Promise<void>;
 }
@@ -100,13 +117,20 @@ export class PostgresPool {
     this.errors = new PostgresErrors(url, address.name, owner);
   }
 
-  /** Sets the search path. All calls so far must have run one after another, and so on one connection, which this ends. */
+  /**
+   * Sets the search path for later connections, and closes the current one. All earlier calls must
+   * have been sequential, so that only one connection is open.
+   */
   async usePath(path: string): Promise<void> {
     this.#settings = { ...this.#settings, path };
     (await this.session()).discard();
   }
 
-  /** @param certainty `write` is for a statement whose result is acknowledged only if it has changed or locked a row */
+  /**
+   * Runs a statement on a pooled connection and returns its rows.
+   * @param certainty `write` is for a statement whose result is acknowledged only if it changed or
+   * locked a row, so that its own commit proves durability
+   */
   async query<Row extends object>(
     text: string,
     values?: readonly unknown[],
@@ -119,9 +143,10 @@ export class PostgresPool {
         certainty === "hint"
           ? "none"
           : await this.#standby.stateOf(client, (sql) => this.#run(generation, client, sql, []));
-      // New connections may reach the new primary.
+      // Replace the pool, because new connections may reach the new primary.
       if (standby === "recovery") throw this.#abandon(generation, this.errors.with(IN_RECOVERY));
-      // Each further commit would hold one of the server's connections until the standby is back.
+      // Fail fast, because each further commit would block one of the server's connections until
+      // the standby returns.
       if (standby === "stalled") throw this.errors.with(UNCONFIRMED);
       const proof = certainty === "durable" ? this.#proofOfDurability(client, standby) : undefined;
       const rows = await ifConfirmed(client, () =>
@@ -142,7 +167,8 @@ export class PostgresPool {
   #proofOfDurability(client: ClientBase, standby: StandbyState): FollowUp | undefined {
     if (standby === "synchronous") return (query) => query(BARRIER);
     if (!this.#pooled.has(client)) return undefined;
-    // A pooler can send each transaction to another server.
+    // Check for a standby within the same transaction, because a pooler can send each transaction
+    // to a different server.
     return async (query) => {
       const actual = await configuredState(query);
       if (actual !== "none")
@@ -150,7 +176,7 @@ export class PostgresPool {
     };
   }
 
-  /** A connection for the caller alone. */
+  /** Takes a connection from the pool for the caller's exclusive use. */
   async session(): Promise<PostgresSession> {
     const [generation, client] = await this.#connect();
     return {
@@ -164,7 +190,7 @@ export class PostgresPool {
     };
   }
 
-  /** Calls in progress fail. */
+  /** Closes the pool, failing the calls in progress. */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -196,7 +222,10 @@ export class PostgresPool {
     }
   }
 
-  /** The pool closes idle connections, unless the process is suspended. The server then ends them, and their sockets show it late. */
+  /**
+   * Returns true if a connection has outlived the pool's idle timeout, which happens if the process
+   * was suspended. The server may have closed it without the socket showing that yet.
+   */
   #isStale(client: ClientBase): boolean {
     return this.#clock.epoch() - (this.#usedAt.get(client) ?? Infinity) > IDLE_MS;
   }
@@ -210,7 +239,8 @@ export class PostgresPool {
       pipeline: true,
       max: POOL_SIZE,
       idleTimeoutMillis: IDLE_MS,
-      // Later than the caller's deadline. It frees the slot of a connection that never opens.
+      // Slightly later than the caller's deadline. This timeout only frees the slot of a connection
+      // that never opens.
       connectionTimeoutMillis: CONNECT_MS + 100,
       stream: () => {
         const socket = new Socket().once("close", () => generation.sockets.delete(socket));
@@ -219,7 +249,7 @@ export class PostgresPool {
       },
       onConnect: (client): unknown => this.#configure(generation, client, key),
     });
-    // The pool drops an idle connection that breaks. A busy one fails its query.
+    // Ignore error events: the pool drops a broken idle connection, and a busy one fails its query.
     pool.on("error", ignore).on("connect", (client) => client.on("error", ignore));
     const generation: Generation = {
       pool,
@@ -233,7 +263,10 @@ export class PostgresPool {
     return generation;
   }
 
-  /** A pooler makes up the process id that a client gets at its start, because cancellations must go through it. */
+  /**
+   * Detects a pooler, or else applies the session settings. A pooler reports a fake process id at
+   * startup, because cancellations must go through it.
+   */
   async #configure(generation: Generation, client: ClientBase, key: number[]): Promise<void> {
     const [backend] = await this.#run<{ pid: number }>(generation, client, BACKEND);
     if ("processID" in client && client.processID === backend?.pid)
@@ -254,14 +287,17 @@ export class PostgresPool {
         await pause(this.#clock, END_PAUSE_MS);
       }
     } catch (error) {
-      // A user who may not end sessions is left with the server's own timeouts.
+      // A user who may not terminate sessions must rely on the server's own timeouts.
       if (!(error instanceof DatabaseError)) throw error;
     } finally {
       client.release();
     }
   }
 
-  /** A long wait may mean only that all connections are busy, so it does not replace the pool. */
+  /**
+   * Takes a connection from the pool. A timeout here does not replace the pool, since all
+   * connections may simply be busy.
+   */
   #acquire(generation: Generation): Promise<PoolClient> {
     const connecting = generation.pool.connect();
     return this.#within(generation, connecting, CONNECT_MS).catch((error: unknown) => {
@@ -292,7 +328,8 @@ export class PostgresPool {
           : client.query<Row>(query);
       return (await this.#within(generation, result, DEADLINE_MS)).rows;
     } catch (error) {
-      // The loss of a stale connection says nothing about the others. A missed deadline does.
+      // Replace the pool after a missed deadline or a lost connection, unless that connection was
+      // stale and so says nothing about the others.
       const isOwnFault =
         error instanceof DatabaseError || (wasStale && !(error instanceof ProtocolError));
       if (!isOwnFault) this.#abandon(generation, this.errors.of(error));

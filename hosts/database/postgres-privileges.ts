@@ -1,19 +1,23 @@
 /**
- * Keeps a store from the roles under which PostgREST and Supabase run web requests. Default privileges often give those
- * every new table. The user that the store connects as is never one of them, whatever its name.
+ * Protects a store from the roles under which PostgREST and Supabase run web requests. Default
+ * privileges often give those roles access to every new table. The store's own user never counts as
+ * a web role, whatever its name.
  */
 import { escapeIdentifier, escapeLiteral } from "pg";
 import type { Fault } from "../../dsl/errors/file-error.ts";
 import type { PostgresPool } from "./postgres-pool.ts";
 import type { Table } from "./tables.ts";
 
-/** Access lists give `PUBLIC` the id 0. */
+/** Selects the web roles that exist, and `PUBLIC`, which has the id 0 in access lists. */
 const WEB_ROLES = `
   SELECT 0::oid AS id, 'public' AS name
   UNION ALL SELECT to_regrole(name), name FROM unnest('{anon,authenticated}'::text[]) AS name
   WHERE to_regrole(name) IS NOT NULL AND name <> current_user`;
 
-/** Each way in which a web role has a privilege on a table or a column: by its own grant, or through a role that it inherits. */
+/**
+ * Selects each privilege that a web role has on the store's tables or columns, whether granted
+ * directly or inherited from another role.
+ */
 const ACCESS = `
   SELECT web.name AS role, relname AS table, current_user AS user,
     grantee = relowner OR pg_get_userbyid(grantee) IN (current_user, 'pg_read_all_data', 'pg_write_all_data') AS "isNeeded",
@@ -27,7 +31,10 @@ const ACCESS = `
   JOIN (${WEB_ROLES}) web ON CASE WHEN 0 IN (grantee, web.id) THEN grantee = 0 ELSE pg_has_role(web.id, grantee, 'USAGE') END
   WHERE nspname = $1 AND relname = ANY ($2) AND has_schema_privilege(web.name, n.oid, 'USAGE')
   ORDER BY 1, 2, 5`;
-/** The roles through which `$1` inherits from `$2`. It is a statement of its own, because a database may hide this catalog. */
+/**
+ * Selects the roles through which `$1` inherits from `$2`. It is a separate statement, because a
+ * database may hide this catalog.
+ */
 const PARENTS = `
   SELECT pg_get_userbyid(roleid) AS name FROM pg_auth_members
   WHERE pg_get_userbyid(member) = $1 AND pg_has_role(roleid, $2::name, 'USAGE')`;
@@ -37,11 +44,17 @@ interface Access {
   readonly table: string;
   readonly user: string;
   readonly grantee: string;
-  /** Whether the grantee must keep its privileges, so that the web role has to leave it instead. */
+  /**
+   * True if the grantee must keep its privileges, so the fix is to revoke the web role's membership
+   * in it instead.
+   */
   readonly isNeeded: boolean;
 }
 
-/** Run this in the transaction that creates the table. */
+/**
+ * Returns SQL that revokes the web roles' privileges on a table. Run it in the transaction that
+ * creates the table.
+ */
 export function revokeFromWebRoles({ name }: Table): string {
   const roles = `SELECT string_agg(name, ', ') FROM (${WEB_ROLES.replaceAll(/\s+/g, " ").trim()}) web`;
   const revoke = escapeLiteral(`REVOKE ALL ON ${name} FROM `);
@@ -49,9 +62,9 @@ export function revokeFromWebRoles({ name }: Table): string {
 }
 
 /**
- * Describes the access that web roles have to existing tables. It is the operator's to remove, since it may be meant.
- *
- * @param afterwards advice on the secrets that they may have read
+ * Describes any access that web roles have to existing tables, with SQL to revoke it. The operator
+ * must run that, since the access may be intended.
+ * @param afterwards advice about the secrets that the web roles may have read
  */
 export async function findExposure(
   pool: PostgresPool,
@@ -65,7 +78,8 @@ export async function findExposure(
   const on = listOf(grants, ({ table }) => `${escapeIdentifier(schema)}.${table}`);
   const statements = new Set(
     grants.flatMap(({ user }) => [
-      // The store's own user may have no access but through the same grants.
+      // Grant to the store's own user first, since its only access may be through the grants that
+      // are revoked.
       `GRANT SELECT, INSERT, UPDATE, DELETE ON ${on} TO ${quoted(user)}`,
       `REVOKE ALL ON ${on} FROM ${listOf(grants, ({ grantee }) => quoted(grantee))} CASCADE`,
     ]),

@@ -1,6 +1,7 @@
 /**
- * Whether `LISTEN` works on a connection through a pooler. A notification to oneself proves nothing: a pooler in
- * transaction mode often hands out the same session again. One that arrives while the connection is idle does.
+ * Tests whether `LISTEN` works on a connection through a pooler. Notifying oneself proves nothing,
+ * because a pooler in transaction mode often hands out the same backend again. The notification
+ * must arrive while the connection is idle.
  */
 import type { Notification } from "pg";
 import { Notifier } from "../../runtime/time/notifier.ts";
@@ -13,8 +14,9 @@ const ROUNDS = 8;
 const ECHO_MS = 2000;
 
 /**
- * Ask this first, since it leaves no `LISTEN` in a shared session. A pooler that reuses its latest session gives it to
- * another connection too, and one that rotates them gives this connection two.
+ * Returns true if the session seems to have a backend to itself. A pooler in transaction mode
+ * either lends that backend to another connection or switches this one between backends.
+ * Run this test before `hearsWhileIdle`, because it leaves no `LISTEN` behind in a shared backend.
  */
 export async function keepsBackend(session: PostgresSession, pool: PostgresPool): Promise<boolean> {
   const own = await backendOf(session);
@@ -23,7 +25,10 @@ export async function keepsBackend(session: PostgresSession, pool: PostgresPool)
   return true;
 }
 
-/** If not, the session stops listening. It must run nothing else meanwhile. */
+/**
+ * Returns true if a notification sent from another connection reaches the idle session. Otherwise
+ * the session stops listening. It must run no other statement during the test.
+ */
 export async function hearsWhileIdle(
   session: PostgresSession,
   pool: PostgresPool,

@@ -1,4 +1,7 @@
-/** Decides which schema holds a store. Version 0.2 ignored the URL's `schema`, and its tables stay in use where they are. */
+/**
+ * Decides which PostgreSQL schema holds a store. Version 0.2 ignored the URL's `schema` parameter,
+ * so the tables that it created stay in use where they are.
+ */
 import { escapeIdentifier } from "pg";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { PostgresPool, PostgresSession } from "./postgres-pool.ts";
@@ -9,8 +12,9 @@ import { createTable } from "./tables.ts";
 import type { Table } from "./tables.ts";
 
 /**
- * Comments on the tables, which outlast a `TRUNCATE` and a dump. Those of version 0.2 have none. Its processes may join
- * a store in the default schema, which therefore keeps their notification channels.
+ * Table comments that record how a store's schema was chosen, and survive `TRUNCATE` and dumps.
+ * Tables of version 0.2 have none. A store in the default schema keeps 0.2's notification channels,
+ * because 0.2 processes may share it.
  */
 export const MARKS = {
   default: "aura-choreography: default schema",
@@ -19,10 +23,13 @@ export const MARKS = {
 
 export interface StoreTables {
   readonly settings: Table;
-  /** Includes `settings`. */
+  /** All of the store's tables, including `settings`. */
   readonly tables: readonly Table[];
   readonly trigger: { readonly name: string };
-  /** Whether tables count in any schema of the search path, or only in the first. */
+  /**
+   * True if existing tables are accepted in any schema of the search path, and false if only in the
+   * first.
+   */
   readonly searchesPath: boolean;
 }
 
@@ -47,7 +54,10 @@ const FIND = `
     bool_or(has_table_privilege(c.oid, 'SELECT')) AS "isReadable", bool_and(pg_get_userbyid(relowner) = current_user) AS "isOwned"
   FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, obj_description(c.oid, 'pg_class') AS mark
   WHERE relname = ANY ($1) GROUP BY nspname`;
-/** The session's search path, or else the one that it began with. */
+/**
+ * Selects the schemas on the session's current search path if `$1` is true, and otherwise on the
+ * path that the session started with.
+ */
 const PATH = `
   SELECT path, current_user AS user, to_json(current_schemas(false)) AS schemas FROM (
     SELECT set_config(name, CASE WHEN $1 THEN setting ELSE reset_val END, true) AS path
@@ -80,7 +90,7 @@ export async function locateStore(
   const hasTables = found.some(({ schema }) => schema === named);
   if (usual !== undefined && markAt(usual, found) === "old" && !hasTables)
     return { ...usual, warning: ignoredSchema(named, usual.schema, store) };
-  // PostgreSQL would cut a long name short, so two could mean the same schema.
+  // PostgreSQL truncates names to 63 bytes, so two longer names could refer to the same schema.
   if (Buffer.byteLength(named) > 63 || /^pg_|^\$user$|\0/.test(named))
     throw pool.errors.with({
       what: "the URL's schema is not a valid name",
@@ -90,10 +100,11 @@ export async function locateStore(
 }
 
 /**
- * Where the search path leads. A path that a pooler's session has been given since its beginning is the pooler's
- * `connect_query`. In transaction mode it may also be one that the application has left there.
- *
- * @param hasPath whether the URL sets the path, which a pooler may pass on in that way
+ * Finds the store's schema from the search path. Behind a pooler, a path set after the session
+ * began may come from the pooler's `connect_query` or, in transaction mode, be left over from the
+ * application.
+ * @param hasPath true if the URL sets the search path, which a pooler may also apply after the
+ * session begins
  */
 async function defaultPlace(
   pool: PostgresPool,
@@ -107,7 +118,8 @@ async function defaultPlace(
     ]);
     const [front] = row?.schemas ?? [];
     if (row === undefined || front === undefined) return undefined;
-    // A schema with the user's name comes first once it is created, and must not hide that user's store.
+    // A schema named after the user moves to the front of the path once it is created. It must not
+    // hide the user's existing store.
     const mayHide = front === row.user && row.path.startsWith('"$user"');
     const isStore = (name: string): boolean =>
       found.some(
@@ -128,7 +140,10 @@ async function defaultPlace(
   return { ...used, warning: unclearPath(used.schema, other.schema) };
 }
 
-/** Tables that this user cannot read have never been its store. */
+/**
+ * Returns the mark of the store's tables in a schema, or "old" if they have none. Tables that this
+ * user cannot read are ignored, since they were never its store.
+ */
 function markAt({ schema }: StorePlace, found: readonly FoundTables[]): string | undefined {
   const tables = found.find((each) => each.schema === schema && each.isReadable);
   return tables && (tables.mark ?? "old");

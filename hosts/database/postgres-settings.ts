@@ -1,6 +1,7 @@
 /**
- * The settings that statements run under. A direct connection has them for its session. Behind a pooler the session may
- * be the application's a moment later, so each statement gets them in a transaction of its own, and leaves nothing behind.
+ * The PostgreSQL settings that the store's statements need. A direct connection sets them once for
+ * its session. Behind a pooler the session is shared with the application, so each statement sets
+ * them locally in its own transaction.
  */
 import { escapeLiteral } from "pg";
 import type { Client, QueryConfig, QueryResult } from "pg";
@@ -8,25 +9,36 @@ import { DEADLINE_MS } from "./connection.ts";
 
 export const IDLE_MS = 10_000;
 export const BACKEND = "SELECT pg_backend_pid() AS pid";
-/** An expression that keeps its transaction's commit from waiting for the disk. */
+/** An SQL expression that keeps its transaction's commit from waiting for the disk. */
 export const NOT_DURABLE = "set_config('synchronous_commit', 'off', true)";
-/** The comment marks it as a store's in `pg_stat_activity`, as the names of the tables mark other statements. */
+/**
+ * The SQL comment identifies a store's commit in `pg_stat_activity`, as the table names identify
+ * its other statements.
+ */
 const COMMIT = "COMMIT /* aura_ */";
 
 export type Query = <Row extends object>(text: string) => Promise<readonly Row[]>;
 
-/** One more statement for a transaction, which it must send before its first `await`. If it rejects, the transaction still commits. */
+/**
+ * Adds one more statement to a transaction. The function must send it before its first `await`. The
+ * transaction commits even if the function rejects.
+ */
 export type FollowUp = (query: Query) => Promise<unknown>;
 
 export interface OwnSettings {
-  /** As a startup parameter, PgBouncer would leave it to the next client that has no name. */
+  /**
+   * The `application_name`. It is not sent as a startup parameter, because PgBouncer would pass it
+   * on to the next client that has no name.
+   */
   readonly application: string;
   readonly path?: string;
 }
 
 /**
- * A plan that is cached while a table is nearly empty would scan all of it as it grows, so those scans are off; and so is
- * JIT compilation, which their penalty in the planner would trigger. Only a warning shows that a standby has not confirmed a commit.
+ * Returns the settings as SQL rows. Sequential scans are off, because a plan cached while a table
+ * is nearly empty would keep scanning it as it grows. JIT is off, because the planner's penalty for
+ * those scans would trigger it. Warnings are on, because only a warning shows that a standby has
+ * not confirmed a commit.
  */
 function wanted({ application, path }: OwnSettings): string {
   return `
@@ -38,7 +50,10 @@ function wanted({ application, path }: OwnSettings): string {
     ${path === undefined ? "" : `, ('search_path', ${escapeLiteral(path)})`}`;
 }
 
-/** An older server skips the settings that it lacks. The advisory lock `$1, $2` marks the session as its pool's. */
+/**
+ * Returns SQL that applies the settings to a direct session, skipping any that an older server
+ * lacks. It also takes the advisory lock `$1, $2`, which identifies the session's pool.
+ */
 export function sessionSettings(own: OwnSettings): string {
   return `
     SELECT pg_try_advisory_lock_shared($1, $2), count(set_config(name, value, false))
@@ -54,8 +69,8 @@ export function beginWithSettings(own: OwnSettings): string {
 }
 
 /**
- * The whole transaction leaves in one write, so it takes one round trip, and a process that is paused holds no lock.
- * After an error, its `COMMIT` rolls back.
+ * Runs a query in its own transaction, pipelined in a single write. That takes one round trip, and
+ * a paused process holds no lock. After an error, the `COMMIT` rolls back.
  */
 export async function inOwnTransaction<Row extends object>(
   client: Client,

@@ -1,4 +1,7 @@
-/** Creates a store, or the parts that it lacks. A complete store is only read, so its user needs no right to create anything. */
+/**
+ * Creates a PostgreSQL store, or the parts that it lacks. A complete store is only read here, so
+ * its user needs no privilege to create anything.
+ */
 import { escapeIdentifier, escapeLiteral } from "pg";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Fault } from "../../dsl/errors/file-error.ts";
@@ -17,39 +20,53 @@ import { findExposure } from "./postgres-privileges.ts";
 import { MARKS, findTables, locateStore } from "./postgres-schema.ts";
 import type { StorePlace, StoreTables } from "./postgres-schema.ts";
 
-/** Rows that are gone, as the rows of another table show. */
+/**
+ * A kind of data loss, detected when one table's rows refer to rows that are missing from another.
+ */
 interface Loss extends Fault {
-  /** A condition. */
+  /** An SQL condition that is true if the loss has happened. */
   readonly when: string;
   readonly isFatal?: boolean;
-  /** Brings the remaining rows in line. It deletes none, because a restore may be under way. */
+  /**
+   * SQL that makes the remaining rows consistent. It must delete nothing, because a restore may be
+   * in progress.
+   */
   readonly adjust?: string;
 }
 
 interface Remains {
-  /** The schema, quoted. */
+  /** The schema's name, quoted for SQL. */
   readonly schema: string;
   readonly exists: (table: string) => boolean;
-  /** A condition, which is false for a missing table. */
+  /**
+   * Returns an SQL condition that is true if the table has matching rows, and false if the table is
+   * missing.
+   */
   readonly hasRows: (table: string, where?: string) => string;
 }
 
 export interface StoreLayout extends StoreTables {
-  /** The advisory lock under which version 0.2 creates its tables. */
+  /** The key of the advisory lock under which version 0.2 creates its tables. */
   readonly lock: number;
   readonly selectVersion: string;
   readonly insertVersion: string;
   readonly refuseNewer: (stored: unknown) => void;
   readonly trigger: DeleteTrigger;
-  /** The function through which version 0.2 writes, beside this version or after a rollback. */
+  /**
+   * The SQL function through which version 0.2 writes. It is kept for rolling upgrades and
+   * rollbacks.
+   */
   readonly oldWrite: StorePart;
   readonly losses: (remains: Remains) => readonly Loss[];
-  /** What to do about the store's secrets once others have been able to read it. */
+  /** Advice on what to do about the store's secrets if others may have read its tables. */
   readonly afterExposure: string;
 }
 
 interface ReadyStore {
-  /** Ends the names of the store's notification channels, which all schemas of a database share. */
+  /**
+   * The suffix for the store's notification channel names, needed because all schemas of a database
+   * share one namespace for channels.
+   */
   readonly suffix: string;
   readonly warnings: readonly ProtocolError[];
 }
@@ -96,7 +113,8 @@ class StoreSetup {
       oldWrite,
     ];
     const missing = await this.#select(parts, ({ isThere }) => `NOT (${isThere})`);
-    // Tables that have been moved here lack the function, without which no process of version 0.2 can use them.
+    // Tables moved here from the default schema also count as new. They lack `oldWrite`, so no
+    // process of version 0.2 can use them.
     const isNew = names.length === 0 || (!isDefault && missing.includes(oldWrite));
     const wanted = isNew ? MARKS[isDefault ? "default" : "own"] : mark;
     const unmarked = tables.filter(({ name }) => wanted !== mark || !names.includes(name));
@@ -111,7 +129,8 @@ class StoreSetup {
       });
     }
     if (missing.length > 0) await this.#make(missing).catch(() => this.#makeEach(missing));
-    // Another process may have been first, and this one may lack the right to comment.
+    // Check the version again, because another process may have created the store first. The mark
+    // is reread below for the same reason, and because this user may lack the right to set it.
     await this.#checkVersion();
     const exposure = await findExposure(this.#pool, schema, tables, this.#layout.afterExposure);
     if (exposure !== undefined) this.#warn(exposure);
@@ -124,10 +143,11 @@ class StoreSetup {
     return found.find(({ schema }) => schema === this.#place.schema) ?? { names: [], mark: null };
   }
 
-  /** Returns whether there is one. */
+  /** Throws if the store's format version is too new. Returns false if no version is stored. */
   async #checkVersion(): Promise<boolean> {
     const { settings, selectVersion, refuseNewer } = this.#layout;
-    // The search path skips a schema that the user may not use, and the error would be about a missing table.
+    // Qualify the table name. The search path skips a schema that the user may not use, which would
+    // give a misleading error about a missing table.
     const qualified = selectVersion.replace(settings.name, (name) => `${this.#quoted}.${name}`);
     const [stored] = await this.#pool.query(qualified);
     refuseNewer(stored);
@@ -139,7 +159,7 @@ class StoreSetup {
     const exists = (table: string): boolean => names.includes(table);
     const hasRows = (table: string, where = "true"): string =>
       exists(table) ? `EXISTS (SELECT FROM ${schema}.${table} WHERE ${where})` : "false";
-    // This fails for a missing column, and names it.
+    // Reference every column, so that a missing one fails with an error that names it.
     await this.#select(this.#layout.tables, ({ name, columns }) => {
       const all = columns.replaceAll(/(\w+)[^,]*/g, `${name}.$1`);
       return hasRows(name, `false AND ROW(${all}) IS NULL`);
@@ -152,7 +172,7 @@ class StoreSetup {
     }
   }
 
-  /** The items whose condition holds. */
+  /** Returns the items whose SQL condition is true, using one query. */
   async #select<Item>(items: readonly Item[], condition: (item: Item) => string): Promise<Item[]> {
     const [row] = await this.#pool.query<{ holds: boolean[] }>(
       `SELECT to_json(ARRAY[${items.map(condition).join()}]) AS holds`,
@@ -165,7 +185,10 @@ class StoreSetup {
     return this.#underLock(steps.join("\n"));
   }
 
-  /** Finds the parts that cannot be made. It is also the second attempt, after a race with a holder of another lock. */
+  /**
+   * Creates the parts one at a time, to find out which cannot be created. This also serves as a
+   * retry after a race with a process that uses another lock.
+   */
   async #makeEach(parts: readonly StorePart[]): Promise<void> {
     for (const part of parts)
       await this.#make([part]).catch((error: unknown) => {
@@ -180,7 +203,10 @@ class StoreSetup {
       });
   }
 
-  /** One statement, so that a process that is paused holds no lock. */
+  /**
+   * Runs statements under the store's advisory lock. They are sent as one `DO` block, so that a
+   * paused process holds no lock.
+   */
   async #underLock(statements: string): Promise<void> {
     const lock = this.#place.isDefault ? this.#layout.lock : Number.parseInt(this.#hash, 16);
     const block = `BEGIN PERFORM pg_advisory_xact_lock(${lock}); ${statements} END`;

@@ -1,10 +1,11 @@
 /**
- * Durability with a synchronous standby.
+ * Keeps results durable when PostgreSQL has a synchronous standby.
  *
- * PostgreSQL commits on the primary first, and then waits for the standby. If a cancellation, the end of the session or a
- * restart interrupts that wait, every process can read rows that a failover would lose. So a statement that may write
- * nothing runs in a transaction that also writes to the log. The standby confirms the log in order, and that commit
- * therefore proves that it has everything that the statement saw.
+ * PostgreSQL commits on the primary first, and then waits for the standby. If a cancellation, the
+ * end of the session or a restart interrupts that wait, every process can read rows that a failover
+ * would lose. So a statement that may write nothing runs in a transaction that also writes to the
+ * write-ahead log. The standby confirms the log in order, so that commit proves that the standby
+ * has everything that the statement saw.
  */
 import type { ClientBase } from "pg";
 import type { Fault } from "../../dsl/errors/file-error.ts";
@@ -13,22 +14,33 @@ import { DEADLINE_MS } from "./connection.ts";
 import type { Query } from "./postgres-settings.ts";
 
 /**
+ * The replication state of a server.
  * - `stalled`: an earlier commit has missed its deadline, and is still waiting for the standby.
- * - `recovery`: the server can commit nothing. It may be a demoted primary, with commits that its successor lacks.
+ * - `recovery`: the server can commit nothing. It may be a demoted primary, with commits that its
+ *   successor lacks.
  */
 export type StandbyState = "none" | "synchronous" | "stalled" | "recovery";
 
-/** Makes a commit wait for the standby. It changes and locks no row, and the rollback hides it from logical decoding. */
+/**
+ * SQL that makes its transaction's commit wait for the standby. It changes and locks no row, and
+ * the rollback hides it from logical decoding.
+ */
 export const BARRIER = `SAVEPOINT barrier; SELECT pg_logical_emit_message(true, 'aura', ''::text); ROLLBACK TO barrier`;
 
 const STATE = `
   SELECT pg_is_in_recovery() AS "isInRecovery", current_setting('synchronous_standby_names') <> '' AS "hasStandby"`;
-/** The application may share the stores' user and name, so their commits are recognised by their text. */
+/**
+ * Selects the stores' sessions that are waiting for the standby. They are recognised by their query
+ * text, because the application may use the same user and application name.
+ */
 const WAITING = `
   SELECT pid, query_start < now() - interval '${DEADLINE_MS - 500} ms' AS "isOverdue" FROM pg_stat_activity
   WHERE wait_event = 'SyncRep' AND strpos(query, 'aura_') > 0`;
 const MAY_SEE_SESSIONS = "SELECT WHERE has_table_privilege('pg_stat_activity', 'SELECT')";
-/** An operator can add or remove a standby without a restart. */
+/**
+ * How long a connection's standby state is cached. An operator can add or remove a standby without
+ * a restart.
+ */
 const STATE_MS = 1000;
 
 export const UNCONFIRMED: Fault = {
@@ -46,14 +58,17 @@ export const IN_RECOVERY: Fault = {
   todo: "Point the URL at the primary server, or wait until the failover has ended",
 };
 
-/** The stores' sessions that wait for the standby. A database may hide them. */
+/**
+ * Returns the stores' sessions that are waiting for the standby, or none if the database hides
+ * `pg_stat_activity`.
+ */
 export async function awaitingStandby(
   query: Query,
 ): Promise<readonly { readonly pid: number; readonly isOverdue: boolean }[]> {
   return (await query(MAY_SEE_SESSIONS)).length === 0 ? [] : query(WAITING);
 }
 
-/** Reads the state with one statement, and so does not tell `stalled` from `synchronous`. */
+/** Reads the standby state with a single statement, which reports `stalled` as `synchronous`. */
 export async function configuredState(query: Query): Promise<StandbyState> {
   const [server] = await query<{ isInRecovery: boolean; hasStandby: boolean }>(STATE);
   if (server?.isInRecovery === true) return "recovery";
@@ -66,7 +81,10 @@ async function readState(query: Query): Promise<StandbyState> {
   return (await awaitingStandby(query)).some(({ isOverdue }) => isOverdue) ? "stalled" : state;
 }
 
-/** Remembers each connection's state for a moment. During a failover, a pool's connections lead to different servers. */
+/**
+ * Caches the standby state briefly, per connection, because during a failover a pool's connections
+ * lead to different servers.
+ */
 export class StandbyWatch {
   readonly #clock: TimeSource;
   readonly #known = new WeakMap<ClientBase, { state: StandbyState; until: number }>();
@@ -96,10 +114,10 @@ export class StandbyWatch {
 }
 
 /**
- * A commit whose wait for the standby is cancelled succeeds, with only a warning. Its text depends on the server's
- * language, so the warning is recognised by its origin.
- *
- * @returns the result of `commit`, or `undefined` after that warning
+ * Runs a commit and detects whether its wait for the standby was cancelled, in which case
+ * PostgreSQL reports success with only a warning. The warning's text is localized, so it is
+ * recognised by the routine that raised it.
+ * @returns the result of `commit`, or `undefined` if the standby did not confirm it
  */
 export async function ifConfirmed<Result>(
   client: ClientBase,

@@ -1,15 +1,21 @@
-/** Translates the URLs of other PostgreSQL drivers for `pg`, and refuses those on which it would throw while it connects. */
+/**
+ * Adapts URLs written for other PostgreSQL drivers to `pg`, and rejects those that would make `pg`
+ * throw while connecting.
+ */
 import { Client } from "pg";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { urlError } from "./postgres-errors.ts";
 
 export interface PostgresAddress {
   readonly url: string;
-  /** The database and its server, for errors. */
+  /** The database and server, for use in error messages. */
   readonly name: string;
 }
 
-/** Values of `ssl` in postgres.js, asyncpg and JDBC. `pg` takes an unknown text for an object. */
+/**
+ * The values of `ssl` that postgres.js, asyncpg and JDBC accept. `pg` would mistake an unknown
+ * string for an options object.
+ */
 const SSL_OFF = /^(?:false|off|no|disable)$/i;
 const SSL_ON = /^(?:true|on|yes|allow|prefer|require|verify-ca|verify-full)$/i;
 const HOST_LIST = /^[a-z]+:\/\/(?:[^/?#]*@)?[^/?#@]*,[^/?#@]*(?:[/?][^@]*)?$/;
@@ -18,9 +24,12 @@ export function parametersOf(url: string): URLSearchParams {
   return new URLSearchParams(/\?([^#]*)/.exec(url)?.[1]);
 }
 
-/** @throws ProtocolError `Storage` */
+/**
+ * Validates a database URL and converts it for `pg`.
+ * @throws ProtocolError `Storage` if the URL is invalid or names several hosts
+ */
 export function addressOf(given: string): PostgresAddress {
-  // For libpq, this names the system's certificate authorities and not a file.
+  // In libpq, `sslrootcert=system` means the system's certificate authorities, not a file.
   const isSystem = parametersOf(given).get("sslrootcert") === "system";
   const url = isSystem ? overridden(given, "sslrootcert=&sslmode=verify-full") : given;
   const { host, port, database, ssl } = parse(url);
@@ -48,7 +57,7 @@ function withKnownSsl(url: string, ssl: unknown): string {
   );
 }
 
-/** `pg` takes the last value of a parameter. */
+/** Overrides URL parameters by appending them, since `pg` uses a parameter's last value. */
 function overridden(url: string, parameters: string): string {
   return url.replace(
     /^[^#]*/,

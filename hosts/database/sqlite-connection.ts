@@ -1,4 +1,7 @@
-/** Opens a SQLite connection in a child process, or in this process where that is needless or impossible. */
+/**
+ * Opens a SQLite connection in a child process (see sqlite-process.ts), or in this process if a
+ * child is unnecessary or cannot be started.
+ */
 import { basename } from "node:path";
 import Sqlite from "libsql";
 import * as v from "valibot";
@@ -9,21 +12,33 @@ import { needed } from "../../runtime/platform/node-host.ts";
 import { SqliteProcess } from "./sqlite-process.ts";
 import { sqliteUri } from "./sqlite-uri.ts";
 
-/** `all` gives the rows, and `run` the number of changed rows. `exec` takes several statements, and no parameters. */
+/**
+ * An SQL statement and how to run it. `all` returns the rows, and `run` the number of changed rows.
+ * `exec` takes several statements, and no parameters.
+ */
 export type Statement = readonly [
   kind: "exec" | "all" | "run",
   sql: string,
   parameters?: readonly unknown[],
 ];
 
-/** No call waits for a lock, since that would block the event loop. */
+/**
+ * A synchronous SQLite connection. Calls never wait for a lock, since that would block the event
+ * loop.
+ */
 export interface SqliteConnection {
-  /** In this process, libsql keeps a closed connection's files open, and a new connection would share its stale index. */
+  /**
+   * False for an in-process connection, because libsql keeps its files open after closing, and a
+   * new connection would share its stale WAL index.
+   */
   readonly canReopen: boolean;
   readonly isOpen: () => boolean;
-  /** Returns the result of each statement, and stops at the first error. */
+  /** Runs statements in order and returns their results, stopping at the first error. */
   readonly batch: (statements: readonly Statement[]) => unknown[];
-  /** Does nothing if SQLite has already rolled back, as on a full disk. */
+  /**
+   * Rolls back the open transaction. Does nothing if SQLite has already rolled back, as it does on
+   * a full disk.
+   */
   readonly rollBack: () => void;
   readonly close: () => void;
 }
@@ -45,7 +60,8 @@ export function connectSqlite(path: string, ...parameters: readonly string[]): S
 }
 
 function firstChild(): SqliteProcess | "none" {
-  // Locks on Windows belong to a handle. The executable of Electron or of a packaged program would start the application.
+  // Windows needs no child process, because its locks belong to a handle. In Electron or a packaged
+  // program, spawning `execPath` would start the application again.
   if (process.platform === "win32" || !/^node(?:js)?[-\d.]*$/.test(basename(process.execPath)))
     return "none";
   try {
@@ -59,7 +75,10 @@ function firstChild(): SqliteProcess | "none" {
   }
 }
 
-/** The cache comes first, because a bundle's `import.meta.url` may be missing or name the machine that built it. */
+/**
+ * Returns the path of libsql's main file. The module cache is searched first, because in a bundle
+ * `import.meta.url` may be missing or refer to the build machine.
+ */
 function driverPath(): string {
   const { createRequire } = needed("node:module");
   const loaded = Object.values(createRequire(process.execPath).cache);
@@ -98,7 +117,8 @@ function inThisProcess(uri: string): SqliteConnection {
     try {
       return kind === "all" ? prepared.all(parameters) : prepared.run(parameters).changes;
     } catch (error) {
-      // libsql cannot reset a failed statement. The child process has the same rule.
+      // Discard the prepared statement, because libsql cannot reset one that has failed. The child
+      // process does the same.
       statements.delete(sql);
       throw error;
     }

@@ -1,4 +1,4 @@
-/** What SQLite's result codes mean for an operator. */
+/** Translates SQLite failures into errors with advice for an operator. */
 import { isError } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { fileFault } from "../../dsl/errors/file-error.ts";
@@ -44,7 +44,7 @@ export function servedWithoutFile({ program }: DatabaseOwner): Fault {
   };
 }
 
-/** By primary result code: https://www.sqlite.org/rescode.html */
+/** SQLite's primary result codes: https://www.sqlite.org/rescode.html */
 const BUSY = 5;
 const READONLY = 8;
 const IOERR = 10;
@@ -52,7 +52,10 @@ const CORRUPT = 11;
 const FULL = 13;
 const CANTOPEN = 14;
 const NOTADB = 26;
-/** ERROR, as for a missing column, then CONSTRAINT and MISMATCH. */
+/**
+ * The result codes that suggest altered tables: ERROR (as for a missing column), CONSTRAINT and
+ * MISMATCH.
+ */
 const ABOUT_TABLES: ReadonlySet<number> = new Set([1, 19, 20]);
 const NO_ACCESS: Fault = {
   what: "it or its folder is not writable",
@@ -82,7 +85,10 @@ const DAMAGE: ReadonlyMap<number, string> = new Map([
   [NOTADB, "it is not a SQLite database"],
 ]);
 
-/** A checkpoint may need as much space again as the log has. */
+/**
+ * The fault for a full disk. It asks for the size of the write-ahead log plus a margin, because a
+ * checkpoint may need that much.
+ */
 export function noSpaceToWrite(logBytes: number): Fault {
   return {
     what: "the disk is full",
@@ -94,12 +100,18 @@ export function isBusy(error: unknown): boolean {
   return resultCode(error) === BUSY;
 }
 
-/** A connection that may not write the log's index must wait for the writer to set it up. */
+/**
+ * Returns true for errors that a read-only connection should retry. It gets READONLY until the
+ * writer has set up the WAL index.
+ */
 export function isTransientForReader(error: unknown): boolean {
   return [BUSY, READONLY].includes(resultCode(error));
 }
 
-/** SQLite reports an exceeded quota, and no space for its index file, as I/O errors. */
+/**
+ * Returns true if the error may mean a full disk. SQLite reports an exceeded quota, or no space for
+ * its WAL index, as an I/O error.
+ */
 export function mayLackSpace(error: unknown): boolean {
   return (
     [FULL, IOERR].includes(resultCode(error)) || ["ENOSPC", "EDQUOT"].includes(errorCode(error))

@@ -1,9 +1,10 @@
 /**
- * A connection to a SQLite file: transactions, waiting for locks, and giving space back.
+ * A connection to a SQLite file that runs transactions, waits for locks and reclaims disk space.
  *
- * libsql cannot reset a prepared statement. One that meets a lock stays active until it is garbage-collected, and
- * meanwhile later writes on the connection report success without being committed. So only `exec` takes locks here, and
- * prepared statements run in a transaction that already has them.
+ * libsql cannot reset a prepared statement. A statement that hits a lock stays active until it is
+ * garbage-collected, and meanwhile later writes on the connection report success without being
+ * committed. So only `exec` takes locks here, and prepared statements run in a transaction that
+ * already has them.
  */
 import {
   accessSync,
@@ -46,20 +47,29 @@ import {
 } from "./sqlite-rescue.ts";
 import type { LogFiles } from "./sqlite-rescue.ts";
 import { DiskSpace, RESERVE_FILE_BYTES } from "./sqlite-space.ts";
-import { WriteTurn } from "./sqlite-turn.ts";
+import { WriteLock } from "./sqlite-turn.ts";
 
 const READ = "BEGIN; PRAGMA schema_version";
 const WRITE = "BEGIN IMMEDIATE";
 const WRITES = /\b(?:INSERT|UPDATE|DELETE|REPLACE|CREATE|ALTER|DROP)\b/i;
-/** A bulk deletion pauses for longer than a waiting writer polls, so that the writer gets its turn. */
+/**
+ * The polling interval of a writer that waits for a lock. A bulk deletion pauses for the longer
+ * `PAUSE_MS` between batches, so that the writer can get in.
+ */
 const POLL_MS = 2;
 const PAUSE_MS = 6;
-/** Rewriting this much blocks other writers for about a second. */
+/**
+ * The largest database that is vacuumed while in use. Rewriting this much blocks other writers for
+ * about a second.
+ */
 const QUICK_VACUUM_BYTES = 100e6;
-/** A log grows past this only through a long reader, a restore or a rewrite. */
+/**
+ * The size above which the write-ahead log is truncated. Only a long reader, a restore or a vacuum
+ * makes it grow past this.
+ */
 const MAX_KEPT_LOG_BYTES = 8e6;
 const MIN_RECLAIMED_BYTES = 1e6;
-/** Links can form a cycle. */
+/** The limit on symbolic links to follow, since they can form a cycle. */
 const MAX_LINKS = 40;
 const USAGE = `
   SELECT page_count * page_size AS total, freelist_count * page_size AS unused, auto_vacuum AS canShrink
@@ -68,7 +78,10 @@ const usage = v.tuple([v.object({ total: v.number(), unused: v.number(), canShri
 const rows = v.array(v.unknown());
 type Usage = v.InferOutput<typeof usage>[0];
 
-/** With `exclusive`, SQLite needs no index file, but no other connection can use the database. */
+/**
+ * The purpose for which a database is opened. With `exclusive`, SQLite needs no WAL index file, but
+ * no other connection can use the database.
+ */
 export type Access = "serve" | "manage" | "exclusive";
 
 export class SqliteFile {
@@ -76,38 +89,49 @@ export class SqliteFile {
   readonly #clock: TimeSource;
   readonly #owner: DatabaseOwner;
   readonly #space: DiskSpace;
-  readonly #turn: WriteTurn;
+  readonly #writeLock: WriteLock;
   readonly #identity: string;
   #sqlite: SqliteConnection;
-  /** The log and its index as the connection opened them, once it is set up. */
+  /**
+   * The identities of the -wal and -shm files that the connection opened. Undefined until it is set
+   * up.
+   */
   #logFiles: LogFiles | undefined;
   #settings = "";
-  /** Why the file can no longer be used. */
+  /** The reason why the file cannot be used any more, if any. */
   #end: Fault | undefined;
-  /** Settles when the writes so far have. */
+  /** The tail of the write queue, which settles when all writes so far have. */
   #writes: Promise<unknown> = Promise.resolve();
-  /** Infinite for a log that the connection has inherited. */
+  /**
+   * The bytes of messages written since the last checkpoint. Infinite if the write-ahead log
+   * already had content when the connection opened.
+   */
   #uncheckpointedBytes = 0;
 
   constructor(path: string, clock: TimeSource, owner: DatabaseOwner) {
     setLogAside(path);
-    // Closing any descriptor of an existing file would drop this process's locks on it.
+    // Open the file only if it does not exist yet, because closing any descriptor of it would drop
+    // this process's POSIX locks on it.
     if (!existsSync(path) || statSync(path).isDirectory()) closeSync(openSync(path, "a", 0o600));
     accessSync(path, constants.R_OK | constants.W_OK);
     this.#path = path;
     this.#clock = clock;
     this.#owner = owner;
     this.#space = new DiskSpace(path);
-    this.#turn = new WriteTurn(path);
+    this.#writeLock = new WriteLock(path);
     this.#identity = identityOf(path);
     this.#sqlite = connectSqlite(path);
   }
 
-  /** @param pragmas further settings of the connection */
+  /**
+   * Sets up the connection.
+   * @param pragmas additional PRAGMA statements to run on each new connection
+   */
   async configure(access: Access, pragmas = ""): Promise<void> {
     this.#settings =
       access === "exclusive" ? `PRAGMA locking_mode = EXCLUSIVE; ${pragmas}` : pragmas;
-    // The set-up creates the index file, for which only a serving process takes the reserve.
+    // Connect now, which creates the WAL index file. On a full disk, only a serving process may use
+    // the reserve for that.
     await this.#attempt(access === "serve", () => undefined);
   }
 
@@ -126,7 +150,10 @@ export class SqliteFile {
     });
   }
 
-  /** Runs statements with one call to the connection's process. Only for the work of a transaction. */
+  /**
+   * Runs statements in one round trip to the connection's process. Call this only inside a
+   * transaction's `work`.
+   */
   batch(statements: readonly Statement[]): unknown[] {
     return this.#sqlite.batch(
       statements.map(([kind, sql, parameters = []]) => [
@@ -137,12 +164,15 @@ export class SqliteFile {
     );
   }
 
-  /** Returns a statement's rows. Only for the work of a transaction. */
+  /** Returns a statement's rows. Call this only inside a transaction's `work`. */
   all(sql: string, parameters: readonly unknown[] = []): unknown[] {
     return v.parse(rows, this.batch([["all", sql, parameters]])[0]);
   }
 
-  /** Returns how many rows a statement has changed. Only for the work of `write` or `grow`. */
+  /**
+   * Returns the number of rows that a statement changed. Call this only inside the `work` of
+   * `write` or `grow`.
+   */
   run(sql: string, parameters: readonly unknown[]): number {
     return Number(this.batch([["run", sql, parameters]])[0]);
   }
@@ -155,20 +185,27 @@ export class SqliteFile {
     return this.#attempt(false, () => this.#transaction(READ, work));
   }
 
-  /** A write that stores no messages. It may use the reserve. */
+  /**
+   * Runs a write transaction that stores no messages, such as a deletion. On a full disk it may use
+   * the reserved space.
+   */
   write<T>(work: () => T): Promise<T> {
-    return this.#inTurn(true, () => this.#transaction(WRITE, work));
+    return this.#queueWrite(true, () => this.#transaction(WRITE, work));
   }
 
-  /** A write that stores this many bytes of messages. */
+  /**
+   * Runs a write transaction that stores `bytes` of messages. It fails if the disk has too little
+   * space.
+   */
   grow<T>(bytes: number, work: () => T): Promise<T> {
-    return this.#inTurn(false, () => {
+    return this.#queueWrite(false, () => {
       const result = this.#transaction(WRITE, () => {
         if (!this.#space.canStore(bytes, () => this.#usage()))
           throw unusable(this.#owner, this.#path, noSpaceToGrow(this.#owner));
         return work();
       });
-      // The reserve must cover a checkpoint, should another program fill the disk.
+      // Checkpoint often enough that the reserve can cover a checkpoint if another program fills
+      // the disk.
       this.#uncheckpointedBytes += bytes;
       if (this.#uncheckpointedBytes > RESERVE_FILE_BYTES / 2) this.#checkpoint("PASSIVE");
       return result;
@@ -180,7 +217,10 @@ export class SqliteFile {
     return this.#space.batchSize;
   }
 
-  /** Returns unused pages to the file system: all of them, or only if they are a quarter of the file. */
+  /**
+   * Returns unused pages to the file system. Unless `isThorough`, it does so only if they make up a
+   * quarter of the file.
+   */
   async shrink(isThorough: boolean): Promise<void> {
     const { total, unused, canShrink } = await this.read(() => this.#usage());
     if (unused > (isThorough ? 0 : worthReclaiming(total))) {
@@ -191,7 +231,10 @@ export class SqliteFile {
     this.#space.holdReserve();
   }
 
-  /** Rewrites an earlier release's file of any size, if a quarter of it is unused. Other writers wait meanwhile. */
+  /**
+   * Vacuums an earlier release's file, whatever its size, if a quarter of it is unused. Other
+   * writers wait meanwhile.
+   */
   async convert(): Promise<void> {
     const { total, unused, canShrink } = await this.read(() => this.#usage());
     if (canShrink === 0 && unused > worthReclaiming(total)) await this.#vacuum(total - unused);
@@ -200,13 +243,15 @@ export class SqliteFile {
   close(): void {
     try {
       if (this.#end === undefined) this.#checkFiles();
-      // Closing alone does not checkpoint while another connection is open. This is optional, so it risks no race.
-      if (this.#end === undefined) this.#turn.take((isLocked) => isLocked && this.#emptyLog());
+      // Checkpoint explicitly, since closing does not while another connection is open. This is
+      // optional, so skip it without the write lock.
+      if (this.#end === undefined) this.#writeLock.take((isLocked) => isLocked && this.#emptyLog());
     } catch {
-      // The check has saved what it could, and a process that has the turn checkpoints later.
+      // Ignore the failure: `#checkFiles` has saved what it could, and the process that holds the
+      // write lock will checkpoint later.
     }
     this.#end ??= this.#owner.closed;
-    this.#turn.close();
+    this.#writeLock.close();
     this.#sqlite.close();
   }
 
@@ -218,11 +263,14 @@ export class SqliteFile {
     await this.truncateFiles();
   }
 
-  /** A file from an earlier release must be rewritten once, before it can shrink in steps. */
+  /**
+   * Rewrites the file with incremental auto-vacuum enabled. A file from an earlier release needs
+   * this once before it can shrink in steps.
+   */
   async #vacuum(liveBytes: number): Promise<void> {
     if (this.#space.freeBytes < 2 * liveBytes) return;
     const store = liveBytes > QUICK_VACUUM_BYTES ? "FILE" : "MEMORY";
-    await this.#inTurn(true, () =>
+    await this.#queueWrite(true, () =>
       this.exec(
         `PRAGMA temp_store = ${store}; PRAGMA auto_vacuum = INCREMENTAL; VACUUM; PRAGMA temp_store = DEFAULT`,
       ),
@@ -230,17 +278,21 @@ export class SqliteFile {
     await this.truncateFiles();
   }
 
-  /** The database file shrinks at a checkpoint, and the log loses its copies of deleted data. */
+  /**
+   * Checkpoints and truncates the write-ahead log, which shrinks the database file and removes the
+   * log's copies of deleted data.
+   */
   truncateFiles(): Promise<void> {
-    return this.#inTurn(true, () => this.#emptyLog());
+    return this.#queueWrite(true, () => this.#emptyLog());
   }
 
-  #inTurn<T>(mayUseReserve: boolean, work: () => T): Promise<T> {
+  #queueWrite<T>(mayUseReserve: boolean, work: () => T): Promise<T> {
     const deadline = this.#clock.epoch() + DEADLINE_MS;
     const write = (): T =>
-      this.#turn.take((isLocked) => {
-        // After a checkpoint the log is overwritten from its start. It then needs no new space, and no commit follows
-        // inherited pages, which Linux does not write again if their fsync has failed.
+      this.#writeLock.take((isLocked) => {
+        // Checkpoint first, so that the log is overwritten from its start. It then needs no new
+        // space, and no commit depends on pages from an earlier process, which Linux does not write
+        // again if their fsync failed.
         const isInherited = isLocked && this.#uncheckpointedBytes === Infinity;
         if (this.#space.isLow || isInherited) this.#emptyLog();
         return work();
@@ -274,7 +326,10 @@ export class SqliteFile {
     }
   }
 
-  /** Sets the connection up, after replacing it if it has been closed or its process has ended. */
+  /**
+   * Ensures that the connection is open and configured, reopening it if it was closed or its child
+   * process has ended.
+   */
   #connect(): void {
     if (!this.#sqlite.isOpen()) {
       this.#logFiles = undefined;
@@ -287,7 +342,8 @@ export class SqliteFile {
     this.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL");
     this.exec(`PRAGMA journal_size_limit = ${MAX_KEPT_LOG_BYTES}`);
     this.#transaction(READ, () => undefined);
-    // SQLite also recovers a commit whose writer died before its fsync, and a repeated request is acknowledged by reading it.
+    // Sync an existing log. SQLite recovers even a commit whose writer died before its fsync, and a
+    // retried request would be acknowledged from that commit.
     if (this.#space.logBytes > 0) {
       nodeFiles.sync(`${this.#path}-wal`);
       this.#uncheckpointedBytes = Infinity;
@@ -295,13 +351,17 @@ export class SqliteFile {
     this.#logFiles = logFilesOf(this.#path);
   }
 
-  /** Ensures that the database file, wherever it is now, and its log have every commit so far. */
+  /**
+   * Detects that the database, its log or its index was moved, replaced or deleted, and saves the
+   * commits so far to the database file.
+   */
   #checkFiles(): void {
     const path = this.#path;
     const owner = this.#owner;
     const opened = this.#sqlite.isOpen() ? this.#logFiles : undefined;
     if (identityOf(path) !== this.#identity) {
-      // The log stays, because a move to another disk makes a copy, which this checkpoint does not reach.
+      // Keep the log after this checkpoint, because a move to another disk makes a copy that the
+      // checkpoint does not reach.
       if (opened !== undefined && !isLogTakenOver(path, opened)) this.#checkpoint("FULL");
       throw unusable(owner, path, replaced(owner));
     }
@@ -325,7 +385,7 @@ export class SqliteFile {
     try {
       if (begin === WRITE) this.#checkFiles();
     } catch (error) {
-      // Converted here, so that the committed work is not attempted again.
+      // Convert the error here, so that `#attempt` does not retry work that has already committed.
       throw sqliteError(this.#owner, this.#path, error);
     }
     return result;
@@ -344,7 +404,10 @@ export class SqliteFile {
     }
   }
 
-  /** On a full disk a log of ordinary size keeps its space, for the next deletion. */
+  /**
+   * Checkpoints the write-ahead log and truncates it. On a nearly full disk, a log of ordinary size
+   * keeps its space for the next deletion.
+   */
   #emptyLog(): void {
     const isKept = this.#space.isLow && this.#space.logBytes <= MAX_KEPT_LOG_BYTES;
     this.#checkpoint(isKept ? "PASSIVE" : "TRUNCATE");
@@ -355,7 +418,7 @@ export class SqliteFile {
       if (this.#sqlite.isOpen()) this.exec(`PRAGMA wal_checkpoint(${mode})`);
       this.#uncheckpointedBytes = 0;
     } catch {
-      // The commits stay in the log, and the next write meets and reports the cause.
+      // The commits stay safe in the log, and the next write will hit and report the same problem.
     }
   }
 
@@ -364,12 +427,16 @@ export class SqliteFile {
   }
 }
 
-/** SQLite keeps its log beside the target of a link, also while that target is missing. */
+/**
+ * Resolves symbolic links to the database's real path, even if the target is missing. SQLite keeps
+ * its log beside that target.
+ */
 export function targetOf(path: string, links = 0): string {
   if (!isLink(path)) return path;
   if (existsSync(path)) return realpathSync(path);
   const target = resolve(realpathSync(dirname(path)), readlinkSync(path));
-  // The folder may be on a disk that is not mounted, so opening must fail instead of creating it.
+  // Keep the link's path if the target's folder is missing. It may be on an unmounted disk, so
+  // opening must fail instead of creating it.
   return existsSync(dirname(target)) && links < MAX_LINKS ? targetOf(target, links + 1) : path;
 }
 

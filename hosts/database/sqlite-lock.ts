@@ -1,4 +1,7 @@
-/** Keeps a second process from serving a SQLite database: neither would hear of the other's writes. */
+/**
+ * Keeps a second process from serving the same SQLite database, since neither would be notified of
+ * the other's writes.
+ */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -11,11 +14,14 @@ import { unusable } from "./owner.ts";
 import type { DatabaseOwner } from "./owner.ts";
 import { mayLackSpace, servedWithoutFile } from "./sqlite-errors.ts";
 import { DiskSpace } from "./sqlite-space.ts";
-import { createWriteTurn } from "./sqlite-turn.ts";
+import { createWriteLock } from "./sqlite-turn.ts";
 
 const POLL_MS = 250;
 
-/** A new connection would create a missing file, and then disagree with the serving process about the database's contents. */
+/**
+ * Waits, and then fails, while a served database lacks one of its files. A new connection would
+ * recreate the file, and then disagree with the serving process about the contents.
+ */
 export async function waitForServedFiles(
   path: string,
   clock: TimeSource,
@@ -38,7 +44,7 @@ function isServed(path: string): boolean {
   }
 }
 
-/** Returns how to unlock. */
+/** Takes the exclusive lock for serving a database, and returns a function that releases it. */
 export async function lockForServing(
   path: string,
   clock: TimeSource,
@@ -47,11 +53,12 @@ export async function lockForServing(
   const deadline = clock.epoch() + owner.lockWaitMs;
   let refusal: ProtocolError | undefined;
   const inUse = (holder: string): ProtocolError => (refusal = owner.inUse(holder, dirname(path)));
-  // A folder of its own, since the database's may also hold a ledger.
+  // Use a separate folder for the lock, since the database's folder may also hold a ledger with its
+  // own lock.
   nodeFiles.makeFolder(`${path}.lock`);
   for (;;) {
     try {
-      createWriteTurn(path);
+      createWriteLock(path);
       return lockFolder(`${path}.lock`, inUse);
     } catch (error) {
       if (mayLackSpace(error) && new DiskSpace(path).releaseReserve()) continue;

@@ -1,11 +1,13 @@
 /**
  * A child process that holds this process's SQLite connections.
  *
- * POSIX locks belong to a process. A second SQLite library in the application would not see ours, and closing any
- * descriptor of the database, as a file copy does, would release them. The next connection to close would then delete the
- * live write-ahead log. See https://www.sqlite.org/howtocorrupt.html, section 2.2.
+ * POSIX locks belong to a process. A second SQLite library in the application would not see ours,
+ * and closing any descriptor of the database, as a file copy does, would release them. The next
+ * connection to close would then delete the live write-ahead log. See
+ * https://www.sqlite.org/howtocorrupt.html, section 2.2.
  *
- * Calls block, as the driver's own do, so a transaction never spans two turns of the event loop.
+ * Calls block, as the driver's own do, so a transaction never spans two iterations of the event
+ * loop.
  */
 import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
@@ -16,11 +18,15 @@ import * as v from "valibot";
 import { errorCode } from "../../runtime/platform/node-host.ts";
 
 /**
- * Source text, because a bundler would leave a file behind and rewrite a function. A frame is a 32-bit length and a value.
+ * The child's program. It is a string, because a bundler would omit a separate file and rewrite a
+ * function. Each message is a 32-bit length followed by a V8-serialized value.
  *
- * - It ignores the signals that supervisors send to all of a service's processes, since the parent writes as it shuts down.
- * - It ends with its parent, and without a checkpoint: an operator may already be copying the files.
- * - libsql closes a file only once its statements are collected, and their finalizers need a turn of the event loop.
+ * - The child ignores the signals that supervisors send to all of a service's processes, since the
+ *   parent still writes as it shuts down.
+ * - It exits with its parent, and without a checkpoint, because an operator may already be copying
+ *   the files.
+ * - It forces garbage collection on close, because libsql closes a file only after the finalizers
+ *   of its statements have run.
  */
 const PROGRAM = `
   const { readSync, writeSync } = require("node:fs");
@@ -93,7 +99,10 @@ type Request = readonly [
 type Move = (descriptor: number, bytes: Buffer, at: number, length: number, from: null) => number;
 
 const outcome = v.object({ value: v.optional(v.unknown()), error: v.optional(v.looseObject({})) });
-/** Node has no public way to wait for a child's pipe. */
+/**
+ * The shape of the pipe's internal handle, which is needed because Node has no public API for
+ * blocking reads from a child.
+ */
 const pipeHandle = v.object({ fd: v.pipe(v.number(), v.minValue(0)), setBlocking: v.function() });
 
 export class SqliteProcess {
@@ -102,13 +111,15 @@ export class SqliteProcess {
   readonly #descriptor: number;
 
   /**
+   * Starts the child process.
    * @param driver the path of libsql's main file
    * @throws Error if the process does not start
    */
   constructor(driver: string) {
     this.#child = spawn(process.execPath, [...FLAGS, "-e", PROGRAM, driver], {
       cwd: "/",
-      // These would load the application's agents, loaders and debugger.
+      // Omit the variables that would load the application's agents, loaders or debugger into the
+      // child.
       env: Object.fromEntries(
         Object.entries(process.env).filter(([name]) => !/^(?:NODE_|WATCH_REPORT)/.test(name)),
       ),
@@ -131,7 +142,10 @@ export class SqliteProcess {
     return !this.#pipe.destroyed;
   }
 
-  /** @throws Error with the fields of the driver's error, or if the process has ended */
+  /**
+   * Sends a request to the child, and blocks until it replies.
+   * @throws Error with the fields of the driver's error, or if the process has ended
+   */
   call(...request: Request): unknown {
     const frame = Buffer.concat([Buffer.alloc(LENGTH_BYTES), serialize(request)]);
     frame.writeUInt32LE(frame.length - LENGTH_BYTES);
@@ -151,7 +165,7 @@ export class SqliteProcess {
     for (let at = 0; at < bytes.length;) {
       let moved = 0;
       try {
-        // The descriptor of a closed pipe may belong to another file by now.
+        // Never use a closed pipe's descriptor, which may have been reused for another file.
         if (this.isRunning) moved = move(this.#descriptor, bytes, at, bytes.length - at, null);
       } catch (error) {
         if (errorCode(error) === "EINTR") continue;

@@ -1,4 +1,7 @@
-/** Reads a SQLite file beside the process that serves it, and creates or changes no file. */
+/**
+ * Reads a SQLite database while another process may be serving it, without creating or changing any
+ * file.
+ */
 import { accessSync, constants, existsSync, statSync } from "node:fs";
 import Sqlite from "libsql";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
@@ -12,7 +15,10 @@ import { sqliteUri } from "./sqlite-uri.ts";
 
 const RETRY_MS = 20;
 
-/** Plain `mode=ro` would create a missing log and index, which the server's user may then be unable to write. See https://www.sqlite.org/uri.html */
+/**
+ * The URI parameters for each state of the files. Plain `mode=ro` would create a missing log and
+ * index, which the server's user might then be unable to write. See https://www.sqlite.org/uri.html
+ */
 const MODES = {
   shared: "readonly_shm=1",
   withoutLog: "immutable=1",
@@ -21,7 +27,7 @@ const MODES = {
 
 interface FileState {
   readonly mode: keyof typeof MODES;
-  /** Changes when a connection may no longer be used. */
+  /** A fingerprint of the files. When it changes, the connection must be reopened. */
   readonly stamp: string;
 }
 
@@ -59,17 +65,21 @@ function connect(path: string, mode: FileState["mode"]): Sqlite.Database {
   for (const each of [path, `${path}-wal`, `${path}-shm`].filter(existsSync))
     accessSync(each, constants.R_OK);
   const sqlite = new Sqlite(sqliteUri(path, "mode=ro", MODES[mode]), { timeout: 0 });
-  // This keeps the index in memory. That VFS takes no locks.
+  // Exclusive locking mode keeps the WAL index in memory. It blocks nobody, because the `unix-none`
+  // VFS takes no locks.
   if (mode === "withoutIndex") sqlite.exec("PRAGMA locking_mode = EXCLUSIVE");
   return sqlite;
 }
 
-/** Without the index no server runs, but one may start during a read. */
+/**
+ * Chooses the read mode from the files that exist. Without a WAL index no server is running, but
+ * one may start during a read, which the stamp detects.
+ */
 function stateOf(path: string): FileState {
   const [main, log, index] = ["", "-wal", "-shm"].map((end) =>
     statSync(path + end, { throwIfNoEntry: false }),
   );
-  // SQLite would delete the log of an empty database.
+  // Open an empty database as immutable, or SQLite would delete its log.
   if (main?.size === 0) return { mode: "withoutLog", stamp: "empty" };
   if (log !== undefined && index !== undefined) return { mode: "shared", stamp: `${index.ino}` };
   const mode = (log?.size ?? 0) === 0 ? "withoutLog" : "withoutIndex";

@@ -1,17 +1,20 @@
-/** Saves the commits of a connection whose files were moved or deleted. SQLite keeps using the files that it opened. */
+/**
+ * Saves the commits of a SQLite connection whose files were moved or deleted. SQLite does not
+ * notice that, and keeps writing to the files that it opened.
+ */
 import { renameSync, statSync, truncateSync } from "node:fs";
 import type { BigIntStats } from "node:fs";
 import * as v from "valibot";
 import { connectSqlite } from "./sqlite-connection.ts";
 import type { SqliteConnection } from "./sqlite-connection.ts";
 
-/** The identities of the -wal and -shm files. That of a missing file is empty. */
+/** The identities (device and inode) of the -wal and -shm files, or "" for a missing file. */
 export interface LogFiles {
   readonly log: string;
   readonly index: string;
 }
 
-/** Another program has written to a second log, and only one of the two logs could be kept. */
+/** Which write-ahead log was kept after another program wrote to a second one. */
 export type Conflict = "keptOurs" | "keptTheirs";
 
 const completeCheckpoint = v.tuple([v.object({ busy: v.literal(0), log: v.number() })]);
@@ -26,10 +29,12 @@ export function logFilesOf(path: string): LogFiles {
   return { log: identityOf(`${path}-wal`), index: identityOf(`${path}-shm`) };
 }
 
-/** Acts only if the database is missing or empty. SQLite would then delete its log. */
+/**
+ * Renames the write-ahead log of a missing or empty database, which SQLite would otherwise delete.
+ */
 export function setLogAside(path: string): void {
   const log = statsOf(`${path}-wal`);
-  // The database comes second, because another process may be creating both.
+  // Stat the database after the log, because another process may be creating both.
   if (log === undefined || log.size === 0n || (statsOf(path)?.size ?? 0n) > 0n) return;
   const kept = `${path}-wal.${log.mtimeMs}`;
   renameSync(`${path}-wal`, kept);
@@ -39,7 +44,9 @@ export function setLogAside(path: string): void {
   );
 }
 
-/** Whether a database that has replaced ours at `path` may have written to our log or its index. */
+/**
+ * Returns true if a database that replaced ours at `path` may have written to our log or its index.
+ */
 export function isLogTakenOver(path: string, opened: LogFiles): boolean {
   const database = statsOf(path);
   const { log, index } = logFilesOf(path);
@@ -48,14 +55,18 @@ export function isLogTakenOver(path: string, opened: LogFiles): boolean {
   return (statsOf(`${path}-wal`)?.mtimeNs ?? 0n) >= database.ctimeNs;
 }
 
-/** For a connection whose log or index was deleted. Unless the result is `busy`, it must not be used again. */
+/**
+ * Checkpoints the commits of a connection whose log or index was deleted. Unless the result is
+ * `busy`, the connection must not be used again.
+ */
 export function rescueLog(
   sqlite: SqliteConnection,
   path: string,
   opened: LogFiles,
 ): "saved" | "busy" | Conflict {
   const { log, index } = logFilesOf(path);
-  // Another connection has indexed the same log, and may have added to it.
+  // Another connection has built a new index for the same log and may have appended to it, so leave
+  // the log alone.
   if (log === opened.log && index !== "") return "saved";
   const hasSecondLog = log !== "" && log !== opened.log;
   if (hasSecondLog && !isIntact(sqlite)) return "keptTheirs";
@@ -63,24 +74,31 @@ export function rescueLog(
   if (!v.is(completeCheckpoint, result)) return "busy";
   sqlite.batch([["exec", "PRAGMA wal_checkpoint(TRUNCATE)"]]);
   if (!hasSecondLog || result[0].log === 0 || statSync(`${path}-wal`).size === 0) return "saved";
-  // Its pages were made from an older state, and would damage the database.
+  // Empty the other program's log. Its pages are based on an older state, and would corrupt the
+  // database.
   truncateSync(`${path}-wal`);
   return "keptOurs";
 }
 
-/** The last connection to close checkpoints by its own index and deletes the log, unless it is read-only. */
+/**
+ * Closes a connection without a checkpoint. The last connection to close would checkpoint from its
+ * own index and delete the log, so a read-only connection is held open to be the last.
+ */
 export function closeWithoutCheckpoint(sqlite: SqliteConnection, path: string): void {
   const last = connectSqlite(path, "mode=ro");
   try {
     last.batch([["exec", "PRAGMA schema_version"]]);
   } catch {
-    // A stale index can fail the read, which has taken its lock by then.
+    // The read can fail on a stale index, but by then it has taken the lock that is needed.
   }
   sqlite.close();
   last.close();
 }
 
-/** Checks the file together with the connection's log, which is what a checkpoint would leave. */
+/**
+ * Runs an integrity check on the file together with the connection's log, which is the state that a
+ * checkpoint would leave.
+ */
 function isIntact(sqlite: SqliteConnection): boolean {
   try {
     sqlite.batch([["exec", "PRAGMA shrink_memory"]]);

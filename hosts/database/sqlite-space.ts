@@ -1,6 +1,7 @@
 /**
- * Disk space for a SQLite database. Deleting rows takes space before it frees any, and a write-ahead log that cannot be
- * checkpointed blocks every write. So a reserve file is held for deletions, and appends stop before the log can get stuck.
+ * Manages disk space for a SQLite database. Deleting rows takes space before it frees any, and a
+ * write-ahead log that cannot be checkpointed blocks every write. So a reserve file sets space
+ * aside for deletions, and appends stop before the log can get stuck.
  */
 import { closeSync, openSync, rmSync, statSync, statfsSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -9,9 +10,9 @@ import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 const KIB = 1024;
 export const RESERVE_FILE_BYTES: number = 2048 * KIB;
 const LOW_BYTES = 32 * 1024 * KIB;
-/** For index pages and page splits. */
+/** The space left free for index pages and page splits. */
 const MARGIN_BYTES = 256 * KIB;
-/** Deleting a row, or moving a page, logs up to this much. */
+/** The most that deleting one row, or moving one page, adds to the write-ahead log. */
 const LOGGED_BYTES = 16 * KIB;
 const MIN_BATCH = 16;
 const MAX_BATCH = 1000;
@@ -26,7 +27,7 @@ export class DiskSpace {
     this.#reserve = `${databasePath}.reserve`;
   }
 
-  /** `Infinity` on a file system that does not tell. */
+  /** The disk's free space, or `Infinity` if the file system does not report it. */
   get freeBytes(): number {
     try {
       const { blocks, bavail, bfree, bsize } = statfsSync(dirname(this.#path));
@@ -40,7 +41,7 @@ export class DiskSpace {
     return this.freeBytes < LOW_BYTES;
   }
 
-  /** How many rows one transaction can delete without filling the disk with its log. */
+  /** The number of rows that one transaction can delete without filling the disk with its log. */
   get batchSize(): number {
     const space = this.freeBytes + this.logBytes + sizeOf(this.#reserve);
     return Math.max(MIN_BATCH, Math.min(MAX_BATCH, Math.floor(space / LOGGED_BYTES)));
@@ -51,8 +52,8 @@ export class DiskSpace {
   }
 
   /**
-   * Whether messages of this size can be logged and then checkpointed, along with all that the log holds already: a long
-   * reader can hold the checkpoint back.
+   * Returns true if there is space to log and checkpoint `bytes` of messages, along with the log's
+   * existing content, which a long reader can keep from being checkpointed.
    */
   canStore(
     bytes: number,
@@ -67,7 +68,10 @@ export class DiskSpace {
     return hasReserve && free >= Math.max(0, owed) + 2 * bytes;
   }
 
-  /** It needs more than its own size, so that it does not take back the space that another process has just released. */
+  /**
+   * Creates the reserve file if necessary, and returns true if it exists. It requires extra free
+   * space, so as not to take back what another process has just released.
+   */
   holdReserve(): boolean {
     if (sizeOf(this.#reserve) >= RESERVE_FILE_BYTES) return true;
     if (this.freeBytes < 1.5 * RESERVE_FILE_BYTES) return false;
@@ -80,7 +84,7 @@ export class DiskSpace {
     }
   }
 
-  /** Returns whether this freed any space. */
+  /** Deletes the reserve file, and returns true if that freed any space. */
   releaseReserve(): boolean {
     try {
       rmSync(this.#reserve);
@@ -91,7 +95,10 @@ export class DiskSpace {
   }
 }
 
-/** Zeros would take no space on a compressing file system. */
+/**
+ * Fills the reserve file with random bytes, because zeros would take no space on a compressing file
+ * system.
+ */
 function writeIncompressible(path: string): void {
   const file = openSync(path, "w", 0o600);
   try {

@@ -8,7 +8,7 @@ import { closeSync, existsSync, openSync } from "node:fs";
 import Sqlite from "libsql";
 import { isBusy } from "./sqlite-errors.ts";
 
-export class WriteTurn {
+export class WriteLock {
   readonly #path: string;
   #lock: Sqlite.Database | undefined;
 
@@ -17,8 +17,10 @@ export class WriteTurn {
   }
 
   /**
-   * @param work runs even if there is no lock, as beside a relay of version 0.3
-   * @throws Error that `isBusy` accepts, while another process has the turn
+   * Runs `work` while holding the lock.
+   * @param work runs even if the lock file is unavailable, as beside a relay of version 0.3, and is
+   * told which is the case
+   * @throws Error that `isBusy` accepts, while another process holds the lock
    */
   take<T>(work: (isLocked: boolean) => T): T {
     const lock = this.#acquire();
@@ -34,7 +36,10 @@ export class WriteTurn {
     this.#lock = undefined;
   }
 
-  /** Returns nothing if the lock's file is missing or unusable. That must not stop writes, such as a purge on a full disk. */
+  /**
+   * Takes the lock, or returns `undefined` if its file is missing or unusable. That must not block
+   * writes, such as a purge on a full disk.
+   */
   #acquire(): Sqlite.Database | undefined {
     try {
       if (existsSync(this.#path)) this.#lock ??= new Sqlite(this.#path, { timeout: 0 });
@@ -48,8 +53,11 @@ export class WriteTurn {
   }
 }
 
-/** Only the serving process creates the lock, since a command may run as another user. */
-export function createWriteTurn(database: string): void {
+/**
+ * Creates the lock file. Only the serving process does so, since a CLI command may run as another
+ * user.
+ */
+export function createWriteLock(database: string): void {
   const path = lockPathOf(database);
   if (!existsSync(path)) closeSync(openSync(path, "a", 0o600));
 }

@@ -1,4 +1,4 @@
-/** Tables and indexes, as SQLite and PostgreSQL both create them. */
+/** Table and index definitions, and the SQL that creates them in both SQLite and PostgreSQL. */
 
 export interface TableIndex {
   readonly name: string;
@@ -9,7 +9,7 @@ export interface TableIndex {
 
 export interface Table {
   readonly name: string;
-  /** The definitions, with commas only between them. */
+  /** The comma-separated column definitions. A definition must not contain a comma itself. */
   readonly columns: string;
   readonly key?: string;
   readonly indexes?: readonly TableIndex[];

@@ -1,5 +1,5 @@
 "use client";
-/** A React hook that follows a run. */
+/** `useRun`, a React hook that subscribes to a run's state. */
 import { useSyncExternalStore } from "react";
 import type { Prompt, Values } from "../../dsl/application/prompt.ts";
 import type { RunConnection } from "../../runtime/session/observe/progress.ts";
@@ -9,8 +9,9 @@ import type { Run, RunState } from "./run-store.ts";
 export type { RunConnection, RunState };
 
 /**
- * The state of a run of `connect` or of a `Home`. The component renders again when it changes. The hook neither starts
- * nor ends the run, so start it outside of rendering. On a server, and during hydration, a run is `connecting`.
+ * Returns the current state of a run from `connect` or a `Home`, and re-renders the component when
+ * it changes. The hook neither starts nor ends the run, so start it outside of rendering. During
+ * server rendering and hydration, the status is `connecting`.
  * @tier everyday
  */
 export function useRun<Result, Asked = Prompt, Known = Values>(

@@ -1,4 +1,7 @@
-/** A run as an external store: an immutable state that is replaced when the run changes. */
+/**
+ * Adapts a run to React's `useSyncExternalStore`, as an immutable snapshot that is replaced
+ * whenever the run changes.
+ */
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Prompt, Values } from "../../dsl/application/prompt.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
@@ -18,31 +21,37 @@ export interface Run<Result, Asked = Prompt, Known = Values> extends Omit<
 
 interface StateOf<Status, Asked, Known> {
   /**
-   * `idle` without a run; `connecting` until the session is open; `running` while this side computes or sleeps;
-   * `waiting` for a peer; `asking` a person; then `done` or `failed`.
+   * The run's status: `idle` without a run, `connecting` until the session is open, `running` while
+   * this side computes or sleeps, `waiting` for a peer, `asking` a person, and finally `done` or
+   * `failed`.
    */
   readonly status: Status;
   /**
-   * By label, the latest value of each step that this side has sent, received or computed. It lacks those sent
-   * separately to a family's members. A value that this side sends is here before the server has it: see `isStored`.
+   * The latest value of each step that this side has sent, received or computed, by label. Messages
+   * sent separately to a family's members are omitted. A sent value appears here before the server
+   * has it: see `isStored`.
    */
   readonly values: Known;
   /** All open prompts, oldest first. Parallel blocks and several roles can open more than one. */
   readonly prompts: readonly Asked[];
-  /** While `waiting`, the roles whose message is missing. */
+  /** The roles whose messages are awaited, while the status is `waiting`. */
   readonly waitingFor: readonly string[];
 }
 
 interface Outcome<Asked, Result, Failure> {
-  /** While `asking`, the oldest open prompt. */
+  /** The oldest open prompt, while the status is `asking`. */
   readonly prompt: Asked;
-  /** Once `done`, the session's result. */
+  /** The session's result, once the status is `done`. */
   readonly result: Result;
-  /** Once `failed`, why. */
+  /** The run's error, once the status is `failed`. */
   readonly error: Failure;
 }
 
-/** What `useRun` returns, beside `isStored` and `isReconnecting`. It narrows on `status`. @tier everyday */
+/**
+ * The state that `useRun` returns, along with `isStored` and `isReconnecting`. It is a union
+ * discriminated by `status`.
+ * @tier everyday
+ */
 export type RunState<Result, Asked = Prompt, Known = Values> =
   | (StateOf<"idle" | "connecting" | "running" | "waiting", Asked, Known> &
       Outcome<undefined, undefined, undefined>)
@@ -55,7 +64,7 @@ type Snapshot = RunState<unknown> & RunConnection;
 interface RunStore {
   readonly subscribe: (listener: () => void) => () => void;
   readonly snapshot: () => Snapshot;
-  /** The same on a server and in the browser that hydrates its page. */
+  /** Returns the snapshot for server rendering and hydration, which must be the same in both. */
   readonly initial: () => Snapshot;
 }
 
@@ -80,7 +89,7 @@ const NO_RUN: RunStore = {
 
 const stores = new WeakMap<Run<unknown>, RunStore>();
 
-/** All components share one store per run. */
+/** Returns the run's store, which all components share. */
 export function storeOf(run: Run<unknown> | null | undefined): RunStore {
   return run === undefined || run === null ? NO_RUN : getOrMake(stores, run, () => follow(run));
 }

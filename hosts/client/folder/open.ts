@@ -1,4 +1,4 @@
-/** Opens a stored session in the file system or, without one, in the browser's database. */
+/** Opens a client's stored session on disk, or in IndexedDB if the platform has no file system. */
 import { nodeModule } from "../../../runtime/platform/node-module.ts";
 import { onDisk } from "./on-disk.ts";
 import { chooseStored } from "./choice.ts";

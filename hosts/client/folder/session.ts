@@ -1,4 +1,7 @@
-/** What a client with a folder stores of one session, so that it can resume. It is a log of named values. */
+/**
+ * The state that a client with a `folder` stores for one session, so that it can resume. It is a
+ * key-value store on top of an append-only log.
+ */
 import * as v from "valibot";
 import { isError } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -34,19 +37,24 @@ import type { OpenLog, SessionLog } from "./log.ts";
 export interface StoredSessionOptions {
   readonly folder: string;
   readonly time: TimeSource;
-  /** The epoch until which it waits for an earlier run to undo its steps. */
+  /** The epoch until which opening waits for an earlier run to finish undoing its steps. */
   readonly deadline: number;
-  /** Ends that wait early. */
+  /** Cancels the wait for an earlier run. */
   readonly signal: AbortSignal;
-  /** Whether the run has been closed or cancelled, so that the next one may wait for it. */
+  /**
+   * Returns true once the run is closed or cancelled. A new run of the same session then waits for
+   * it instead of failing.
+   */
   readonly isLeaving: () => boolean;
-  /** Writing has failed. Nothing is written or sent afterwards. */
+  /** Called when a write fails. Nothing is written or sent afterwards. */
   readonly onError: (error: ProtocolError) => void;
-  /** The browser has deleted the folder, or a later release has upgraded it. */
+  /**
+   * Called when the browser has deleted the folder's database, or a later release has upgraded it.
+   */
   readonly onLoss: (error: ProtocolError) => void;
 }
 
-/** A client's secrets for one session, and the version that it runs. */
+/** A client's secrets for one session, and the digest of the protocol version that it runs. */
 export interface Identity {
   readonly token: Uint8Array;
   readonly seed: Uint8Array;
@@ -66,17 +74,28 @@ const identityShape = v.object({
   sealingSecret: binary(32),
   digest: v.string(),
 });
-/** The log is rewritten when replaced values take more than this, and more than the current ones. */
+/**
+ * The log is compacted when superseded values take more than this many bytes, and more than the
+ * live values.
+ */
 const MAX_WASTE = 256 * 1024;
 
-/** An action that has not answered by then no longer holds the folder. Compensation waits as long for it. */
+/**
+ * How long an ended run keeps its stored session open for an action that is still running.
+ * Compensation waits equally long for it.
+ */
 const ACTION_SECONDS = 30;
 
-/** The sessions that this process or page is running. */
+/** The stored sessions that are open in this process or page, by folder and key. */
 const holders = new Map<string, Holder>();
 const releases = new Notifier();
 
-/** @throws ProtocolError `Storage` if it is locked, damaged or cannot be stored; `Outdated` if a later release wrote it */
+/**
+ * Opens and locks a stored session, first waiting for an earlier run in this process that is
+ * shutting down.
+ * @throws ProtocolError `Storage` if the session is locked, damaged or cannot be stored; `Outdated`
+ * if a later release wrote it
+ */
 export async function openStored(
   openLog: OpenLog,
   key: string,
@@ -97,7 +116,7 @@ export async function openStored(
   holders.set(place, own);
   let log: SessionLog | undefined;
   const close = async (isRemoved: boolean): Promise<void> => {
-    // A session that could not be removed is found to have ended when it is next opened.
+    // Ignore a failed removal: the next run that opens the session finds that it has ended.
     await log?.close(isRemoved).catch(() => undefined);
     holders.delete(place);
     releases.notify();
@@ -113,22 +132,31 @@ export async function openStored(
 
 export class StoredSession {
   readonly key: string;
-  /** These six are as an earlier run left them. */
+  /**
+   * The identity that an earlier run stored. This and the next five fields hold the values read at
+   * opening, and are not updated.
+   */
   readonly identity: Identity | undefined;
   readonly welcome: Frame<"welcome"> | undefined;
   readonly roster: Frame<"roster"> | undefined;
-  /** The server has said that its roles failed. It may have forgotten the session since. */
+  /**
+   * The server's report that its roles failed. It is stored because the server may have forgotten
+   * the session since.
+   */
   readonly refusal: Frame<"refusal"> | undefined;
   readonly events: readonly Uint8Array[];
   readonly dropped: Dropped | undefined;
-  /** It puts erasing off until the whole session is removed: a missed result is computed again from the journal. */
+  /**
+   * Stores the roles' secrets and journals. `erase` does nothing until the whole session is
+   * removed, because a missed result is recomputed from the journal.
+   */
   readonly erasable: ErasableSecrets = {
     load: (name) => this.#values.get(name),
     save: (name, secret) => (this.#put(name, secret), this.#writing.settle()),
     erase: () => undefined,
     discard: (name) => this.#delete(name),
   };
-  /** The run has ended, and keeps the session until its steps are undone. */
+  /** True if the run has ended, but keeps the session open until its steps are undone. */
   isUndoing = false;
   readonly #log: SessionLog;
   readonly #time: TimeSource;
@@ -136,9 +164,9 @@ export class StoredSession {
   readonly #writing: WriteBehind<Uint8Array>;
   #size = 0;
   #waste = 0;
-  /** The next write replaces the log. */
+  /** True if the next write must replace the log instead of appending to it. */
   #isNew: boolean;
-  /** In the name of the next event. */
+  /** The sequence number in the key of the next stored event. */
   #serial = 0;
   #isClosed = false;
 
@@ -176,13 +204,13 @@ export class StoredSession {
     );
   }
 
-  /** Durable when it resolves. */
+  /** Stores the client's identity, and resolves once it is durable. */
   keepIdentity(identity: Identity): Promise<void> {
     this.#put("identity", encode({ ...identity }));
     return this.#writing.settle();
   }
 
-  /** How many events of other parties the earlier runs have received. */
+  /** The number of other parties' events that earlier runs have received. */
   get received(): number {
     const counts = Object.entries(countsOf(readEvents(this.events), this.dropped?.counts));
     return counts.reduce(
@@ -191,14 +219,14 @@ export class StoredSession {
     );
   }
 
-  /** Whether the server last admitted this credential. */
+  /** Returns true if this is the credential that the server last accepted for the session. */
   hasCredential(credential: ClientOptions["credential"]): boolean {
     const kept = this.#values.get("credential");
     if (!kept || !this.identity || typeof credential === "function") return false;
     return toHex(kept) === credentialHash({ token: this.identity.token, credential });
   }
 
-  /** Keeps a hash of the greeting's credential. */
+  /** Stores a hash of the greeting's credential, never the credential itself. */
   keepCredential(greeting: Frame<"hello" | "resume">): void {
     this.#change("credential", fromHex(credentialHash(greeting)));
   }
@@ -212,7 +240,10 @@ export class StoredSession {
     this.#serial += 1;
   }
 
-  /** Call after the ledger has dropped events. The log is replaced at once, so it never has the counts without the drop. */
+  /**
+   * Replaces the stored events after the ledger has pruned some. The log is rewritten atomically,
+   * so the counts of dropped events always match the events that remain.
+   */
   replaceEvents({ events, dropped }: PartyLedger): void {
     for (const name of this.#values.keys()) if (name.startsWith(EVENT)) this.#delete(name);
     for (const [at, { bytes }] of events.entries()) this.#set(EVENT + at, bytes);
@@ -221,12 +252,12 @@ export class StoredSession {
     this.#put("dropped", encode({ version: VERSION, dropped }));
   }
 
-  /** Calls `send` once everything that was kept so far is durable, and never if that fails. */
+  /** Calls `send` once all writes so far are durable. If one fails, `send` is never called. */
   afterWriting(send: () => void): void {
     this.#writing.after(send);
   }
 
-  /** Resolves when everything that was kept so far is durable, or has failed. */
+  /** Resolves when all writes so far are durable or have failed. */
   written(): Promise<void> {
     return this.#writing.settle().catch(() => undefined);
   }
@@ -257,8 +288,9 @@ export class StoredSession {
   }
 
   /**
-   * Finishes writing, and releases the lock. Never rejects. If steps are left to undo, it does the rest in the background,
-   * after them, so that the next run continues if this process stops first.
+   * Flushes pending writes and releases the lock. Never rejects.
+   * If steps remain to be undone, the session is removed and unlocked in the background afterwards,
+   * so that the next run can finish the compensation if this process stops first.
    */
   async close(isRemoved: boolean, settlement?: Settlement): Promise<void> {
     if (isRemoved && settlement?.hasUndo === true) {
@@ -279,7 +311,7 @@ export class StoredSession {
     this.#values.set(name, value);
   }
 
-  /** The log keeps the value until it is next replaced. */
+  /** Deletes a value from memory. It stays in the log until the next compaction. */
   #delete(name: string): void {
     this.#set(name, new Uint8Array());
     this.#values.delete(name);

@@ -8,7 +8,7 @@ import { closeRefused } from "./closing.ts";
 import { serverState } from "./outcome.ts";
 import type { ClientSeat } from "./seat.ts";
 
-/** Takes the stored session for this user's. */
+/** Accepts the stored session as this user's, and restores its roles and any stored refusal. */
 export function restore(seat: ClientSeat, applicant: Applicant): void {
   const { roster, refusal } = seat.stored ?? {};
   seat.moveRun("userConfirmed");
@@ -44,7 +44,8 @@ function forward(seat: ClientSeat, notice: Notice): void {
   try {
     observe?.(notice);
   } catch (error) {
-    // A cancellation runs in an event listener, where nothing would catch it.
+    // Swallow an observer's error during a cancellation, which runs in an event listener where
+    // nothing could catch it.
     if (!signal.aborted && !seat.isClosed) throw error;
   }
 }

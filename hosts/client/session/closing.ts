@@ -9,17 +9,23 @@ import type { Frame } from "../../wire/web-frames.ts";
 import type { ClientSeat } from "./seat.ts";
 import type { CloseCause } from "./state.ts";
 
-/** How long a client whose run has ended stays, to tell the server and to get the others' last events. */
+/**
+ * How long a client stays connected after its run has ended, to notify the server and receive the
+ * other parties' last events.
+ */
 export const FAREWELL_SECONDS = 10;
-/** How long the roles get to fail with a recorded abort, which says more than the refusal that follows it. */
+/**
+ * How long the roles get to fail with a peer's recorded abort, which is more informative than the
+ * refusal that follows it.
+ */
 export const ABORT_SECONDS = 3;
 
 /**
- * Handles a failure after which no connection follows: pauses the run if it can resume, and fails it otherwise.
- *
- * @param isTemporary whether the server may still have the session
+ * Handles a connection failure that will not be retried. Pauses the run if it can be resumed, and
+ * fails it otherwise.
+ * @param isTemporary true if the server may still have the session
  */
-export function lose(seat: ClientSeat, failure: unknown, isTemporary: boolean): void {
+export function handleFailure(seat: ClientSeat, failure: unknown, isTemporary: boolean): void {
   const isAborted = seat.roles?.aborted.includes(SERVER) === true;
   const isOpen = isTemporary && !seat.isEnded && !seat.hasAllEvents() && !isAborted;
   const isKept = seat.isUnconfirmed || (isOpen && seat.options.folder !== undefined);
@@ -47,7 +53,9 @@ export function closeRefused(seat: ClientSeat, refusal: Frame<"refusal">): void 
   close(seat, refusal.hasFailed === true ? "serverFailed" : "failed", refused(refusal));
 }
 
-/** An error fails the run only if the run still needs the server. */
+/**
+ * Closes the connection for good. An `error` fails the run only if the run still needs the server.
+ */
 export function close(seat: ClientSeat, cause: CloseCause, error?: unknown): void {
   if (seat.isClosed) return;
   const isFatal = error !== undefined && !seat.isEnded && !seat.hasAllEvents();
@@ -75,13 +83,17 @@ function abortRoles(seat: ClientSeat): void {
   else stop();
 }
 
-/** The next `dial` opens a new connection. */
+/** Discards the socket, so that the next `dial` opens a new connection. */
 export function hangUp(seat: ClientSeat): void {
   seat.socket?.close();
   seat.socket = undefined;
 }
 
-/** The connection stays until the server has the abort. A lost one is restored only if someone depends on it. */
+/**
+ * Closes the connection of an ended run, after waiting for the server to receive its abort. A lost
+ * connection is re-established for that only if a side effect, a store or a room depends on the
+ * abort.
+ */
 export async function leave(seat: ClientSeat): Promise<void> {
   const { link } = seat;
   const { room, time, folder } = seat.options;
@@ -96,7 +108,10 @@ export async function leave(seat: ClientSeat): Promise<void> {
   close(seat, "finished");
 }
 
-/** A scheduled stream goes on without its client, so no deadline makes up for a lost cancellation. */
+/**
+ * Returns true if the server must learn of this client's abort. A scheduled stream continues
+ * without its client, so no timeout would end it.
+ */
 export function mustDeliverEnd(seat: ClientSeat): boolean {
   const { participants = {} } = seat.roles?.session ?? {};
   const served = Object.values(seat.protocol.scripts).filter(
@@ -110,7 +125,10 @@ export function mustDeliverEnd(seat: ClientSeat): boolean {
   );
 }
 
-/** Leaves the session in the folder, if the server does not get its abort in time. */
+/**
+ * Waits for the server to acknowledge the abort. If that takes too long, the session stays in the
+ * folder for a later run to deliver it.
+ */
 export async function deliverEnd(seat: ClientSeat): Promise<void> {
   const isKnown = (): boolean =>
     seat.link.isDelivered || seat.roles?.aborted.includes(SERVER) === true;

@@ -9,14 +9,15 @@ import { invalid } from "../errors.ts";
 import { ClientSocket } from "../socket.ts";
 import { RESUME_SECONDS, subprotocolOf } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
-import { close, hangUp, lose } from "./closing.ts";
+import { close, hangUp, handleFailure } from "./closing.ts";
 import { onDenied, receive } from "./frames.ts";
 import type { ClientSeat } from "./seat.ts";
 
 export function dial(seat: ClientSeat, applicant: Applicant): void {
   if (seat.isClosed) return;
   seat.applicant = applicant;
-  // The server has authenticated this connection, and its credential may not work twice.
+  // Reuse the open connection, because the server has already authenticated it and its credential
+  // may be single-use.
   if (seat.socket !== undefined) return seat.socket.greet();
   const { url, time, credential } = seat.options;
   const link = seat.link;
@@ -35,7 +36,8 @@ export function dial(seat: ClientSeat, applicant: Applicant): void {
           : seat.welcome !== undefined && !seat.hasAllEvents(),
       outwaits: ({ code, isDenied }, seconds) =>
         isDenied !== true &&
-        // A missing version takes a deployment, and authenticate may throw for a bad credential, so a new visit says so.
+        // On a first connection, fail at once for `Outdated`, which needs a deployment, and for
+        // `NotAdmitted`, which may be a bad credential.
         ((code !== "Outdated" && code !== "NotAdmitted") || seat.wasAdmitted) &&
         !seat.hasAllEvents() &&
         (seconds < RESUME_SECONDS || seat.roles?.isOverdue !== true),
@@ -44,7 +46,7 @@ export function dial(seat: ClientSeat, applicant: Applicant): void {
         link.detach();
         seat.changes.notify();
       },
-      onFailure: (error, isTemporary) => lose(seat, error, isTemporary),
+      onFailure: (error, isTemporary) => handleFailure(seat, error, isTemporary),
       onFrame: (frame, send) => {
         if (!seat.isClosed && seat.applicant)
           receive(seat, seat.applicant, frame, {
@@ -85,7 +87,7 @@ function greeting(
   };
 }
 
-/** For a room that began to fill under another version. */
+/** Reconnects with another protocol version, to join a room that was opened under that version. */
 function applyAgain(seat: ClientSeat, { digest }: AnyProtocol): void {
   hangUp(seat);
   applicantFor(seat.protocol, seat.options, seat.stored, sealingKeyOf, digest)
@@ -93,7 +95,7 @@ function applyAgain(seat: ClientSeat, { digest }: AnyProtocol): void {
     .catch((error: unknown) => close(seat, "failed", error));
 }
 
-/** Whether the roles are still working towards a deadline. */
+/** Returns true while the roles are still running and can meet their deadlines. */
 function isPlaying(seat: ClientSeat): boolean {
   const isHeld = seat.stored !== undefined && seat.roles?.isOverdue === true;
   return seat.roles !== undefined && !seat.link.isDone && !seat.roles.haveReturned && !isHeld;

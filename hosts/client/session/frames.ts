@@ -9,24 +9,28 @@ import { isValidRoster, pairRoster } from "../roster.ts";
 import { encodeParams } from "../../wire/opening.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import { beginRoles, restore } from "./begin.ts";
-import { close, closeRefused, lose } from "./closing.ts";
+import { close, closeRefused, handleFailure } from "./closing.ts";
 import type { ClientSeat } from "./seat.ts";
 
 interface Replies {
-  /** Writes to the connection that the frame came on. */
+  /** Sends a frame on the connection that the handled frame arrived on. */
   readonly send: (frame: Frame) => void;
-  /** Starts a new connection under another version. */
+  /** Reconnects with another protocol version. */
   readonly applyAgain: (version: AnyProtocol) => void;
 }
 
-/** @throws ProtocolError if the frame is invalid, which ends the connection */
+/**
+ * Handles one frame from the server.
+ * @throws ProtocolError if the frame is invalid, which ends the connection
+ */
 export function receive(
   seat: ClientSeat,
   applicant: Applicant,
   frame: Frame,
   { send, applyAgain }: Replies,
 ): void {
-  // The server checks the user before it says anything of the session.
+  // The server checks the user before it sends anything about the session, so any frame here
+  // confirms the user.
   if (seat.isUnconfirmed) restore(seat, applicant);
   if (seat.isClosed) return;
   const { version, hello } = applicant;
@@ -34,14 +38,16 @@ export function receive(
   if (frame.type === "refusal") {
     const wanted = versionOf(seat.protocol, frame.digest);
     if (wanted !== undefined && wanted !== version) return applyAgain(wanted);
-    // A recorded abort says more than the refusal that follows it.
+    // Store the refusal only if no abort is recorded, because a recorded abort explains the failure
+    // better.
     if (frame.hasFailed === true && roles?.aborted.length === 0) seat.stored?.keepFrame(frame);
     return closeRefused(seat, frame);
   }
-  // This connection only asks whether the session may be ended.
+  // A client without the session's version connects only to check that it may abort the session.
   if (isOutdated(applicant) && !seat.isEnded) return seat.moveConnection({ type: "recognised" });
   if (frame.type === "welcome") onWelcome(seat, applicant, frame, send);
-  // A run that has ended without a session only waits to say so.
+  // Ignore frames before the welcome, and after a run has ended without a session and is only
+  // notifying the server.
   else if (welcome === undefined || (seat.isEnded && roles === undefined)) return;
   if (frame.type === "events") onEvents(seat, frame);
   if (frame.type === "roster" && welcome !== undefined) {
@@ -54,14 +60,17 @@ export function receive(
   }
 }
 
-/** A run that has not begun leaves the stored session as it is. Returns false for any other. */
+/**
+ * Handles a denied login before the run has begun, leaving the stored session untouched. Returns
+ * false if the run has begun or has no stored session.
+ */
 export function onDenied(seat: ClientSeat, refusal: Frame<"refusal">): boolean {
   if (!seat.stored || seat.wasAdmitted || seat.roles?.run || seat.isEnded) return false;
   seat.moveRun(refusal.isOtherUser === true ? "otherUserFound" : "loginDenied");
   seat.applicant = undefined;
   seat.roles = undefined;
   seat.link.rebase(0, []);
-  if (refusal.isOtherUser !== true) lose(seat, refused(refusal), true);
+  if (refusal.isOtherUser !== true) handleFailure(seat, refused(refusal), true);
   seat.changes.notify();
   return true;
 }
@@ -89,7 +98,8 @@ function onWelcome(
       applicant,
       pairRoster(version, hello, welcome, encodeParams(version, params ?? {})),
     );
-  // The server hears of no event, and gets no acknowledgement, that a restart could lose.
+  // Send events and acknowledgements only after they are stored, so that a restart cannot lose
+  // anything the server has seen.
   seat.link.attach((events) => {
     const waiting = room === undefined ? undefined : seat.roles?.waiting;
     seat.afterWriting(() => send({ ...events, ...present({ waiting }) }));
@@ -98,7 +108,8 @@ function onWelcome(
 
 function onEvents(seat: ClientSeat, frame: Frame<"events">): void {
   const { link, roles } = seat;
-  // A party writes the opening itself before it admits any event, so that no other can open another session.
+  // Write the session's opening event locally before admitting any event, so that no peer can open
+  // a different session.
   if (roles?.party.session === undefined) roles?.start();
   link.receive(frame);
   roles?.noteStalls(frame);
@@ -106,10 +117,10 @@ function onEvents(seat: ClientSeat, frame: Frame<"events">): void {
   if (frame.events.length > 0 && roles?.party.receiveBytes(frame.events) !== true)
     throw invalidMessage("event");
   roles?.dropPassed();
-  // The end counts only once the events of its frame have proved valid.
+  // Accept `isOver` only now that the frame's events have been validated.
   const isOver = frame.isOver === true && frame.hasMore !== true;
   seat.moveConnection({ type: "received", heard: isOver ? "end" : "events" });
-  // A resumed session waits until here, so that it acts on nothing outdated.
+  // A resumed session starts only here, after catching up, so that it does not act on stale state.
   roles?.start();
   roles?.reportWait?.();
   const isLast = seat.options.room === undefined ? link.isPeerDone : isOver;

@@ -11,16 +11,16 @@ import { cancelled, otherVersion, resumable, slowHandshake } from "../errors.ts"
 import { requireNewParams } from "../options.ts";
 import { openFolder } from "../folder/open.ts";
 import { restore } from "./begin.ts";
-import { ABORT_SECONDS, FAREWELL_SECONDS, hangUp, leave, lose, pause } from "./closing.ts";
+import { ABORT_SECONDS, FAREWELL_SECONDS, hangUp, leave, handleFailure, pause } from "./closing.ts";
 import { dial } from "./dial.ts";
 import type { ClientSeat } from "./seat.ts";
 
 interface Attempt {
   /** The epoch at which the handshake times out. */
   readonly deadline: number;
-  /** The same limit as a duration, for the error. */
+  /** The handshake timeout in seconds, for the error message. */
   readonly seconds: number;
-  /** The keys of the folder's sessions that have turned out to be other users'. */
+  /** The keys of the stored sessions that have turned out to belong to other users. */
   readonly foreign: Set<string>;
 }
 
@@ -28,7 +28,7 @@ export async function handshake(seat: ClientSeat): Promise<void> {
   const { time, handshakeTimeout = 60 } = seat.options;
   const seconds = epochsOf("handshakeTimeout", handshakeTimeout, time);
   const deadline = secondAfter(time, seconds);
-  // An invalid clock must throw here, and not in a socket's listener.
+  // Set a dummy timer, so that an invalid clock throws here instead of in a socket's listener.
   time.at(deadline, () => undefined)();
   const attempt: Attempt = { deadline, seconds, foreign: new Set() };
   await apply(seat, attempt);
@@ -40,7 +40,10 @@ export async function handshake(seat: ClientSeat): Promise<void> {
   }
 }
 
-/** Asks the server for a session of the folder, or for a new one. */
+/**
+ * Opens the next candidate session in the folder, or a new one, and asks the server to admit the
+ * client to it.
+ */
 async function apply(seat: ClientSeat, attempt: Attempt): Promise<void> {
   const { folder, signal } = seat.options;
   if (folder !== undefined) await openNext(seat, folder, attempt);
@@ -49,7 +52,8 @@ async function apply(seat: ClientSeat, attempt: Attempt): Promise<void> {
   );
   if (isOutdated(applicant) && !seat.isClosed) return endOutdated(seat, applicant, attempt);
   if (!seat.isUnconfirmed) restore(seat, applicant);
-  // Even a cancelled run tells the server of a stored session.
+  // Connect even if the run is already cancelled, so that the server learns that the stored session
+  // is aborted.
   if (!signal.aborted || seat.welcome !== undefined) await reach(seat, applicant, attempt);
 }
 
@@ -59,20 +63,23 @@ async function reach(seat: ClientSeat, applicant: Applicant, attempt: Attempt): 
   dial(seat, applicant);
   if (await seat.until(isAnswered, signal, attempt.deadline)) return;
   if (signal.aborted) {
-    // Only its own user can cancel a session.
-    // Without a credential, the user may be a cookie's, which the server has begun to check since the last run.
+    // Wait briefly for the server to confirm the user, since only a session's own user may cancel
+    // it. Without a credential, the server may have begun to check a cookie since the last run.
     const mayBeForeign = seat.stored?.welcome !== undefined && credential === undefined;
     const wait = seat.isUnconfirmed ? FAREWELL_SECONDS : mayBeForeign ? ABORT_SECONDS : 0;
     const isDecided = (): boolean => isAnswered() || seat.connection.phase === "redialling";
     if (wait > 0) await seat.until(isDecided, undefined, time.epoch() + wait);
-    if (seat.run === "unconfirmed") lose(seat, cancelled(signal), true);
+    if (seat.run === "unconfirmed") handleFailure(seat, cancelled(signal), true);
     return;
   }
   const isUnreachable = seat.welcome !== undefined && seat.socket?.isFailing === true;
-  lose(seat, isUnreachable ? seat.socket?.failure : slowHandshake(attempt.seconds), true);
+  handleFailure(seat, isUnreachable ? seat.socket?.failure : slowHandshake(attempt.seconds), true);
 }
 
-/** Aborts a stored session whose version this client lacks. A store would wait for it unless the server can be told. */
+/**
+ * Aborts a stored session whose version this client lacks, and notifies the server. Otherwise a
+ * server with a store would keep waiting for the client.
+ */
 async function endOutdated(
   seat: ClientSeat,
   applicant: Applicant,
@@ -94,7 +101,10 @@ async function endOutdated(
   throw otherVersion(seat.protocol.name, stored?.roster !== undefined);
 }
 
-/** A page first downloads the code for it. A cancelled run needs no key to end its stored session. */
+/**
+ * Derives the client's public encryption key, after a browser has downloaded the encryption code.
+ * Returns `undefined` for a cancelled run, which needs no key to abort.
+ */
 async function sealingKey(
   seat: ClientSeat,
   secret: Uint8Array,
@@ -107,7 +117,7 @@ async function sealingKey(
     if (suite === undefined) throw notDownloaded("encryption");
   } catch (error) {
     if (signal.aborted) return undefined;
-    lose(seat, error, true);
+    handleFailure(seat, error, true);
     throw error;
   }
   return sealingKeyOf(secret);

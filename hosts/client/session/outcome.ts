@@ -1,4 +1,4 @@
-/** Works out a run's error, and how much the client knows of the server's outcome. */
+/** Determines a run's final error, and how much the client knows about the server's outcome. */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { hasOnceStep } from "../../../runtime/monitor/local-types.ts";
 import { serverFailure } from "../../../runtime/session/finish/server-rule.ts";
@@ -16,7 +16,8 @@ export function errorFor(seat: ClientSeat, thrown: unknown): ProtocolError {
       (hasOthersActions && hasOnceStep(Object.values(seat.protocol.scripts))));
   if (mayHaveActed && seat.closeCause === "lockedOut" && seat.failure)
     return lockedOut(seat.failure);
-  // A recorded abort or a missing version says more than the connection's failure.
+  // Prefer a recorded abort or a missing version to the connection's failure, because they explain
+  // more.
   const isExplained = seat.cancelAbortGrace !== undefined || seat.run === "declining";
   return finalError(isExplained ? thrown : (seat.failure ?? thrown), mayHaveActed);
 }
@@ -28,14 +29,20 @@ export function requireServerCompleted(seat: ClientSeat): void {
   throw end ?? serverFailure();
 }
 
-/** The server's state for the outcome rule, where no record shows its end. */
+/**
+ * Returns the server's state for the outcome rule, for use when no record shows how the server
+ * ended.
+ */
 export function serverState(seat: ClientSeat): ServerState | undefined {
   if (seat.link.isPeerDone || seat.closeCause === "serverFailed") return "stopped";
   if (!isInDoubt(seat)) return undefined;
   return seat.failure === undefined && !seat.isClosed ? "reconnecting" : "unknown";
 }
 
-/** Whether the server may have saved a result unseen: after this side's last step, or while it was away. */
+/**
+ * Returns true if the server may have saved a result without the client's knowledge, either after
+ * the client's last step or while it was offline.
+ */
 function isInDoubt(seat: ClientSeat): boolean {
   const { failure } = seat;
   const hasEffects = seat.hasEffects !== false;

@@ -1,4 +1,7 @@
-/** A client's place in one session: its two states, and the objects that the other files of this folder share. */
+/**
+ * The mutable state of one client session: its connection and run state machines, and the objects
+ * that the other files in this folder share.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
@@ -18,20 +21,37 @@ export class ClientSeat {
   readonly protocol: AnyProtocol;
   readonly options: ClientOptions;
   readonly link: Link;
-  /** Notify it after a complete change, such as a whole frame, because the application sees the state at once. */
+  /**
+   * Wakes the watchers of this state. Notify only after a complete change, such as a whole frame,
+   * because the application sees the state immediately.
+   */
   readonly changes = new Notifier();
-  /** Stops the roles so that a later run can resume them. Its reason is the run's error. */
+  /**
+   * Aborted to pause the roles, so that a later run can resume them. The abort reason becomes the
+   * run's error.
+   */
   readonly pausing = new AbortController();
   stored: StoredSession | undefined;
-  /** The identity with which connections greet the server. Absent while the folder is searched. */
+  /**
+   * The identity with which each connection greets the server. Absent while the folder is being
+   * searched.
+   */
   applicant: Applicant | undefined;
   socket: ClientSocket | undefined;
-  /** From the server, or from the folder until the server has answered. */
+  /**
+   * The server's welcome frame. Until the server answers, this is the copy stored in the folder.
+   */
   welcome: Frame<"welcome"> | undefined;
   roles: ClientRoles | undefined;
-  /** Whether the server's session can have a side effect, or has had one. A server of version 0.2 does not say. */
+  /**
+   * True if the server's session can have a side effect, or has had one. Undefined for a server of
+   * version 0.2, which does not report it.
+   */
   hasEffects: boolean | undefined;
-  /** Present while the roles have time to fail with a recorded abort, after the connection has failed. */
+  /**
+   * Cancels the grace period in which, after a connection failure, the roles may fail with a
+   * recorded abort. Present only during that period.
+   */
   cancelAbortGrace: (() => void) | undefined;
   #connection: ConnectionState = DIALLING;
   #run: RunState = "active";
@@ -79,22 +99,25 @@ export class ClientSeat {
     return this.#connection.heard !== "nothing";
   }
 
-  /** Whether the server has said how the session stands. */
+  /** True once the server has sent an events frame, which gives the session's current state. */
   get hasHeard(): boolean {
     return this.#connection.heard === "events" || this.#connection.heard === "end";
   }
 
-  /** Whether the stored session is, or may be, another user's. */
+  /** True if the stored session is, or may be, another user's. */
   get isUnconfirmed(): boolean {
     return this.#run === "unconfirmed" || this.#run === "foreign";
   }
 
-  /** Whether the run's outcome is decided. */
+  /** True once the run's outcome is decided. */
   get isEnded(): boolean {
     return this.#run === "declining" || this.#run === "ended";
   }
 
-  /** Whether this side can finish alone. */
+  /**
+   * Returns true if the client has all the other parties' events, and can finish without the
+   * server.
+   */
   hasAllEvents(): boolean {
     return (
       this.#connection.heard === "end" ||
@@ -102,7 +125,10 @@ export class ClientSeat {
     );
   }
 
-  /** A call without the option `credential` relies on the session's token. */
+  /**
+   * Returns true if the credential differs from the stored session's. A call without the
+   * `credential` option relies on the session's token instead.
+   */
   isOtherLogin(credential: ClientOptions["credential"]): boolean {
     return this.options.credential !== undefined && this.stored?.hasCredential(credential) !== true;
   }
@@ -112,7 +138,10 @@ export class ClientSeat {
     else this.stored.afterWriting(send);
   }
 
-  /** Also returns true when the connection is closed. */
+  /**
+   * Waits until the condition holds or the connection is closed, and returns true. Returns false if
+   * the signal or the deadline comes first.
+   */
   until(condition: () => boolean, signal?: AbortSignal, epoch = Infinity): Promise<boolean> {
     const { watch } = this.changes;
     const deadline = { time: this.options.time, epoch };

@@ -1,4 +1,7 @@
-/** One client session as `connect` sees it: the handshake, the run, and the exchange of the last events. */
+/**
+ * Drives one client session for `connect`: the handshake, the run, and the exchange of the last
+ * events.
+ */
 import type { Participants } from "../../../dsl/model/role.ts";
 import { makeFixedReceipt } from "../../../runtime/receipt/make.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
@@ -12,9 +15,15 @@ import { handshake } from "./handshake.ts";
 import { errorFor, requireServerCompleted } from "./outcome.ts";
 import { ClientSeat } from "./seat.ts";
 
-/** Who takes part in a session. @tier everyday */
+/**
+ * The participants and params of a client's session.
+ * @tier everyday
+ */
 export interface ClientRoster<Params = unknown, Who = Participants> {
-  /** The session's id. It covers every party's keys and roles, so people who compare it rule out a server in the middle. */
+  /**
+   * The session's id. It is a hash over every party's keys and roles, so users who compare it can
+   * rule out a man-in-the-middle server.
+   */
   readonly session: string;
   /** This client's id in `participants`. */
   readonly self: string;
@@ -42,7 +51,8 @@ export class ClientSession {
       if (mustDeliverEnd(seat)) await deliverEnd(seat);
       throw seat.pausing.signal.reason ?? error;
     } finally {
-      // An invalid option of this call must not cost a stored session.
+      // Keep a stored session that this call never used, for example because one of its options was
+      // invalid.
       const isUntouched =
         seat.isUnconfirmed ||
         (!seat.applicant && seat.welcome !== undefined && seat.closeCause !== "serverFailed");
@@ -59,7 +69,10 @@ export class ClientSession {
     }
   }
 
-  /** Stops the run, and leaves its session to the next one. Returns false if it has no folder to leave it in. */
+  /**
+   * Stops the run and leaves its session for a later run to resume. Returns false if there is no
+   * folder to keep it in.
+   */
   pause(): boolean {
     const seat = this.#seat;
     const { folder, signal } = seat.options;
@@ -67,12 +80,16 @@ export class ClientSession {
     return folder !== undefined;
   }
 
-  /** Call once a run that was closed has ended. */
+  /**
+   * Reports the actions that have not answered as orphans. Call this after a closed run has ended.
+   */
   reportUnanswered(): void {
     void this.#seat.roles?.host.settlement.reportUnanswered();
   }
 
-  /** Returns nothing if the run ends before its session begins. */
+  /**
+   * Waits for the session to begin and returns its roster, or `undefined` if the run ends first.
+   */
   async roster(): Promise<ClientRoster | undefined> {
     const seat = this.#seat;
     await waitUntil(() => seat.roles?.run !== undefined || seat.isEnded, seat.changes);
@@ -81,7 +98,10 @@ export class ClientSession {
     return { session: id, self: seat.welcome.client, participants, params };
   }
 
-  /** Returns false if the run ends before the server has stored all that it has sent. */
+  /**
+   * Waits until the server has stored everything that the client has sent. Returns false if the run
+   * ends first.
+   */
   async stored(): Promise<boolean> {
     const seat = this.#seat;
     const { progress } = seat.options;
@@ -96,7 +116,10 @@ export class ClientSession {
     return !seat.isEnded;
   }
 
-  /** Call once `run` has ended. Returns nothing if no session was opened. */
+  /**
+   * Returns the session's receipt, or `undefined` if no session was opened. Call this after `run`
+   * has ended.
+   */
   async receipt(): Promise<Receipt | undefined> {
     const seat = this.#seat;
     const party = seat.roles?.party;
@@ -111,7 +134,8 @@ async function play(seat: ClientSeat): Promise<unknown> {
   const { signal, room } = seat.options;
   const isNew = (): boolean => seat.roles !== undefined && seat.roles.party.session === undefined;
   await seat.until(() => isNew() || seat.roles?.run !== undefined, signal);
-  // The room may have begun since the last run. Its other clients then need this one's abort.
+  // The room may have started since the last run. Wait briefly to find out, because its other
+  // clients would then need this client's abort.
   if (room !== undefined && seat.stored?.welcome !== undefined && seat.roles === undefined)
     await seat.until(() => seat.hasHeard, undefined, seat.options.time.epoch() + ABORT_SECONDS);
   seat.pausing.signal.throwIfAborted();
@@ -122,7 +146,8 @@ async function play(seat: ClientSeat): Promise<unknown> {
   const isAccepted = (): boolean => room !== undefined && link.isDelivered;
   await seat.until(() => isAccepted() && link.isPeerDone, signal);
   seat.pausing.signal.throwIfAborted();
-  // This side has completed, so it can write no abort. Only leaving stops the server.
+  // This side has completed and cannot write an abort any more, so disconnecting is the only way to
+  // stop the server.
   if (room === undefined) close(seat, "finished");
   requireServerCompleted(seat);
   if (!isAccepted() && !seat.hasAllEvents()) throw seat.failure ?? cancelled(signal);
@@ -131,7 +156,7 @@ async function play(seat: ClientSeat): Promise<unknown> {
 
 function shownConnection(seat: ClientSeat): RunConnection {
   const link = seat.link;
-  // In a room that is still filling, the seat is all that there is to store.
+  // In a room that is still filling, the server has only the client's seat to store.
   const hasNothingToSend = (): boolean =>
     seat.roles === undefined ? seat.hasHeard : link.isDone || seat.options.progress.isIdle;
   const hasStore = seat.wasAdmitted && seat.welcome?.isDurable === true;

@@ -1,10 +1,14 @@
 /**
- * The two state machines of a client. They are separate because either can end first: a run that has ended stays connected to
- * deliver its abort, and a run that has all events finishes without a connection.
+ * A client's two state machines, for its connection and for its run. They are separate because
+ * either can end first: an ended run stays connected to deliver its abort, and a run that has all
+ * events finishes without a connection.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 
-/** How much the server has told this run, over all its connections. `end` means that every party of the room has ended. */
+/**
+ * The furthest that the server's replies have got, over all of a run's connections. `end` means
+ * that every party in the room has ended.
+ */
 type Heard = "nothing" | "welcome" | "events" | "end";
 
 export type CloseCause =
@@ -14,32 +18,35 @@ export type CloseCause =
   | "paused"
   /** The server is unreachable, has refused the client, or has sent an invalid frame. */
   | "failed"
-  /** The server has said that its own roles failed. */
+  /** The server has reported that its own roles failed. */
   | "serverFailed"
   /** The login has failed, while the server may still run the session. */
   | "lockedOut";
 
 interface Closing {
   readonly cause: CloseCause;
-  /** Present if the run still needed the connection, and so fails. */
+  /** The error that fails the run. Present only if the run still needed the connection. */
   readonly failure?: ProtocolError | undefined;
 }
 
 export type ConnectionState = { readonly heard: Heard } &
-  /** No connection has been answered or lost yet. */
+  /** The first connection has been neither answered nor lost yet. */
   (
     | { readonly phase: "dialling" }
     /** The server has accepted the user on the current connection. */
     | { readonly phase: "online" }
-    /** A connection has ended, and another may follow. */
+    /** A connection was lost, and the client may reconnect. */
     | { readonly phase: "redialling" }
-    /** No connection follows. */
+    /** The client will not connect again. */
     | ({ readonly phase: "closed" } & Closing)
   );
 
 export type ConnectionEvent =
   | { readonly type: "welcomed" }
-  /** The server has answered a connection that only asks whether an outdated session may be ended. */
+  /**
+   * The server has accepted a client that lacks the session's version and connects only to abort
+   * it.
+   */
   | { readonly type: "recognised" }
   | { readonly type: "received"; readonly heard: "events" | "end" }
   | { readonly type: "dropped" }
@@ -66,7 +73,10 @@ export function nextConnection(state: ConnectionState, event: ConnectionEvent): 
 export type RunState =
   /** The session is new, or is this user's. Its roles may run. */
   | "active"
-  /** The stored session may be another user's. It is not run, shown or removed until the server has agreed. */
+  /**
+   * The stored session may be another user's. It is not run, shown or removed until the server has
+   * confirmed the user.
+   */
   | "unconfirmed"
   /** The stored session is another user's, so the client looks for the next one in its folder. */
   | "foreign"
@@ -76,9 +86,9 @@ export type RunState =
   | "ended";
 
 export type RunEvent =
-  /** The folder has given a new session, or one that was stored under the current login. */
+  /** The client has opened a new session, or one that was stored under the current login. */
   | "openedOwn"
-  /** The folder has given a session whose user the server must check. */
+  /** The client has opened a stored session whose user the server must check. */
   | "openedUnchecked"
   | "userConfirmed"
   | "loginDenied"
@@ -86,7 +96,9 @@ export type RunEvent =
   | "versionMissing"
   | "settled";
 
-/** An event that a state does not list leaves it as it is. */
+/**
+ * The run's transition table. An event that is not listed for a state leaves the state unchanged.
+ */
 const RUN: Readonly<Record<RunState, Partial<Record<RunEvent, RunState>>>> = {
   active: {
     openedUnchecked: "unconfirmed",
