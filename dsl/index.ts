@@ -1,18 +1,19 @@
-/** The language: what an author of a choreography imports. */
+/** The entry point of the language, which the author of a choreography imports. */
 
-// To write a choreography.
+// For writing a choreography.
 export { choreography, type } from "./chain/choreography.ts";
 export { event } from "./model/event.ts";
 export { everyone, many, one } from "./model/role.ts";
 
-// To write its actions.
+// For writing actions.
 export { accepted, rejected, uncounted } from "./model/action.ts";
 export { ProtocolError } from "./errors/errors.ts";
 export type { HistoryEntry, HistoryEntryOf } from "./application/history.ts";
 export type { Prompt, PromptOf } from "./application/prompt.ts";
 export type { AnswerIssue } from "./errors/errors.ts";
 export type { ProtocolErrorReason } from "./errors/errors.ts";
-// By way of types.ts: so the compiler has read it where it needs a name for the type of a chain.
+// Exported through types.ts, so that the compiler has loaded that module when a declaration file
+// must name a chain's type.
 export type {
   Agreed,
   Collected,
@@ -27,10 +28,10 @@ export type {
   View,
 } from "./types.ts";
 
-// To write a local script by hand.
+// For writing a local script by hand.
 export type { LocalScript, Project } from "./types.ts";
 
-// What generated files are written with, and judged by.
+// Used by generated files.
 export { passedAction } from "./model/contract.ts";
 export { Pinned } from "./model/pinned.ts";
 export type { AmountsOf, Outlines, RoleProtocolOf } from "./application/protocol.ts";

@@ -1,6 +1,7 @@
 /**
- * Every type that the type of a choreography names. An author writes none of them: they are here for
- * the compiler, which names them in the declarations of a project that exports choreographies.
+ * Exports every type that a choreography's inferred type refers to. Authors do not write these
+ * names, but the compiler needs them to emit declarations for a project that exports
+ * choreographies.
  */
 export type * from "./model/action.ts";
 export type {

@@ -14,7 +14,7 @@ import type { AmountCode, GlobalStep, GlobalType } from "../../dsl/model/global.
 import { ProtocolError, event, everyone } from "../../dsl/index.ts";
 import { agreedBy, knowledgeIn } from "../../dsl/model/knowledge.ts";
 import type { ProjectedBody, ProjectedCall, ProjectedNode } from "../../dsl/projection/local.ts";
-import { recursionsOf } from "../../dsl/projection/turns.ts";
+import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { abortPayload, anything } from "../../runtime/schema.ts";
 import type { StepMeaning } from "../../runtime/verify/world.ts";

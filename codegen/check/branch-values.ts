@@ -5,7 +5,7 @@
 import { allSteps } from "../../dsl/model/global.ts";
 import { agreedBy, knowledgeIn } from "../../dsl/model/knowledge.ts";
 import type { KnownFacts } from "../../dsl/model/knowledge.ts";
-import { blurredIn } from "../../dsl/projection/turns.ts";
+import { unobservedLoops } from "../../dsl/projection/iterations.ts";
 import { commonCode } from "./actions.ts";
 import type { SourceProblem } from "../problem.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
@@ -19,7 +19,7 @@ export function checkHeard(
   locals: readonly ProjectedRole<SourceChoreography>[],
 ): readonly SourceProblem[] {
   const blurred = locals.flatMap(({ role, body }) =>
-    blurredIn(global, body).map(({ label, steps }) => ({ role, label, steps })),
+    unobservedLoops(global, body).map(({ label, steps }) => ({ role, label, steps })),
   );
   if (blurred.length === 0) return [];
   const { before } = knowledgeIn(global);

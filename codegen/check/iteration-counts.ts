@@ -3,7 +3,7 @@ import { datesOf } from "../../dsl/model/dates.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { knowledgeIn, knownTo } from "../../dsl/model/knowledge.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
-import { recursionsOf } from "../../dsl/projection/turns.ts";
+import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import type { SourceProblem } from "../problem.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { readsOf } from "../read/reads.ts";

@@ -1,7 +1,7 @@
 /** The names of a generated script: its own role's imports and no others, none of them twice. */
 import { posix } from "node:path";
 import { ProtocolError } from "../../dsl/index.ts";
-import { recursionsOf } from "../../dsl/projection/turns.ts";
+import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { moduleExtension } from "../read/extension.ts";

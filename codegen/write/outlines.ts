@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts";
 import { streamsOf } from "../../dsl/projection/streams.ts";
-import { recursionsOf } from "../../dsl/projection/turns.ts";
+import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { passedCode } from "../read/contract.ts";
 import type { CalleeScripts, ImportedName, SourceCode } from "../read/source.ts";

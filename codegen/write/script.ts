@@ -1,7 +1,7 @@
 /** A role's local script: data that reads from top to bottom, checked by its local type. */
 import { posix } from "node:path";
 import { streamsOf } from "../../dsl/projection/streams.ts";
-import { recursionsOf } from "../../dsl/projection/turns.ts";
+import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import { digestOf } from "../digest/digest.ts";
 import { carriedLegacyDigest, legacyDigestOf } from "../digest/legacy.ts";
 import { isBuiltIn } from "../reach/resolve.ts";

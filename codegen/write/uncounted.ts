@@ -6,7 +6,7 @@ import { isPassed } from "../../dsl/model/contract.ts";
 import { allSteps, calleesIn, optionsIn } from "../../dsl/model/global.ts";
 import type { GlobalType } from "../../dsl/model/global.ts";
 import { projection } from "../../dsl/projection/project.ts";
-import { recursionsOf } from "../../dsl/projection/turns.ts";
+import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 
 /** The second type argument of `ProtocolOf`, if it needs one. */

@@ -1,22 +1,22 @@
 /**
- * For each pair of roles, a bound on how much later the first can reach one place of a choreography than the second. It
- * is the matrix of `check/lags.ts` with the opposite aim: that one holds delays that are certain, and this one all that
- * are possible.
+ * `Drift`: for each pair of roles, a symbolic bound on how much later the first can reach a point
+ * of a choreography than the second. It resembles the matrix of `check/lags.ts`, which counts only
+ * delays that are certain, whereas this one covers all that are possible.
  */
 import { Span } from "./span.ts";
 
 type Kinds = Readonly<Record<string, "one" | "many">>;
 type Entry<Leaf> = (a: string, b: string, span: Span<Leaf>) => Span<Leaf>;
 
-/** An event, or one event for each member of a family. */
+/** The timing of one message step, which has a single event or one for each member of a family. */
 export interface Arrival<Leaf> {
   readonly author: string;
   readonly receivers: readonly string[];
-  /** Whether the receivers wait for every device of the author's role. */
+  /** True if the receivers wait for every device of the author's role. */
   readonly isComplete: boolean;
-  /** The roles that go on, at the latest, when the last event is written. */
+  /** The roles that continue no later than when the step's last event is written. */
   readonly moved: readonly string[];
-  /** How long before that a role can have gone on. */
+  /** Returns how long before the last event `role` can already have continued. */
   readonly lead: (role: string) => Span<Leaf>;
 }
 
@@ -24,7 +24,7 @@ export class Drift<Leaf> {
   readonly #kinds: Kinds;
   readonly #behind: ReadonlyMap<string, ReadonlyMap<string, Span<Leaf>>>;
 
-  /** All roles start at once, unless `entry` says otherwise. */
+  /** Builds the matrix from `entry`. Without `entry`, all roles start at the same time. */
   constructor(kinds: Kinds, entry?: (a: string, b: string) => Span<Leaf>) {
     const roles = Object.keys(kinds);
     const at = (a: string, b: string): Span<Leaf> =>
@@ -33,7 +33,10 @@ export class Drift<Leaf> {
     this.#behind = new Map(roles.map((a) => [a, new Map(roles.map((b) => [b, at(a, b)]))]));
   }
 
-  /** With `a` and `b` one family: how much later one member can be than another. */
+  /**
+   * Returns how much later `a` can be than `b`. If both are the same family, it is the drift
+   * between two of its members.
+   */
   behind(a: string, b: string): Span<Leaf> {
     return this.#behind.get(a)?.get(b) ?? Span.of(0);
   }
@@ -51,7 +54,10 @@ export class Drift<Leaf> {
     return new Drift(this.#kinds, (a, b) => change(a, b, this.behind(a, b)));
   }
 
-  /** Adds a role that is where `role` is now. If it takes no step, the drift against it measures time. */
+  /**
+   * Adds the pseudo-role `copy` at the current time of `role`. Since it takes no steps, the drift
+   * against it measures elapsed time.
+   */
   withCopy(role: string, copy: string): Drift<Leaf> {
     const original = (name: string): string => (name === copy ? role : name);
     return new Drift({ ...this.#kinds, [copy]: "one" }, (a, b) =>
@@ -59,12 +65,12 @@ export class Drift<Leaf> {
     );
   }
 
-  /** Either of two ways led here. */
+  /** Joins two control-flow paths, by taking the larger bound for each pair of roles. */
   or(other: Drift<Leaf> | undefined): Drift<Leaf> {
     return other === undefined ? this : this.map((a, b, span) => span.max(other.behind(a, b)));
   }
 
-  /** In another iteration, or after the current call. */
+  /** Returns bounds that also hold in another loop iteration, or after the current call. */
   elsewhere(): Drift<Leaf> {
     return this.map((_a, _b, span) => span.elsewhere());
   }
@@ -85,7 +91,9 @@ export class Drift<Leaf> {
     });
   }
 
-  /** How much later `a` reached a step than `b` got its event. */
+  /**
+   * Returns a bound on the time from when `b` receives the step's event until `a` reaches the step.
+   */
   beforeArrival(
     a: string,
     b: string,

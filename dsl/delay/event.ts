@@ -3,14 +3,14 @@ import type { Abort, EventStep } from "../model/global.ts";
 import type { Arrival, Drift } from "./drift.ts";
 import { Span } from "./span.ts";
 
-/** A step, with the roles of the outermost choreography that play it. */
+/** A message or abort step with its timeouts. Roles are named as in the outermost choreography. */
 export interface Timed<Leaf> {
   readonly step: EventStep<unknown> | Abort<unknown>;
   readonly author: string;
   readonly receivers: readonly string[];
   /** The step's `within`. */
   readonly within: Span<Leaf>;
-  /** How long a role stays at the step at most. */
+  /** Returns the longest time that `role` waits at the step: `within` plus its delay. */
   readonly patience: (role: string) => Span<Leaf>;
 }
 
@@ -19,7 +19,10 @@ export function afterEvent<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Drift<
   return isOptional ? afterOptional(drift, timed) : drift.arrive(arrivalOf(drift, timed));
 }
 
-/** The step fails, at a receiver's deadline or before, and the abort wakes all `players` that have not finished. */
+/**
+ * Returns the drift after the step fails, at or before a receiver's deadline. The abort wakes all
+ * `players` that have not finished.
+ */
 export function afterFailure<Leaf>(
   drift: Drift<Leaf>,
   timed: Timed<Leaf>,
@@ -36,16 +39,16 @@ export function afterFailure<Leaf>(
 
 function arrivalOf<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Arrival<Leaf> {
   const { step, author, receivers, within } = timed;
-  const isHead = "isHeadWithin" in step;
+  const usesHeaderWithin = "isHeadWithin" in step;
   const isAwaitedByAll = !("toOnly" in step);
   const isComplete =
     isAwaitedByAll && (!drift.isFamily(author) || ("atLeast" in step && step.atLeast === "all"));
   const isAddressed = hasOwnEvents(drift, timed);
-  /** How much later the last event can be written than `b` reached the step. */
+  /** Returns a bound on the time from when `b` reaches the step until its last event is written. */
   const latest = (b: string): Span<Leaf> => {
     const byAuthor = drift.behind(author, b).plus(within);
-    if (isHead || receivers.length === 0) return byAuthor;
-    // The step's own deadline counts from when a receiver reaches it.
+    if (usesHeaderWithin || receivers.length === 0) return byAuthor;
+    // A step's own `within` counts from when a receiver reaches the step.
     const byReceivers = receivers
       .map((role) => drift.behind(role, b).plus(timed.patience(role)))
       .reduce((x, y) => x.min(y));
@@ -54,12 +57,15 @@ function arrivalOf<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Arrival<Leaf> 
   const lead = (b: string): Span<Leaf> => {
     if (!receivers.includes(b)) return b === author && !drift.isFamily(b) ? Span.of(0) : latest(b);
     if (!isAddressed) return Span.of(0);
-    return isHead && isComplete ? within : latest(b);
+    return usesHeaderWithin && isComplete ? within : latest(b);
   };
   return { author, receivers, isComplete, moved: [author, ...receivers], lead };
 }
 
-/** Each role at the step goes on when the event is written, or when its own patience ends. */
+/**
+ * Returns the drift after an optional step. Each role continues when the event is written or its
+ * own timeout expires.
+ */
 function afterOptional<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Drift<Leaf> {
   const { author, receivers, patience, within } = timed;
   const arrival = arrivalOf(drift, timed);
@@ -79,7 +85,7 @@ function afterOptional<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Drift<Leaf
   });
 }
 
-/** Whether each receiver gets an event of its own, and so at a time of its own. */
+/** Returns whether each receiver gets a separate event, and so may continue at a different time. */
 function hasOwnEvents<Leaf>(drift: Drift<Leaf>, { step, receivers }: Timed<Leaf>): boolean {
   return (
     step.verb === "distribute" ||

@@ -1,30 +1,40 @@
-/** How far roles can drift apart over all iterations of a loop. */
+/**
+ * Bounds the drift between roles over all iterations of a loop, by fixed-point iteration with
+ * extrapolation.
+ */
 import type { Drift } from "./drift.ts";
 import { unnamed } from "./scope.ts";
 import { Span } from "./span.ts";
 
-/** Gives the drift where an iteration that began with `start` goes again, if it can. */
+/**
+ * Walks one iteration from the drift `start`. Returns the drift at `again`, or `undefined` if the
+ * loop cannot repeat.
+ */
 type Iterate<Leaf> = (start: Drift<Leaf>) => Drift<Leaf> | undefined;
 
 interface Loop<Leaf> {
-  /** Differs from that of the loops around it. */
+  /** A key that distinguishes this loop from the enclosing ones. */
   readonly key: string;
   readonly atMost: Span<Leaf>;
   readonly iterate: Iterate<Leaf>;
 }
 
-/** A bound on the drift at the start of any iteration. */
+/**
+ * Returns a bound on the drift at the start of any iteration, given the drift `first` at the loop's
+ * entry.
+ */
 export function driftInLoop<Leaf>(first: Drift<Leaf>, loop: Loop<Leaf>): Drift<Leaf> {
-  // A delay passes from role to role in as many iterations as there are roles. What still grows then, keeps growing.
+  // A delay needs at most one iteration per role to reach all roles. Any drift that still grows
+  // after that keeps growing.
   const settled = Math.sqrt(first.pairs().length) + 2;
   let start = first;
   let second = first;
-  for (let turn = 1; !loop.atMost.isAtMost(Span.of(turn)); turn += 1) {
+  for (let iteration = 1; !loop.atMost.isAtMost(Span.of(iteration)); iteration += 1) {
     const next = start.or(loop.iterate(start));
     const growing = exceeding(next, start);
     if (growing.length === 0) break;
-    if (turn === 1) second = next;
-    if (turn >= settled) {
+    if (iteration === 1) second = next;
+    if (iteration >= settled) {
       const base = next.map((a, b, span) =>
         has(growing, a, b) ? second.behind(a, b).withDatesOf(span) : span,
       );
@@ -38,8 +48,9 @@ export function driftInLoop<Leaf>(first: Drift<Leaf>, loop: Loop<Leaf>): Drift<L
 type Pairs = readonly (readonly [string, string])[];
 
 /**
- * By induction from the second iteration: if the growing pairs are further apart by any time, one more iteration adds at
- * most `step` to them, and nothing to the others.
+ * Bounds the drift of a loop that reaches no fixed point, by induction from the second iteration.
+ * However far apart the `growing` pairs are, one more iteration adds at most `step` to them and
+ * nothing to the other pairs.
  */
 function extrapolated<Leaf>(second: Drift<Leaf>, growing: Pairs, loop: Loop<Leaf>): Drift<Leaf> {
   const grownBy = (time: Span<Leaf>): Drift<Leaf> =>

@@ -1,4 +1,7 @@
-/** The amounts of a choreography as spans, depending on the loop and the call that they stand in. */
+/**
+ * Converts the amounts of a choreography to symbolic `Span`s, taking account of the loops and calls
+ * that enclose them.
+ */
 import { codeKey, numberOf } from "../model/code.ts";
 import { dateName } from "../model/dates.ts";
 import type { DatedStep } from "../model/dates.ts";
@@ -8,24 +11,31 @@ import { Span } from "./span.ts";
 import type { Factor } from "./span.ts";
 
 export interface Scope<Code> {
-  /** Labels of the calls that lead here from the choreography whose scripts are written. */
+  /**
+   * The labels of the calls that lead here from the choreography whose scripts are being generated.
+   */
   readonly calls: readonly string[];
-  /** The steps of the choreography or callee that is walked here. */
+  /** The steps of the choreography or callee being walked. */
   readonly steps: Steps<unknown>;
-  /** The keys of the loops around this place, the outermost first. Outside a callee, a key is the loop's label. */
+  /**
+   * The keys of the enclosing loops, outermost first. Outside a callee, a key is the loop's label.
+   */
   readonly loops: readonly string[];
   /** The bound of the innermost loop. */
   readonly turns: number | Factor<AmountCode<Code>>;
-  /** The amounts of the choreography itself, as opposed to those of its callees. */
+  /** Returns whether `amount` belongs to the outermost choreography rather than to a callee. */
   readonly isOwn: (amount: unknown) => amount is AmountCode<Code>;
-  /** Numbers the functions of a running program, which have no text. */
+  /**
+   * Assigns an id to each distinct amount, since live functions have no source text to use as a
+   * key.
+   */
   readonly ids: Map<unknown, number>;
 }
 
-/** The guess at an amount that is no literal. */
+/** The assumed size, in epochs, of an amount that is not a literal. */
 const WEIGHT = 1000;
 
-/** Stands for a time that no script can name. */
+/** Returns a symbolic duration that a script cannot evaluate. */
 export function unnamed<Leaf>(key: string, weight: number = WEIGHT): Span<Leaf> {
   return Span.of<Leaf>({ key, weight });
 }
@@ -70,7 +80,8 @@ function factorOf<Code>(amount: unknown, scope: Scope<Code>): number | Factor<Am
   const key = [...calls, typeof amount, ids.get(codeKey(amount))].join(" ");
   const bound = typeof turns === "number" ? turns : turns.key;
   const elsewhere = { key: `${key} of (${bound})`, weight: WEIGHT };
-  // A callee's params are computed during the session, and its functions take them.
+  // The caller's script cannot evaluate a callee's amounts, because they depend on params that are
+  // computed during the session.
   if (calls.length > 0 || !scope.isOwn(amount)) return { key, weight: WEIGHT, elsewhere };
   if (typeof amount === "string") return { key, written: amount, weight: WEIGHT };
   const written = {

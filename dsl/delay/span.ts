@@ -1,23 +1,30 @@
 /**
- * Lengths of time that are known only when a session starts: the largest of a few sums, whose terms are products of
- * amounts. No amount is negative. Each operation gives the exact result or an upper bound of it.
+ * `Span`, a symbolic duration whose value is known only when a session starts. It is the maximum of
+ * a few sums, whose terms are products of non-negative amounts. Each operation returns the exact
+ * result or an upper bound.
  *
- * A span can also last until some time after a date. That part does not depend on when the span begins, so time that
- * follows it adds to it, but time before it does not, and a receiver's own delays take nothing off it.
+ * A span can also last until some time after a date. That part does not depend on when the span
+ * begins. So time that follows the date adds to it, but time before the date does not, and a
+ * receiver's own delays do not shorten it.
  */
 import type { Delay } from "../model/amount.ts";
 import { present } from "../support/defined-fields.ts";
 
-/** An amount other than a literal number. */
+/** A symbolic factor of a term: any amount other than a literal number. */
 export interface Factor<Leaf> {
   readonly key: string;
-  /** Absent if a script cannot name it. */
+  /** The factor as a script writes it. Absent if a script cannot evaluate it. */
   readonly written?: Delay<Leaf>;
-  /** Of a literal duration. Durations are not added up, because each rounds up to whole epochs by itself. */
+  /**
+   * The length of a literal duration such as `"30s"`. Durations stay separate factors, because each
+   * is rounded up to whole epochs on its own.
+   */
   readonly seconds?: number;
-  /** If it depends on the current iteration or call: a bound that holds in any other. */
+  /**
+   * For a factor that depends on the current iteration or call, a bound that holds in any other.
+   */
   readonly elsewhere?: Factor<Leaf>;
-  /** A guess at its size, for choosing between two valid bounds. */
+  /** An estimate of the factor's size, used to choose the tighter of two valid bounds. */
   readonly weight: number;
 }
 
@@ -26,28 +33,31 @@ interface Term<Leaf> {
   readonly factors: readonly Factor<Leaf>[];
 }
 
-/** By the keys of each term's factors. */
+/** A polynomial. Each term is stored under the sorted keys of its factors. */
 type Sum<Leaf> = ReadonlyMap<string, Term<Leaf>>;
 
 /** The date of a step with `until`. */
 export interface DateMark {
   readonly key: string;
-  /** Its name in a script. A caller's script has none for a callee's date. */
+  /**
+   * The date's name in the script's `dates`. Absent for a callee's date, which the caller's script
+   * cannot compute.
+   */
   readonly name?: string;
-  /** The keys of the loops around the step, the outermost first. */
+  /** The keys of the loops around the step, outermost first. */
   readonly loops: readonly string[];
-  /** It is the date of an earlier iteration of the loop with this key. */
+  /** The key of a loop, set if the date belongs to an earlier iteration of that loop. */
   readonly earlier?: string;
 }
 
 type AfterDate<Leaf> = readonly [date: DateMark, span: Span<Leaf>];
 
-/** More sums than this are replaced by one that bounds them all. */
+/** The most sums that a span keeps. Any more are replaced by a single sum that bounds them all. */
 const MAX_SUMS = 6;
 
 export class Span<Leaf> {
   readonly #sums: readonly Sum<Leaf>[];
-  /** Each date once. */
+  /** The parts that are relative to a date, with one entry per date. */
   readonly #dates: readonly AfterDate<Leaf>[];
 
   private constructor(sums: readonly Sum<Leaf>[], dates: readonly AfterDate<Leaf>[] = []) {
@@ -82,7 +92,7 @@ export class Span<Leaf> {
     return this.#dates.map(([date]) => date);
   }
 
-  /** This span, and then the other. */
+  /** Returns this span followed by `other`. The order matters if either has dates. */
   plus(other: Span<Leaf>): Span<Leaf> {
     return new Span(
       this.#sums.flatMap((a) => other.#sums.map((b) => combined(a, b, 1))),
@@ -93,7 +103,9 @@ export class Span<Leaf> {
     );
   }
 
-  /** A date that both spans wait for cancels out. */
+  /**
+   * Returns an upper bound on this span minus `other`. A date that both spans wait for cancels out.
+   */
   minus(other: Span<Leaf>): Span<Leaf> {
     const closest = (a: Sum<Leaf>): Sum<Leaf> =>
       other.#sums
@@ -113,12 +125,15 @@ export class Span<Leaf> {
     return new Span(this.#sums);
   }
 
-  /** With the other's dates in place of its own. */
+  /** Returns this span with the dates of `other` in place of its own. */
   withDatesOf(other: Span<Leaf>): Span<Leaf> {
     return new Span(this.#sums, other.#dates);
   }
 
-  /** In the next iteration of the loop with this key, the dates inside that loop are of an earlier one. */
+  /**
+   * Returns this span as seen from the next iteration of `loop`: the dates inside that loop are
+   * marked as earlier.
+   */
   nextIteration(loop: string): Span<Leaf> {
     const moved = (date: DateMark): DateMark => {
       const earlier = date.loops.find((each) => each === loop || each === date.earlier);
@@ -130,7 +145,7 @@ export class Span<Leaf> {
     );
   }
 
-  /** One of the two must be a single sum. */
+  /** Multiplies two spans, ignoring their dates. One of them must be a single sum. */
   times(other: Span<Leaf>): Span<Leaf> {
     const product = (a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> =>
       sumOf(
@@ -150,7 +165,10 @@ export class Span<Leaf> {
       : new Span([...this.#sums, ...other.#sums], [...this.#dates, ...other.#dates]);
   }
 
-  /** Either is a bound of the smaller. */
+  /**
+   * Returns an upper bound on the minimum. Either span is one, so this picks the one that is
+   * probably smaller.
+   */
   min(other: Span<Leaf>): Span<Leaf> {
     if (this.isAtMost(other)) return this;
     if (this.#dates.length !== other.#dates.length)
@@ -159,7 +177,7 @@ export class Span<Leaf> {
     return other.isAtMost(this) || (theirs ?? 0) < (own ?? 0) ? other : this;
   }
 
-  /** False also where that depends on the amounts. */
+  /** Returns whether this span is at most `other` for all values of the amounts. */
   isAtMost(other: Span<Leaf>): boolean {
     return (
       this.#sums.every((a) => other.#sums.some((b) => isAtMost(a, b))) &&
@@ -170,13 +188,13 @@ export class Span<Leaf> {
     );
   }
 
-  /** A bound that is one sum, without negative terms. It leaves out the dates. */
+  /** Returns an upper bound that is a single sum without negative terms. The dates are dropped. */
   flattened(): Span<Leaf> {
     const none: Sum<Leaf> = new Map();
     return new Span([this.#sums.filter((sum) => !isAtMost(sum, none)).reduce(envelope, none)]);
   }
 
-  /** A bound that also holds in another iteration, or after the current call. */
+  /** Returns a bound that also holds in another loop iteration, or after the current call. */
   elsewhere(): Span<Leaf> {
     const isLocal = ({ factors }: Term<Leaf>): boolean =>
       factors.some(({ elsewhere }) => elsewhere !== undefined);
@@ -194,7 +212,7 @@ export class Span<Leaf> {
     return isSame ? this : new Span(sums, dates);
   }
 
-  /** What its literals come to, in epochs of one second. */
+  /** Returns the total of the literal terms, in epochs of one second. */
   literal(): number {
     const isLiteral = ({ factors }: Term<Leaf>): boolean =>
       factors.every(({ seconds }) => seconds !== undefined);
@@ -203,7 +221,10 @@ export class Span<Leaf> {
     );
   }
 
-  /** For a script, which takes a negative delay as none. `undefined` if a script cannot name one of its amounts. */
+  /**
+   * Converts the span to a script's `Delay`, in which a negative value counts as 0. Returns
+   * `undefined` if a script cannot evaluate one of its amounts.
+   */
   written(): Delay<Leaf> | undefined {
     const sums = this.#sums.filter((sum) => !isAtMost(sum, new Map())).map(writtenSum);
     const parts = [...sums, ...this.#dates.map(writtenDate)];
@@ -234,7 +255,10 @@ function sumOf<Leaf>(terms: readonly Term<Leaf>[]): Sum<Leaf> {
   return sum;
 }
 
-/** It reuses the keys, which cost far more than the arithmetic. */
+/**
+ * Returns `a + sign × b`. It reuses the terms' keys, which cost far more to compute than the
+ * arithmetic.
+ */
 function combined<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>, sign: 1 | -1): Sum<Leaf> {
   const sum = new Map(a);
   for (const [key, term] of b) addTerm(sum, key, term, sign);
@@ -256,12 +280,15 @@ function difference<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> {
   return combined(a, b, -1);
 }
 
-/** Term by term, the larger of both. */
+/** Returns the term-by-term maximum of two sums. */
 function envelope<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> {
   return combined(a, new Map([...difference(b, a)].filter(([, { times }]) => times > 0)), 1);
 }
 
-/** Term by term, except that a longer duration makes up for a shorter one. Most of a walk's time is spent here. */
+/**
+ * Returns whether `a ≤ b` term by term, except that a longer literal duration can cover a shorter
+ * one. This is the hot path of the delay analysis.
+ */
 function isAtMost<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): boolean {
   if (a === b) return true;
   const durations: (readonly [seconds: number, times: number])[] = [];
@@ -283,7 +310,7 @@ function weightOf<Leaf>(sum: Sum<Leaf>): number {
     .reduce((total, each) => total + each, 0);
 }
 
-/** The weight of the positive terms. */
+/** Returns the estimated size of the positive terms of `sum`. */
 function excessOf<Leaf>(sum: Sum<Leaf>): number {
   return isAtMost(sum, new Map()) ? 0 : weightOf(envelope(sum, new Map()));
 }

@@ -96,7 +96,10 @@ export interface ProtocolErrorInit {
 export class ProtocolError extends Error {
   /** The kind of failure. */
   readonly code: ProtocolErrorCode;
-  /** Why it failed. Every `Aborted` error from this package has a reason; errors of other codes may have none. */
+  /**
+   * The specific reason for the failure. Every `Aborted` error from this package has one; errors of
+   * other codes may have none.
+   */
   readonly reason: ProtocolErrorReason | undefined;
   /**
    * The text that was given to an `abort` step, `cancel` or `decline`. If a peer wrote it, it is untrusted and may be

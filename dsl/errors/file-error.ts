@@ -1,8 +1,11 @@
-/** Explains a failure of the file system or of a browser's storage. It is here because both the generator and the runtime use it. */
+/**
+ * Turns errors of the file system or of a browser's storage into a cause and a remedy. It is in
+ * `dsl/` because both the generator and the runtime use it.
+ */
 import { ProtocolError } from "./errors.ts";
 import type { ProtocolErrorInit } from "./errors.ts";
 
-/** The advice after an error that this package does not know, and has quoted. */
+/** The advice for an unrecognized error, whose own message is quoted before it. */
 export const UNKNOWN_REMEDY = "Correct that, then try again";
 
 const CORRECT = "Correct the path";
@@ -13,7 +16,8 @@ const FREE = "Free some space, then try again";
 /** The cause and remedy for each of Node's error codes, and each name of a browser's errors. */
 const FAULTS: Readonly<Record<string, readonly [what: string, todo: string]>> = {
   ENOENT: ["there is no such file or folder", CORRECT],
-  // Folders are created with their parents, so nothing else can be missing.
+  // Folders are created with their parents, so ENOENT from `mkdir` can only mean a broken link or a
+  // missing drive.
   ENOENTmkdir: ["a link or drive on its path leads nowhere", CORRECT],
   EISDIR: ["it is a folder", MOVE],
   ENOTDIR: ["a part of its path is not a folder", CORRECT],
@@ -34,7 +38,10 @@ const FAULTS: Readonly<Record<string, readonly [what: string, todo: string]>> = 
 
 export type Fault = Pick<ProtocolErrorInit, "what" | "todo">;
 
-/** The cause and remedy of what a file operation threw. An unknown error is described by its own message, without a guess. */
+/**
+ * Returns the cause and remedy for an error that a file operation threw. An unknown error is
+ * described by its own message.
+ */
 export function fileFault(error: unknown): Fault {
   if (error instanceof ProtocolError) return { what: error.what, todo: error.todo };
   const code = field(error, "code") || field(error, "name");
@@ -43,15 +50,18 @@ export function fileFault(error: unknown): Fault {
   return { what, todo };
 }
 
-/** A fault's remedy, for a caller that must not simply try again. */
+/**
+ * Returns a fault's remedy without "then try again", for operations that must not simply be
+ * retried.
+ */
 export function remedyOf({ todo }: Fault): string {
   return todo.replace(/, then try again$/, "");
 }
 
 /**
- * The error for a failed file operation. A `ProtocolError` is returned as it is.
- *
- * @param failed what could not be done, with the path: `${path} cannot be read`
+ * Wraps the error of a failed file operation in a `ProtocolError`. One that already is a
+ * `ProtocolError` is returned unchanged.
+ * @param failed a description of the failure, with the path: `${path} cannot be read`
  */
 export function fileError(
   code: "Storage" | "InvalidInput",

@@ -1,4 +1,7 @@
-/** Projection of a choice: at the role that makes it, and at one that learns of it. */
+/**
+ * Projects a choice onto one role: an internal choice if the role decides, and otherwise the merge
+ * of the branches.
+ */
 import type { Branch, Choice } from "../model/global.ts";
 import { everyone } from "../model/role.ts";
 import { conflictAt } from "./conflict.ts";
@@ -6,7 +9,7 @@ import type { Clash, Conflict } from "./conflict.ts";
 import type { ProjectedBody } from "./local.ts";
 import { agreedAt } from "./given.ts";
 import { followedBy, merge } from "./merge.ts";
-import { enterLoop, goesBackTo, truncated, unfoldLast } from "./unfold.ts";
+import { enterLoop, jumpsTo, truncated, unfoldLast } from "./unfold.ts";
 import type { Enclosing, Env, Projection } from "./unfold.ts";
 
 export function projectChoice<Code>(
@@ -17,21 +20,25 @@ export function projectChoice<Code>(
   if (env.staying.includes(choice)) {
     return { body: [{ instruction: "Again", label: loopLabel(choice) }] };
   }
-  // One member's decision is broadcast first in each branch, so no role has anything to merge.
+  // If one family member decides, each branch starts with its broadcast, so no role has anything to
+  // merge.
   return choice.by === env.role || choice.by === everyone || choice.only !== undefined
     ? decide(choice, next, env)
-    : follow(choice, next, env);
+    : projectFollowed(choice, next, env);
 }
 
-/** The role decides: its branches meet again after the choice, if they can. */
+/**
+ * Projects a choice that the role decides. The continuation `next` is copied into the branches only
+ * if they cannot be projected without it.
+ */
 function decide<Code>(
   choice: Choice<Code>,
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
-  const apart = select(choice, [], truncated(env, next));
-  if (apart.conflict === undefined) return { body: followedBy(apart.body, next) };
-  return next.length === 0 ? apart : select(choice, next, env);
+  const alone = select(choice, [], truncated(env, next));
+  if (alone.conflict === undefined) return { body: followedBy(alone.body, next) };
+  return next.length === 0 ? alone : select(choice, next, env);
 }
 
 function select<Code>(
@@ -56,17 +63,17 @@ function select<Code>(
 }
 
 /**
- * The role is told, in the branches or after them: the branches are merged on their own, else
- * with what follows, else with the loops around them unfolded once.
+ * Projects a choice that another role decides, by merging the branches. It tries the branches
+ * alone, then with the continuation `next`, and then with the enclosing loops unfolded once.
  */
-function follow<Code>(
+function projectFollowed<Code>(
   choice: Choice<Code>,
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
-  const apart = mergeBranches(choice, [], truncated(env, next));
-  if (apart.conflict === undefined) return { body: followedBy(apart.body, next) };
-  const joined = next.length === 0 ? apart : mergeBranches(choice, next, env);
+  const alone = mergeBranches(choice, [], truncated(env, next));
+  if (alone.conflict === undefined) return { body: followedBy(alone.body, next) };
+  const joined = next.length === 0 ? alone : mergeBranches(choice, next, env);
   if (joined.conflict === undefined) return joined;
   const loops = env.loops.filter((loop) => loop.complete && !isUnfolded(loop));
   for (const [index, outermost] of loops.entries()) {
@@ -80,7 +87,10 @@ function isUnfolded<Code>({ unfolding, unfolded }: Enclosing<Code>): boolean {
   return unfolding || unfolded !== undefined;
 }
 
-/** Merges with `chosen` loops unfolded once; a way back to this choice is a loop of its own. */
+/**
+ * Merges the branches with the `chosen` loops unfolded once. If the result jumps back to this
+ * choice, it is wrapped in a loop of its own.
+ */
 function followUnfolded<Code>(
   choice: Choice<Code>,
   next: ProjectedBody<Code>,
@@ -97,11 +107,14 @@ function followUnfolded<Code>(
   const merged = mergeBranches(choice, unfoldLast(next, loops), { ...env, loops });
   if (merged.conflict !== undefined) return undefined;
   const label = loopLabel(choice);
-  if (!goesBackTo(label, merged.body)) return merged;
+  if (!jumpsTo(label, merged.body)) return merged;
   return { body: [{ instruction: "Loop", label, atMost, steps: merged.body }] };
 }
 
-/** The loop with its steps once more, in which `choice` is a jump back to it. */
+/**
+ * Projects the body of `loop` once more, to substitute for its `again`. In that copy, `choice`
+ * becomes a jump back to itself.
+ */
 function unfold<Code>(loop: Enclosing<Code>, choice: Choice<Code>): Enclosing<Code> | undefined {
   const { rec, next, env } = loop;
   const inside = enterLoop(rec, next, { ...env, staying: [...env.staying, choice] }, true);
@@ -109,12 +122,15 @@ function unfold<Code>(loop: Enclosing<Code>, choice: Choice<Code>): Enclosing<Co
   return steps.conflict === undefined ? { ...loop, unfolded: steps.body } : undefined;
 }
 
-/** Label of the loop that a choice becomes for a role that is told late. */
+/**
+ * Returns the label of the loop that a choice becomes for a role that learns the decision only in a
+ * later iteration.
+ */
 function loopLabel<Code>({ branches, label }: Choice<Code>): string {
   return branches[0]?.label ?? label;
 }
 
-/** One behaviour out of all branches. */
+/** Projects every branch and merges the results into one body, or returns the first conflict. */
 function mergeBranches<Code>(
   choice: Choice<Code>,
   next: ProjectedBody<Code>,
@@ -122,14 +138,14 @@ function mergeBranches<Code>(
 ): Projection<Code> {
   const all = branchesOf(choice, next, env);
   if (all.conflict !== undefined) return all;
-  // To come back to this choice without having done anything adds nothing to it.
+  // Skip a branch that only jumps back to this choice. It adds no behaviour.
   const back = loopLabel(choice);
   const bodies = all.bodies.flatMap((body, index) => {
     const branch = choice.branches[index];
     return branch === undefined || isJumpTo(back, body) ? [] : [{ branch, body }];
   });
-  const [head, ...others] = bodies;
-  let merged = head?.body ?? [];
+  const [firstBranch, ...others] = bodies;
+  let merged = firstBranch?.body ?? [];
   for (const [index, { branch, body }] of others.entries()) {
     const { body: united, clash } = merge(merged, body, env);
     if (clash !== undefined) {
@@ -146,7 +162,10 @@ interface Followed<Code> {
   readonly body: ProjectedBody<Code>;
 }
 
-/** The conflict of `late` with the first branch that it does not go together with. */
+/**
+ * Builds the conflict between the branch `late` and the first earlier branch that cannot be merged
+ * with it.
+ */
 function conflictOf<Code>(
   choice: Choice<Code>,
   earlier: readonly Followed<Code>[],
@@ -159,7 +178,7 @@ function conflictOf<Code>(
     const own = merge(body, late.body, env).clash;
     if (own !== undefined) return conflictAt(role, choice, [branch, late.branch], own);
   }
-  // Only together do the earlier ones clash with it: the first stands for them.
+  // No single earlier branch clashes with `late`, only their merge. Report the first of them.
   const first = earlier[0]?.branch ?? late.branch;
   return conflictAt(role, choice, [first, late.branch], clash);
 }
@@ -168,7 +187,7 @@ function isJumpTo<Code>(label: string, [only, ...others]: ProjectedBody<Code>): 
   return only?.instruction === "Again" && only.label === label && others.length === 0;
 }
 
-/** The projected branches in their order, or the first conflict in one. */
+/** Returns the projections of the branches in order, or the first conflict inside one. */
 function branchesOf<Code>(
   choice: Choice<Code>,
   next: ProjectedBody<Code>,

@@ -1,9 +1,12 @@
-/** Lengthens the waits that take the head's `within` by their delays. It follows merging, which it must not affect. */
+/**
+ * Adds the computed delays (see `delay/delays.ts`) to a role's waits that use the header's
+ * `within`. It runs after merging, which the delays must not affect.
+ */
 import { delaysIn } from "../delay/delays.ts";
 import type { StepDelay } from "../delay/delays.ts";
 import type { GlobalType } from "../model/global.ts";
 import type { ProjectedBody, ProjectedNode } from "./local.ts";
-import { recursionsOf } from "./turns.ts";
+import { recursionsOf } from "./iterations.ts";
 
 export function withDelays<Code>(
   global: GlobalType<Code>,
@@ -44,7 +47,8 @@ export function withDelays<Code>(
       case "AwaitEvent":
       case "AwaitThreshold":
       case "AwaitAbort": {
-        // Only with `only` do the members of the author's family wait at the write.
+        // A write instruction waits only if it has `only`: the other members of the family then
+        // wait for the selected one.
         const isWait = node.instruction !== "WriteToLedger" || node.only !== undefined;
         const delay = delaysAt(node.label, false)[0]?.[1];
         return isWait && delay !== undefined ? { ...node, delay } : node;

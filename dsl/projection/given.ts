@@ -1,19 +1,28 @@
-/** What everyone's functions are given: it stands in each script, so that no device gives more. */
+/**
+ * Computes which values a function shared by several roles receives. Each script lists their
+ * labels, so that no device passes more than the others have.
+ */
 import type { GlobalStep } from "../model/global.ts";
 import { agreedBy, knownTo } from "../model/knowledge.ts";
 import type { Env } from "./unfold.ts";
 
 export interface Given {
-  /** Labels of facts. */
+  /** The labels of the values that the function receives. */
   readonly given: readonly string[];
 }
 
-/** What all agree on when they come to `step`: everyone computes it alike; of a call, who plays in it. */
+/**
+ * Returns the labels of the agreed values that all roles know before `step`, for a function whose
+ * result must be the same everywhere. For a call, only the roles that take part count.
+ */
 export function agreedAt<Code>(step: GlobalStep<Code>, env: Env<Code>): Given {
   return given(agreedBy, step, env);
 }
 
-/** What all know when they come to `step`: everyone judges it for itself. */
+/**
+ * Returns the labels of the values, including views, that all roles know before `step`, for an
+ * `accept` that each receiver runs on its own.
+ */
 export function commonAt<Code>(step: GlobalStep<Code>, env: Env<Code>): Given {
   return given(knownTo, step, env);
 }

@@ -1,28 +1,30 @@
 /**
- * Type level: local types, by names only. `LocalScript` gives each name its event, its context and
- * its value, once a script is checked against it.
+ * Local types at the type level, as `Project` produces them. They refer to steps by label only.
+ * `LocalScript` adds each label's event, context and value when a script is checked.
  *
- * A body is a list: first a node, then what follows it; it ends in `FallThrough`, where what stands around
- * it goes on, or in `Done`, after a jump or an end.
+ * A body is a linked list of `Then` nodes. It ends in `FallThrough` if the enclosing body
+ * continues, or in `Done` after a jump, an abort or a return.
  */
 
-/** First `Node`, then `Next`. */
+/** A list cell of a body: the instruction `Node`, followed by the body `Next`. */
 export interface Then<Node, Next> {
   readonly node: Node;
   readonly next: Next;
 }
 
-/** Nothing more to do here. */
+/** The end of a body after which the enclosing body continues. */
 export interface FallThrough {
   readonly next: "fall";
 }
 
-/** Nothing more to do. */
+/** The end of a body after a jump, an abort or a return. Nothing can be appended to it. */
 export interface Done {
   readonly next: "done";
 }
 
-/** An instruction holds the global step that it is of: all that it says is said there. */
+/**
+ * A send in a local type. Like the next instructions, it refers to its global step for all details.
+ */
 export interface LocalWrite<Step> {
   readonly instruction: "WriteToLedger";
   readonly step: Step;
@@ -53,17 +55,23 @@ export interface LocalCheck<Step> {
   readonly step: Step;
 }
 
-/** As role `As` of the callee. */
+/** A call in a local type, in which the role plays the callee's role `As`. */
 export interface LocalCall<Step, As extends string> {
   readonly instruction: "RunSubProtocol";
   readonly step: Step;
   readonly as: As;
 }
 
-/** Who decides: this role, everyone alike, one member of this family, or one member of the family `from`. */
+/**
+ * The decider of a choice, seen from one role: that role (`"own"`), every device alike (`"same"`),
+ * one member of its own family (`"member"`), or one member of the family `from`.
+ */
 export type DecidedAt = "own" | "same" | "member" | { readonly from: string };
 
-/** A choice in which the role computes the decision, or who makes it; `Branches` are bodies by label. */
+/**
+ * A choice in which the role computes the decision, or computes which member makes it. `Branches`
+ * maps labels to bodies.
+ */
 export interface LocalSelect<L extends string, At extends DecidedAt, Branches> {
   readonly instruction: "Branch";
   readonly label: L;
@@ -71,7 +79,9 @@ export interface LocalSelect<L extends string, At extends DecidedAt, Branches> {
   readonly branches: Branches;
 }
 
-/** External choice, offered to the role `From`. */
+/**
+ * An external choice: the role takes the branch whose first event it receives from the role `From`.
+ */
 export interface LocalOffer<From extends string, Branches> {
   readonly instruction: "Branch";
   readonly from: From;
@@ -118,8 +128,8 @@ export interface LocalReturn<L extends string> {
 }
 
 /**
- * Two bodies that a role cannot tell apart. `Definite` where no continuation can help: the first
- * actions of both are there, and differ.
+ * The result of a failed merge, with the explanation `Why`. `Definite` is true if appending a
+ * continuation cannot help, because both bodies have a first action and they differ.
  */
 export interface ConflictType<Definite extends boolean, Why extends string> {
   readonly conflict: Definite;
@@ -129,9 +139,9 @@ export interface ConflictType<Definite extends boolean, Why extends string> {
 export type AnyConflictType = ConflictType<boolean, string>;
 
 /**
- * `Next` after `Body`, where that falls through. As everywhere here, what an alias gives is named by
- * `infer` before it is an argument: else the compiler keeps the whole unresolved, and walks it again
- * and again.
+ * Appends `Next` to `Body`, if that ends in `FallThrough`. As elsewhere in projection, an alias's
+ * result is bound with `infer` before it is used as an argument. Otherwise the compiler keeps it
+ * unresolved and walks it repeatedly.
  */
 export type Append<Body, Next> =
   Body extends Then<infer Node, infer Rest>
@@ -142,7 +152,7 @@ export type Append<Body, Next> =
       ? Next
       : Body;
 
-/** Does `Body` go back to `X`, at any depth? */
+/** `true` if `Body` contains a jump to the loop `X`, at any depth. */
 export type Mentions<Body, X extends string> =
   Body extends Then<infer Node, infer Next>
     ? NodeMentions<Node, X> extends true
@@ -150,12 +160,15 @@ export type Mentions<Body, X extends string> =
       : Mentions<Next, X>
     : false;
 
-/** Most nodes lead nowhere else, which is seen at once. */
-interface Leading {
+/**
+ * Matches the instructions that are or can contain a jump. It lets `Mentions` rule out all others
+ * cheaply.
+ */
+interface MayJump {
   readonly instruction: "Again" | "Loop" | "Branch";
 }
 
-type NodeMentions<Node, X extends string> = Node extends Leading ? LeadingMentions<Node, X> : false;
+type NodeMentions<Node, X extends string> = Node extends MayJump ? LeadingMentions<Node, X> : false;
 
 type LeadingMentions<Node, X extends string> =
   Node extends LocalAgain<infer L>

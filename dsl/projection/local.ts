@@ -1,13 +1,23 @@
-/** Local types by value: a role's instructions as `project` makes them; the fields of `Code` are the author's own. */
+/**
+ * Local types as values: the instructions of one role, as `project` produces them. Fields of type
+ * `Code` hold the author's functions and events.
+ */
 
 import type { Delay } from "../model/amount.ts";
 import type { AmountCode } from "../model/global.ts";
 import type { RaceFields, Timing } from "./script.ts";
 
-/** A list of instructions; one that does not end in a jump or an end falls through. @tier internal */
+/**
+ * A list of instructions. Unless it ends in a jump, an abort or a return, the enclosing list
+ * continues after it.
+ * @tier internal
+ */
 export type ProjectedBody<Code> = readonly ProjectedNode<Code>[];
 
-/** What selects the member of a family that writes or decides, and the facts that it is given. */
+/**
+ * The function that selects the family member that sends or decides (`only`), and the labels of the
+ * values that it receives (`agreed`).
+ */
 interface Naming<Code> {
   readonly only?: Code;
   readonly agreed?: readonly string[];
@@ -19,7 +29,7 @@ interface Selecting<Code> extends Naming<Code> {
 }
 
 interface Delayed<Code> {
-  /** Added to the head's `within`: see `withDelays`. */
+  /** The time added to the header's `within`; see `withDelays`. */
   readonly delay?: Delay<AmountCode<Code>>;
 }
 
@@ -30,11 +40,11 @@ interface Awaiting<Code> extends Selecting<Code>, Delayed<Code>, Timing {
   readonly pins?: string;
   readonly within: AmountCode<Code>;
   readonly sealed?: true;
-  /** The event is for this device alone: each member of the family gets its own. */
+  /** Set if each member of the receiving family gets a separate event. */
   readonly addressed?: true;
   readonly onTimeout?: "absent";
   readonly accept?: Code;
-  /** What a check is given that several roles make. */
+  /** The labels of the values that `accept` receives, if several roles run it. */
   readonly given?: readonly string[];
 }
 
@@ -43,17 +53,20 @@ interface ProjectedWrite<Code> extends Selecting<Code>, Delayed<Code>, Timing {
   readonly label: string;
   readonly event: Code;
   readonly payload: Code;
-  /** Not called again after a restart. */
+  /** Set if the action is not called again after a restart. */
   readonly once?: true;
   readonly undo?: Code;
   readonly retry?: Code;
   readonly commits?: true;
-  /** The collect of which it names the events that count. */
+  /** The label of the collect that this broadcast pins. */
   readonly pins?: string;
   readonly sealedTo?: string;
   /** The family whose members each get an event of their own. */
   readonly toEach?: string;
-  /** With `only`: how long the other members wait for the one who writes, and how they judge it. */
+  /**
+   * The step's timeout. With `only`, the other members wait this long for the selected sender, and
+   * check its event with the fields below.
+   */
   readonly within?: AmountCode<Code>;
   readonly onTimeout?: "absent";
   readonly accept?: Code;
@@ -74,30 +87,36 @@ interface ProjectedCompute<Code> {
   readonly instruction: "Compute";
   readonly label: string;
   readonly action: Code;
-  /** Not called again after a restart. */
+  /** Set if the action is not called again after a restart. */
   readonly once?: true;
   readonly undo?: Code;
   readonly retry?: Code;
-  /** What everyone computes alike is given; what one role computes is given all that it knows. */
+  /**
+   * For a step at `everyone`, the labels of the values that the action receives. A single role's
+   * action receives everything that the role knows.
+   */
   readonly given?: readonly string[];
-  /** The collect that it is given too, as a quorum. */
+  /** The label of an M-of-N collect that the action also receives, although it is a view. */
   readonly combines?: string;
-  /** It is given what this device keeps to itself, too. */
+  /** Set if the action also receives the device's private context. */
   readonly unblinds?: true;
 }
 
-/** Internal choice: this role decides, or every role does alike. */
+/** An internal choice: this role decides, or every device computes the same decision. */
 interface ProjectedSelect<Code> extends Naming<Code> {
   readonly instruction: "Branch";
   readonly label: string;
   readonly decide: Code;
   readonly retry?: Code;
-  /** What the decision is made from, where everyone makes it. */
+  /** For a choice by `everyone`, the labels of the values that `decide` receives. */
   readonly given?: readonly string[];
   readonly branches: Readonly<Record<string, ProjectedBody<Code>>>;
 }
 
-/** External choice: the branch whose first event comes from role `from`. @tier internal */
+/**
+ * An external choice: the role takes the branch whose first event it receives from the role `from`.
+ * @tier internal
+ */
 export interface ProjectedOffer<Code> extends Naming<Code> {
   readonly instruction: "Branch";
   readonly label: string;
@@ -122,20 +141,26 @@ interface ProjectedFork<Code> extends Partial<RaceFields<string, AmountCode<Code
 export interface ProjectedCall<Code> {
   readonly instruction: "RunSubProtocol";
   readonly label: string;
-  /** The nested choreography, and the role of it that this role plays. */
+  /** The nested choreography. `as` is the callee's role that this role plays. */
   readonly choreography: Code;
   readonly as: string;
   readonly roles: Readonly<Record<string, string>>;
   readonly params: Code;
   readonly given: readonly string[];
-  /** The callee's role families: one that a single device plays here is a family of one. */
+  /**
+   * The callee's roles that are families. If a single device plays one, it is that family's only
+   * member.
+   */
   readonly families?: readonly string[];
-  /** Added to the waits of the callee, by their labels. */
+  /** The time added to the callee's waits, by their labels. */
   readonly delays?: Readonly<Record<string, Delay<AmountCode<Code>>>>;
   readonly onAbort?: "absent";
   /** Computes this role's `device` in the callee. */
   readonly inputs?: Code;
-  /** The family whose members each have a session. A role that takes part in all of them has the quorum. */
+  /**
+   * The family whose members each get a session of their own. A role that takes part in all of
+   * those sessions also has `atLeast` and `within`.
+   */
   readonly each?: string;
   readonly atLeast?: AmountCode<Code>;
   readonly within?: AmountCode<Code>;
@@ -182,13 +207,16 @@ export type ProjectedNode<Code> =
     }
   | { readonly instruction: "Return"; readonly label?: string };
 
-const longest = 120;
+const maxTextLength = 120;
 
-/** What a role does, shortened where it is long; `nothing` where it does nothing. */
+/**
+ * Formats a local type for an error message, such as `!Ask . server?Reply . end`. A long one is
+ * truncated, and an empty one is `nothing`.
+ */
 export function localText<Code>(body: ProjectedBody<Code>): string {
   const text = listText(body);
   if (text === "") return "nothing";
-  return text.length <= longest ? text : `${text.slice(0, longest - 1)}…`;
+  return text.length <= maxTextLength ? text : `${text.slice(0, maxTextLength - 1)}…`;
 }
 
 function listText<Code>(body: ProjectedBody<Code>): string {

@@ -16,14 +16,17 @@ import type { Clash, ConflictReason } from "./conflict.ts";
 import type { ProjectedBody, ProjectedNode, ProjectedOffer } from "./local.ts";
 import type { Env } from "./unfold.ts";
 
-/** Two behaviours as one, or what keeps them apart. */
+/** The result of a merge: the merged body, or the pair of instructions that clash. */
 type Merged<Code> =
   | { readonly body: ProjectedBody<Code>; readonly clash?: never }
   | { readonly body?: never; readonly clash: Clash<Code> };
 
 type Merging = Pick<Env<unknown>, "same" | "waitsAfter">;
 
-/** The behaviour of a role that may be in `a` or in `b`. */
+/**
+ * Merges `a` and `b` into the behaviour of a role that does not know which of the two branches was
+ * taken.
+ */
 export function merge<Code>(
   a: ProjectedBody<Code>,
   b: ProjectedBody<Code>,
@@ -49,7 +52,7 @@ function commonPrefix<Code>(
   return differs === -1 ? a.length : differs;
 }
 
-/** Merges behaviours that begin differently, or are both at their end. */
+/** Merges two bodies without a common prefix. */
 function mergeRests<Code>(
   a: ProjectedBody<Code>,
   b: ProjectedBody<Code>,
@@ -75,7 +78,10 @@ function mergeRests<Code>(
   return unite(left, right, merging);
 }
 
-/** One and the same decision in both: what follows it is merged branch by branch. */
+/**
+ * Merges two bodies that start with the same internal choice, branch by branch. Returns `undefined`
+ * if they do not.
+ */
 function mergeDecisions<Code>(
   [left, ...afterLeft]: ProjectedBody<Code>,
   [right, ...afterRight]: ProjectedBody<Code>,
@@ -100,12 +106,15 @@ function onlyAwaitsAbort<Code>(body: ProjectedBody<Code>): boolean {
   return body.length === 1 && body[0]?.instruction === "AwaitAbort";
 }
 
-/** Whether the role first waits in `body` or, if that is empty, after it. */
+/** Returns whether the role's next action is a wait, in `body` or, if that is empty, after it. */
 export function waitsNext<Code>(body: ProjectedBody<Code>, { waitsAfter }: Merging): boolean {
   return body.length === 0 ? waitsAfter === true : beginsWaiting(body);
 }
 
-/** Whether an abort wakes the role before it does anything: a wait that can end without its event does not count. */
+/**
+ * Returns whether the body starts with a wait that an abort would interrupt before the role acts. A
+ * wait that can end without its event does not count.
+ */
 function beginsWaiting<Code>([first]: ProjectedBody<Code>): boolean {
   switch (first?.instruction) {
     case "AwaitEvent":
@@ -124,7 +133,10 @@ function beginsWaiting<Code>([first]: ProjectedBody<Code>): boolean {
   }
 }
 
-/** What a behaviour may begin with: by the label of the first event, all that follows. */
+/**
+ * A body viewed as an external choice: the sender that it first waits for, and the whole body for
+ * each label that can arrive first.
+ */
 interface Alternatives<Code> {
   readonly from: string;
   readonly bodies: ReadonlyMap<string, ProjectedBody<Code>>;
@@ -134,7 +146,8 @@ function alternativesOf<Code>(body: ProjectedBody<Code>): Alternatives<Code> | u
   const [head, ...rest] = body;
   switch (head?.instruction) {
     case "AwaitEvent": {
-      // Who it is that writes, or receives, has to be worked out first.
+      // An optional message cannot reveal a branch, nor can one whose sender or receiver must first
+      // be computed.
       if ((head.onTimeout ?? head.only ?? head.toOnly) !== undefined) return undefined;
       return { from: head.from, bodies: new Map([[head.label, body]]) };
     }
@@ -156,7 +169,7 @@ function alternativesOf<Code>(body: ProjectedBody<Code>): Alternatives<Code> | u
   }
 }
 
-/** `body` and then `next`, which is not reached where `body` ends in a jump or an end. */
+/** Appends `next` to `body`, unless `body` ends in a jump, an abort or a return. */
 export function followedBy<Code>(
   body: ProjectedBody<Code>,
   next: ProjectedBody<Code>,
@@ -193,7 +206,7 @@ function unite<Code>(a: Alternatives<Code>, b: Alternatives<Code>, merging: Merg
   return { body: [offer] };
 }
 
-/** Merges what follows one and the same first event. */
+/** Merges two alternatives that start with the same label. */
 function mergeAlternative<Code>(
   a: ProjectedBody<Code>,
   b: ProjectedBody<Code>,
@@ -232,7 +245,7 @@ function kindOf<Code>(node: ProjectedNode<Code> | undefined): "end" | "wait" | "
   return senderOf(node) === undefined ? "act" : "wait";
 }
 
-/** Whom a role waits for at `node`; `undefined` where it does not wait for anyone. */
+/** Returns the role whose event `node` waits for, or `undefined` if it is not a wait. */
 function senderOf<Code>(node: ProjectedNode<Code> | undefined): string | undefined {
   switch (node?.instruction) {
     case "AwaitEvent":
@@ -286,8 +299,9 @@ function sameNode<Code>(a: ProjectedNode<Code>, b: ProjectedNode<Code>, same: Sa
 }
 
 /**
- * Fields that hold instructions or names, and not code. What is `given` follows from the steps
- * before, which are the same where two instructions are compared.
+ * The fields that `sameFields` skips. Nested instructions and `roles` are compared separately.
+ * `given` and `agreed` follow from the preceding steps, which are equal whenever two instructions
+ * are compared.
  */
 const structural = new Set(["branches", "steps", "blocks", "roles", "given", "agreed"]);
 

@@ -1,7 +1,7 @@
 /**
- * Projection, computed in the type system, by the rules that stand at the head of `project.ts`: the
- * same by value. Both treat their cases in the same order, and a generated script, made by the other,
- * must satisfy this one.
+ * Projection at the type level, by the rules listed at the top of `project.ts`. Both
+ * implementations list their cases in the same order. The scripts that `project.ts` generates are
+ * type-checked against the result of this one.
  */
 import type {
   AbortStep,
@@ -66,10 +66,10 @@ export type RoleIn<G> =
   G extends ChoreographyType<infer H, infer _F, unknown, unknown, string> ? H["roles"] : never;
 
 /**
- * What a local type's names stand for. What a script's actions are given: `own` is everything that
- * the role comes to know, `all` everything that all come to know, `same` that without what a device
- * has for itself. What is known at a single step was checked where the choreography was written.
- * Each is worked out when the first instruction asks for it.
+ * The types that the labels of a local type refer to, and the contexts of a script's functions.
+ * `own` has every value that the role ever learns, `all` every value that all roles learn, and
+ * `same` is `all` without the device's private fields. Availability at each step was already
+ * checked in the choreography. Each member is evaluated lazily.
  */
 interface NamesOf<H extends HeadType, Facts, Declared, Role extends string> {
   readonly amount: H["amount"] | Duration;
@@ -88,30 +88,42 @@ interface NamesOf<H extends HeadType, Facts, Declared, Role extends string> {
     TurnOf<Declared>;
 }
 
-/** What actions in recursions are given beside. */
+/** The extra context (`turn`, `last`) of the actions in loops. */
 type TurnOf<Declared> = Declared extends TurnInside<unknown> ? Declared["~turn"] : unknown;
 
-/** Facts of branches, without the doubt whether they were taken. */
+/**
+ * The values that `Role` learns inside branches, blocks and loops, typed as present rather than
+ * optional.
+ */
 type FactsOfParts<Declared, Role extends string> =
   Declared extends FactsInside<unknown>
     ? Declared["~inner"][Role & keyof Declared["~inner"]]
     : unknown;
 
-/** Where a step stands: the recursions around it, innermost last, and the choices under way. */
+/**
+ * The environment of a projection: the enclosing loops, innermost last, and the choices being
+ * merged.
+ */
 export interface EnvType<Loops, Staying extends string> {
   readonly loops: Loops;
-  /** Choices that are being merged around an unfolding: there, they are jumps back. It may also have `WaitsAfter`. */
+  /**
+   * The choices for which a loop is being unfolded. Inside the unfolded copy they project to jumps.
+   * It may also include `WaitsAfter`.
+   */
   readonly staying: Staying;
 }
 
 export type Outside = EnvType<Nil, never>;
 
-/** From the last step to the first: each puts its instructions before those that follow. */
-export type ProjectSteps<Steps, Role extends string, Next, Env> = Steps extends ToldToAll
+/**
+ * Projects `Steps` onto `Role` as a right fold: each step prepends its instructions to the
+ * continuation `Next`.
+ */
+export type ProjectSteps<Steps, Role extends string, Next, Env> = Steps extends EndsInBroadcast
   ? Steps extends TakenBy<Role>
     ? ProjectSteps<Steps["init"], Role, Then<LocalWrite<Steps["last"]>, Next>, Env>
     : ProjectSteps<Steps["init"], Role, Then<LocalAwait<Steps["last"]>, Next>, Env>
-  : Steps extends GatheredByAll
+  : Steps extends EndsInCollect
     ? Steps extends TakenBy<Role>
       ? ProjectSteps<
           Steps["init"],
@@ -130,13 +142,16 @@ type ProjectBefore<Body, Init, Role extends string, Env> = Body extends AnyConfl
   ? Body
   : ProjectSteps<Init, Role, Body, Env>;
 
-/** The commonest steps are told apart first, without a type parameter: that costs least. */
-interface ToldToAll {
+/**
+ * Matches a list that ends in a broadcast. The most common steps are tested first, with non-generic
+ * interfaces, which is cheapest.
+ */
+interface EndsInBroadcast {
   readonly init: unknown;
   readonly last: { readonly verb: "broadcast" };
 }
 
-interface GatheredByAll {
+interface EndsInCollect {
   readonly init: unknown;
   readonly last: { readonly verb: "collect" };
 }
@@ -151,7 +166,10 @@ type ProjectStep<Step extends SimpleStep, Role extends string, Next> = StepCases
   Next
 >[Step["verb"]];
 
-/** By verb: the compiler works out only the case that it is asked for. */
+/**
+ * The projection of a simple step, for each verb. As an interface, only the case that is looked up
+ * is evaluated.
+ */
 interface StepCases<Step extends SimpleStep, Role extends string, Next> {
   broadcast: Role extends Step["by"] ? Then<LocalWrite<Step>, Next> : Then<LocalAwait<Step>, Next>;
   send: Role extends Step["by"]
@@ -216,7 +234,10 @@ type ProjectComposite<Step, Role extends string, Next, Env> =
               : Then<LocalAwaitAbort<By>, Done>
             : never;
 
-/** The role decides; what follows the choice stands in its branches only where it must. */
+/**
+ * Projects a choice that the role decides. The continuation `Next` is copied into the branches only
+ * if they cannot be projected without it.
+ */
 type Decide<L extends string, At extends DecidedAt, Branches, Role extends string, Next, Env> =
   Bodies<Branches, Role, FallThrough, Truncated<Env, Next>> extends infer Apart
     ? Apart extends AnyConflictType
@@ -230,7 +251,7 @@ type Decide<L extends string, At extends DecidedAt, Branches, Role extends strin
       : Then<LocalSelect<L, At, Apart>, Next>
     : never;
 
-/** The bodies of all branches by label; or the first conflict in one of them. */
+/** Maps each branch's label to its projection, or gives the first conflict inside a branch. */
 type Bodies<Branches, Role extends string, Next, Env, Before = unknown> =
   Branches extends Snoc<infer Init, StepsPart<infer L, infer Steps>>
     ? ProjectSteps<Steps, Role, Next, Env> extends infer Body
@@ -241,8 +262,8 @@ type Bodies<Branches, Role extends string, Next, Env, Before = unknown> =
     : Before;
 
 /**
- * The role is told, in the branches or after them: they are merged on their own, else with what
- * follows, else with the recursions around them unfolded once.
+ * Projects a choice that another role decides, by merging the branches. It tries the branches
+ * alone, then with the continuation `Next`, and then with the enclosing loops unfolded once.
  */
 type Follow<L extends string, Branches, Role extends string, Next, Env> =
   Env extends EnvType<infer Loops, infer Staying>
@@ -274,7 +295,9 @@ type MergeJoined<
   Env,
 > = Next extends FallThrough ? Apart : MergeBranches<Branches, Role, Next, Env, FirstName<L>>;
 
-/** A choice that loops is called by its first branch. */
+/**
+ * The first label of the choice `L`, which names the loop that the choice becomes after unfolding.
+ */
 type FirstName<L extends string> = L extends `${infer First} | ${string}` ? First : L;
 
 type ProjectRec<L extends string, Most, Steps, Role extends string, Next, Env> =
@@ -298,7 +321,10 @@ type ProjectRec<L extends string, Most, Steps, Role extends string, Next, Env> =
 type AsLoop<L extends string, Most, Body> =
   Mentions<Body, L> extends true ? Then<LocalLoop<L, Most, Body>, FallThrough> : Body;
 
-/** The blocks in which the role takes part, by label; or the first conflict in one of them. */
+/**
+ * Maps the label of each block in which the role takes part to its projection, or gives the first
+ * conflict inside a block.
+ */
 type BlockBodies<Blocks, Role extends string, Next, Env, Before = unknown> =
   Blocks extends Snoc<infer Init, StepsPart<infer L, infer Steps>>
     ? ProjectBlock<Steps, Role, Next, Env> extends infer Body
@@ -314,7 +340,10 @@ type BlockBodies<Blocks, Role extends string, Next, Env, Before = unknown> =
       : never
     : Before;
 
-/** A block by itself. If a branch in it aborts, a role that only waits after the blocks need not be told. */
+/**
+ * Projects one parallel block on its own. If a branch in it aborts, a role whose next action after
+ * the blocks is a wait need not be told the branch.
+ */
 type ProjectBlock<Steps, Role extends string, Next, Env> =
   ProjectSteps<Steps, Role, FallThrough, Outside> extends infer Apart
     ? Apart extends AnyConflictType
@@ -324,7 +353,9 @@ type ProjectBlock<Steps, Role extends string, Next, Env> =
       : Apart
     : never;
 
-/** After its blocks, every role but the arbiter waits for the record. */
+/**
+ * Projects a race. After its blocks, every role but the arbiter waits for the record of the winner.
+ */
 type ProjectRace<L extends string, Blocks, First extends string, Role extends string, Next> =
   PartTakesPart<Blocks, Role, never> extends true
     ? BlockBodies<
@@ -349,7 +380,10 @@ type ProjectParallel<L extends string, Blocks, Next> = Blocks extends AnyConflic
 
 type IsSingle<K, All = K> = K extends unknown ? ([All] extends [K] ? true : false) : never;
 
-/** Does the role take part in one of the steps? A jump out of the recursions `Inside` is a part. */
+/**
+ * `true` if `Role` acts or waits in any of `Steps`. A jump to a loop that is not in `Inside`
+ * involves every role.
+ */
 type TakesPart<Steps, Role extends string, Inside extends string> =
   Steps extends Snoc<infer Init, infer Step>
     ? ActsIn<Step, Role, Inside> extends true
@@ -387,7 +421,10 @@ type PartTakesPart<Parts, Role extends string, Inside extends string> =
       : PartTakesPart<Init, Role, Inside>
     : false;
 
-/** The words of a conflict that is left when the whole choreography is projected. */
+/**
+ * The error message for each `Role` onto which the whole choreography cannot be projected, or
+ * `never`.
+ */
 export type ConflictOf<Steps, Role extends string> = Role extends string
   ? ProjectSteps<Steps, Role, Then<LocalReturn<string>, Done>, Outside> extends infer Body
     ? Body extends { readonly conflict: boolean; readonly why: infer Why extends string }

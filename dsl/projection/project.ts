@@ -42,13 +42,12 @@ import type { ProjectedBody } from "./local.ts";
 import { followedBy, waitsNext } from "./merge.ts";
 import { raceFields } from "./race.ts";
 import { projectStep } from "./step.ts";
-import { enterLoop, goesBackTo, truncated } from "./unfold.ts";
+import { enterLoop, jumpsTo, truncated } from "./unfold.ts";
 import type { Env, Projection } from "./unfold.ts";
 
 /**
- * What role `role` does in `global`, in order.
- *
- * @throws ProtocolError `NotProjectable` where it cannot follow a choice
+ * Projects `global` onto `role`, and returns the role's instructions with their delays.
+ * @throws ProtocolError `NotProjectable` if the role cannot tell the branches of a choice apart
  * @tier internal
  */
 export function project<Code>(
@@ -63,7 +62,11 @@ export function project<Code>(
   throw new ProtocolError({ code: "NotProjectable", what, todo, where });
 }
 
-/** What role `role` does in `global`, or the conflict that keeps it from doing anything. @tier internal */
+/**
+ * Projects `global` onto `role`, without delays. Returns the instructions, or the merge conflict
+ * that prevents projection.
+ * @tier internal
+ */
 export function projection<Code>(
   global: GlobalType<Code>,
   role: string,
@@ -82,13 +85,13 @@ function projectSteps<Code>(
   env: Env<Code>,
 ): Projection<Code> {
   return steps.reduceRight<Projection<Code>>(
-    (rest, step) => (rest.conflict === undefined ? before(step, rest.body, env) : rest),
+    (rest, step) => (rest.conflict === undefined ? prependStep(step, rest.body, env) : rest),
     { body: next },
   );
 }
 
-/** `step`, and after it `next`. */
-function before<Code>(
+/** Projects one `step` and prepends it to the continuation `next`. */
+function prependStep<Code>(
   step: GlobalStep<Code>,
   next: ProjectedBody<Code>,
   env: Env<Code>,
@@ -126,7 +129,7 @@ function before<Code>(
   }
 }
 
-/** A loop, or only its steps where the role never goes back. */
+/** Projects a loop. The result has no `Loop` instruction if the role never jumps back. */
 function projectRec<Code>(
   rec: Rec<Code>,
   next: ProjectedBody<Code>,
@@ -135,10 +138,10 @@ function projectRec<Code>(
   const { label, atMost, steps } = rec;
   if (!participates(rec, env.role)) return { body: next };
   const loop = (body: ProjectedBody<Code>): ProjectedBody<Code> =>
-    goesBackTo(label, body) ? [{ instruction: "Loop", label, atMost, steps: body }] : body;
-  const apart = projectSteps(steps, [], enterLoop(rec, [], truncated(env, next)));
-  if (apart.conflict === undefined) return { body: followedBy(loop(apart.body), next) };
-  if (next.length === 0) return apart;
+    jumpsTo(label, body) ? [{ instruction: "Loop", label, atMost, steps: body }] : body;
+  const alone = projectSteps(steps, [], enterLoop(rec, [], truncated(env, next)));
+  if (alone.conflict === undefined) return { body: followedBy(loop(alone.body), next) };
+  if (next.length === 0) return alone;
   const joined = projectSteps(steps, next, enterLoop(rec, next, env));
   return joined.conflict === undefined ? { body: loop(joined.body) } : joined;
 }
@@ -151,7 +154,7 @@ function projectParallel<Code>(
   const { label, blocks } = step;
   const parts: [string, ProjectedBody<Code>][] = [];
   for (const block of blocks) {
-    // In a race, every role but the arbiter next waits for the record.
+    // In a race, every role but the arbiter next waits for the record of the winner.
     const part = isRace(step)
       ? projectBlock(block.steps, [], { ...env, waitsAfter: env.role !== step.first })
       : projectBlock(block.steps, next, env);
@@ -166,20 +169,23 @@ function projectParallel<Code>(
   return { body: others.length === 0 ? followedBy(only[1], next) : [fork, ...next] };
 }
 
-/** A block by itself. If a branch in it aborts, a role that only waits after the blocks need not be told. */
+/**
+ * Projects one parallel block on its own. If a branch in it aborts, a role whose next action after
+ * the blocks is a wait need not be told the branch.
+ */
 function projectBlock<Code>(
   steps: readonly GlobalStep<Code>[],
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
-  const apart = projectSteps(steps, [], { ...env, loops: [], waitsAfter: false });
-  if (apart.conflict === undefined || !waitsNext(next, env)) return apart;
+  const alone = projectSteps(steps, [], { ...env, loops: [], waitsAfter: false });
+  if (alone.conflict === undefined || !waitsNext(next, env)) return alone;
   return projectSteps(steps, [], { ...env, loops: [], waitsAfter: true });
 }
 
 /**
- * Whether `role` takes part in the recursion. An abort only wakes those who wait elsewhere, so that it
- * is no part of its own; a jump to a recursion around it is, for the role goes along.
+ * Returns whether `role` takes part in the loop. The loop's own `again` does not count, but a jump
+ * to an enclosing loop does, because the role must follow it.
  */
 function participates<Code>({ label, steps }: Rec<Code>, role: string): boolean {
   return takesPart(steps, role, [label]);

@@ -1,4 +1,7 @@
-/** What a role's script says about a race beside its blocks. */
+/**
+ * Computes the fields that turn a script's `Fork` instruction into a race: `first`, `stride` and
+ * `trailing`.
+ */
 import { isEventStep, ownerOf, partsOf, receiversOf } from "../model/global.ts";
 import type { GlobalStep, Race, RolesOf, Steps } from "../model/global.ts";
 import { isRace } from "../model/races.ts";
@@ -19,12 +22,15 @@ export function raceFields<Code>(
   return { first, stride: strideOf(race), ...(trailing.length > 0 && { trailing }) };
 }
 
-/** The most iterations that one step can use up in one run of the race. */
+/** Returns the most iteration numbers that any one step can consume in a single run of the race. */
 export function strideOf({ blocks }: Race<unknown>): number {
   return Math.max(...blocks.map(({ steps }) => iterationsIn(steps)));
 }
 
-/** @param times how often the steps run */
+/**
+ * Returns the most times that any one of `steps` can run, capped at `MAX_EVENTS`.
+ * @param times how often the list `steps` itself runs
+ */
 function iterationsIn(steps: Steps<unknown>, times = 1): number {
   const each = steps.flatMap((step) => {
     if (isRace(step)) return times * strideOf(step);
@@ -35,7 +41,10 @@ function iterationsIn(steps: Steps<unknown>, times = 1): number {
   return Math.max(times, ...each);
 }
 
-/** The roles with a step that the arbiter may not wait for, not even through other roles. */
+/**
+ * Returns the roles that have a step which the arbiter may not wait for, even indirectly through
+ * other roles.
+ */
 function unawaited(
   steps: Steps<unknown>,
   arbiter: string,

@@ -1,6 +1,6 @@
 /**
- * Type level: the script that follows a local type, instruction for instruction, each name of the
- * local type with the event, the context and the value that it stands for.
+ * Computes the type of the script that implements a local type, instruction by instruction. It
+ * resolves each label to its event, context and value types.
  */
 import type { Accept, Addressee, Awaitable } from "../model/action.ts";
 import type { AnyAmount, Delay } from "../model/amount.ts";
@@ -98,7 +98,10 @@ type Nodes<Body, C extends AnyContexts, Before extends readonly unknown[] = []> 
     ? Nodes<Next, C, [...Before, NodeOf<Node, C>]>
     : readonly [...Before];
 
-/** See `NamesOf`. */
+/**
+ * The constraint for `NamesOf` in `project-type.ts`: the declarations and contexts with which a
+ * script is typed.
+ */
 interface AnyContexts {
   readonly amount: AnyAmount;
   readonly declared: unknown;
@@ -107,7 +110,8 @@ interface AnyContexts {
   readonly same: unknown;
 }
 
-// The check names no contexts: the compiler would walk them at each node.
+// The condition does not mention `C`, because the compiler would then walk the contexts at each
+// node.
 type NodeOf<Node, C extends AnyContexts> = Node extends AnyNode
   ? NodeCases<Node, C>[Node["instruction"]]
   : never;
@@ -116,7 +120,10 @@ interface AnyNode {
   readonly instruction: keyof NodeCases<unknown, AnyContexts>;
 }
 
-/** By instruction: the compiler works out only the case that it is asked for. */
+/**
+ * The script node for each instruction. As an interface, only the case that is looked up is
+ * evaluated.
+ */
 interface NodeCases<Node, C extends AnyContexts> {
   WriteToLedger: Node extends LocalWrite<infer Step> ? Writing<Step, C> : never;
   AwaitEvent: Node extends LocalAwait<infer Step> ? Awaiting<Step, C> : never;
@@ -139,7 +146,7 @@ interface NodeCases<Node, C extends AnyContexts> {
     ? WaitNode<L, Span> & ([By] extends [never] ? WithoutVeto : WithVeto<By, Count>)
     : never;
   CheckForEvent: Node extends LocalCheck<CheckStep<infer L, string, infer Of>>
-    ? CheckNode<L, Of, string, Said<EventAt<C, Of>>> &
+    ? CheckNode<L, Of, string, SentEvent<EventAt<C, Of>>> &
         Pinning<EventAt<C, Of>> & { readonly collected?: true }
     : never;
   Branch: Node extends LocalSelect<infer L, infer At, infer Branches>
@@ -178,7 +185,7 @@ interface NodeCases<Node, C extends AnyContexts> {
       > &
         WithGiven &
         Collecting<Given, EachIn<Given>, Players[As & keyof Players], C> &
-        Feeding<
+        InputsField<
           Given,
           Players[As & keyof Players] & string,
           Callee["own"]["device" & keyof Callee["own"]],
@@ -204,13 +211,13 @@ type Collecting<Given, Each, Role, C extends AnyContexts> = [Each] extends [neve
         readonly within: C["amount"];
       } & Absent<Given, "onTimeout", "onTimeout">;
 
-type Feeding<Given, Role extends string, Device, C extends AnyContexts> = [
+type InputsField<Given, Role extends string, Device, C extends AnyContexts> = [
   Given & `${"inputs" | "passed"} ${Role}`,
 ] extends [never]
   ? { readonly inputs?: never }
   : { readonly inputs: (context: C["own"] & WithMember<EachIn<Given>>) => Awaitable<Device> };
 
-/** What everyone computes, perhaps from a quorum. */
+/** The extra fields of a `Compute` at `everyone`, which may combine a quorum. */
 interface Combining<Unblinds> extends WithGiven {
   readonly combines?: string;
   readonly unblinds?: Unblinds;
@@ -218,7 +225,7 @@ interface Combining<Unblinds> extends WithGiven {
 
 type Writing<Step, C extends AnyContexts> =
   Step extends BroadcastStep<infer L, string, infer Given>
-    ? WriteToAll<L, Said<EventAt<C, L>>, C["own"]> &
+    ? WriteToAll<L, SentEvent<EventAt<C, L>>, C["own"]> &
         OneWrites<Given, EventAt<C, L>, C> &
         Pinning<EventAt<C, L>>
     : Step extends CollectStep<infer L, string, unknown, unknown>
@@ -226,7 +233,7 @@ type Writing<Step, C extends AnyContexts> =
       : Step extends SendStep<infer L, string, infer To, false, infer Given>
         ? WriteToOne<L, EventAt<C, L>, C["own"]> &
             Sealing<Given, To> &
-            ("only" extends Given ? WithName<C["same"]> : WithoutName & Lateness<Given, C>)
+            ("only" extends Given ? WithName<C["same"]> : WithoutName & SendDeadline<Given, C>)
         : Step extends SendStep<infer L, infer By, infer To, true, infer Given>
           ? WriteToEach<L, EventAt<C, L>, C["own"] & Addressee, To> &
               Sealing<Given, To> &
@@ -235,14 +242,14 @@ type Writing<Step, C extends AnyContexts> =
                 ? Options<Given, true, EventAt<C, L>, C["own"]> & WaitAtWrite<C["amount"]>
                 : "only" extends Given
                   ? unknown
-                  : Lateness<Given, C>)
+                  : SendDeadline<Given, C>)
           : Step extends DistributeStep<infer L, string, infer To, infer Count, infer Given>
             ? WriteToEach<L, EventAt<C, L>, C["own"] & Addressee, To> &
                 Sealing<Given, To> &
-                Lateness<[Count] extends ["all"] ? Given : "onTimeout", C>
+                SendDeadline<[Count] extends ["all"] ? Given : "onTimeout", C>
             : never;
 
-// The commonest nodes are interfaces: the compiler looks into one faster than into an intersection.
+// The most common nodes are interfaces, which the compiler checks faster than intersections.
 
 interface WriteToOne<L extends string, E extends AnyEvent, Context> extends WriteNode<
   L,
@@ -264,16 +271,22 @@ interface WriteToEach<
   readonly toEach: To;
 }
 
-/** What is said of the event `E`: a pin says less than is known afterwards. */
-type Said<E> = E extends OfPin<string> ? typeof Pinned : E;
+/**
+ * The event that is actually sent for `E`. A pin sends only hashes (`Pinned`), although actions
+ * read the contributions.
+ */
+type SentEvent<E> = E extends OfPin<string> ? typeof Pinned : E;
 
 type Pinning<E> =
   E extends OfPin<infer Of extends string> ? { readonly pins: Of } : { readonly pins?: never };
 
-/** Of a family, one writes what the others wait for. */
+/**
+ * The extra fields of a broadcast's write. With `only`, one member sends and the others wait at the
+ * same instruction, so it also has the fields of a wait.
+ */
 type OneWrites<Given, E extends AnyEvent, C extends AnyContexts> = "only" extends Given
   ? WithName<C["same"]> & ToAll<Given, E, C["all"]> & WaitAtWrite<C["amount"]> & Failover<Given>
-  : WithoutName & Lateness<Given, C>;
+  : WithoutName & SendDeadline<Given, C>;
 
 interface WaitAtWrite<Amount> {
   readonly within: Amount;
@@ -282,7 +295,7 @@ interface WaitAtWrite<Amount> {
 
 type Failover<Given> = "failover" extends Given ? { readonly failover: true } : unknown;
 
-/** The selections of a `send`. */
+/** The fields `only` and `toOnly` of a `send`, as its options `Given` require them. */
 type Selecting<Given, Context> = "toOnly" extends Given
   ? WithReceiver<Context> & ("only" extends Given ? WithName<Context> : { readonly only?: never })
   : Naming<Given, Context>;
@@ -292,8 +305,8 @@ interface WithReceiver<Context> {
   readonly agreed: readonly string[];
 }
 
-/** Until when a step that may be missing is still to be written. */
-type Lateness<Given, C extends AnyContexts> = "onTimeout" extends Given
+/** The fields that give the sender of an optional step its deadline. */
+type SendDeadline<Given, C extends AnyContexts> = "onTimeout" extends Given
   ? { readonly within: C["amount"]; readonly onTimeout: "absent" }
   : unknown;
 
@@ -317,7 +330,7 @@ type Awaiting<Step, C extends AnyContexts> =
     : Step extends SendStep<infer L, infer By, string, false, never>
       ? PlainAwait<By, L, EventAt<C, L>, C["amount"]>
       : Step extends BroadcastStep<infer L, infer By, infer Given>
-        ? AwaitNode<By, L, Said<EventAt<C, L>>, C["amount"]> &
+        ? AwaitNode<By, L, SentEvent<EventAt<C, L>>, C["amount"]> &
             ToAll<Given, EventAt<C, L>, C["all"]> &
             ("only" extends Given ? WithName<C["same"]> & Failover<Given> : WithoutName) &
             Pinning<EventAt<C, L>>
@@ -344,7 +357,7 @@ type Gathering<Step, C extends AnyContexts> =
             Options<Given, true, EventAt<C, L>, C["own"]>
         : never;
 
-/** A wait without options, for what is for everyone. */
+/** A wait for an unsealed message that has no options, such as `accept` or `onTimeout`. */
 interface PlainAwait<
   From extends string,
   L extends string,
@@ -379,7 +392,7 @@ type Options<Given, Mine, E extends AnyEvent, Context> = ("sealed" extends Given
   Absent<Given, "onTimeout", "onTimeout"> &
   (Mine extends true ? { readonly addressed: true } : { readonly addressed?: never });
 
-/** Of a wait of all. */
+/** The option fields of a wait for a broadcast or a collect, whose `accept` several roles run. */
 type ToAll<Given, E extends AnyEvent, Context> = Options<Given, false, E, Context> &
   ("accept" extends Given ? WithGiven : WithoutGiven);
 

@@ -1,6 +1,6 @@
 /**
- * Local scripts: the list of instructions that a role performs. The instructions are those of the
- * interpreter; a script is checked against its local type field by field.
+ * The format of a script: the list of instructions that the interpreter runs for one role. The
+ * compiler checks each generated script against its local type, field by field.
  */
 import type { AnyAccept, Awaitable } from "../model/action.ts";
 import type { AnyAmount, Delay } from "../model/amount.ts";
@@ -8,11 +8,14 @@ import type { StepDate } from "../model/dates.ts";
 import type { AbortEvent, AnyEvent, InputOf, PayloadSchema } from "../model/event.ts";
 import type { Retry } from "../model/retry.ts";
 
-/** What a message can have in place of a `within`, which is then 0. @tier internal */
+/**
+ * The alternatives to a message's `within`, which is 0 if one of them is set.
+ * @tier internal
+ */
 export interface Timing {
-  /** The name of its deadline in the script's `dates`. */
+  /** The name of the step's deadline in the script's `dates`. */
   readonly until?: string;
-  /** It begins a block of a race, and has no deadline of its own. */
+  /** Set if the message opens a block of a race and has no deadline of its own. */
   readonly interrupts?: true;
 }
 
@@ -23,49 +26,73 @@ export interface WriteNode<L extends string, E extends AnyEvent, Context> {
   readonly event: E;
   readonly payload: (context: Context) => Awaitable<InputOf<E>>;
   readonly undo?: (context: Context & Readonly<Record<L, InputOf<E>>>) => unknown;
-  /** Not called again after a restart. */
+  /** Set if the action is not called again after a restart. */
   readonly once?: true;
   readonly retry?: Retry;
   /** A commit point: once it is sent, the steps that causally precede it are final. */
   readonly commits?: true;
 }
 
-/** A wait that judges each event. @tier internal */
+/**
+ * The field of a wait that checks each event with an `accept` function.
+ * @tier internal
+ */
 export interface WithCheck<Check extends AnyAccept> {
   readonly accept: Check;
 }
 
-/** A wait that takes every event of the right kind and author. @tier internal */
+/**
+ * Marks a wait without `accept`, which counts every event of the right type and author.
+ * @tier internal
+ */
 export interface WithoutCheck {
   readonly accept?: never;
 }
 
-/** Labels of the facts that a function is given which runs on devices of several roles. @tier internal */
+/**
+ * Lists the labels of the values passed to a function that several roles run.
+ * @tier internal
+ */
 export interface WithGiven {
   readonly given: readonly string[];
 }
 
-/** A function of one role is given all that the role knows. @tier internal */
+/**
+ * Marks a function that only one role runs. It receives every value that the role knows.
+ * @tier internal
+ */
 export interface WithoutGiven {
   readonly given?: never;
 }
 
-/** A write that only the device of role `To` can read. @tier internal */
+/**
+ * The field of a write that is encrypted to the receiving device of role `To`.
+ * @tier internal
+ */
 export interface WithSealTo<To extends string> {
   readonly sealedTo: To;
 }
 
-/** A write that everyone can read. @tier internal */
+/**
+ * Marks a write that is not encrypted.
+ * @tier internal
+ */
 export interface WithoutSealTo {
   readonly sealedTo?: never;
 }
 
-/** A wait for what is sealed to this device. @tier internal */
+/**
+ * The field of a wait for an event that is encrypted to this device.
+ * @tier internal
+ */
 export interface WithSeal {
   readonly sealed: true;
 }
 
-/** A wait for what everyone can read. @tier internal */
+/**
+ * Marks a wait for an event that is not encrypted.
+ * @tier internal
+ */
 export interface WithoutSeal {
   readonly sealed?: never;
 }
@@ -82,7 +109,7 @@ export interface AwaitNode<
   readonly from: From;
   readonly event: E;
   readonly within: Within;
-  /** Added to the head's `within`, which counts from when the author can act. */
+  /** The time added to the header's `within`, which counts from when the author can act. */
   readonly delay?: Delay<Within>;
 }
 
@@ -100,17 +127,20 @@ export interface ThresholdNode<
   readonly event: E;
   readonly atLeast: Count;
   readonly within: Within;
-  /** Added to the head's `within`, which counts from when the author can act. */
+  /** The time added to the header's `within`, which counts from when the author can act. */
   readonly delay?: Delay<Within>;
 }
 
-/** Compute a value here. @tier internal */
+/**
+ * Run an action on this device, and store its value under `label`.
+ * @tier internal
+ */
 export interface ComputeNode<L extends string, Result, Context> {
   readonly instruction: "Compute";
   readonly label: L;
   readonly action: (context: Context) => Awaitable<Result>;
   readonly undo?: (context: Context & Readonly<Record<L, Result>>) => unknown;
-  /** Not called again after a restart. */
+  /** Set if the action is not called again after a restart. */
   readonly once?: true;
   readonly retry?: Retry;
 }
@@ -127,20 +157,30 @@ export interface CurrentEpochNode {
   readonly label: string;
 }
 
-/** Sleep, cooperatively. @tier internal */
+/**
+ * Sleep for `epochs`, without blocking other sessions.
+ * @tier internal
+ */
 export interface WaitNode<L extends string, Span extends AnyAmount> {
   readonly instruction: "WaitEpochs";
   readonly label: L;
   readonly epochs: Span;
 }
 
-/** A sleep that members of a family can end, and the session with it. @tier internal */
+/**
+ * The fields of a sleep during which `atLeast` members of the family `vetoedBy` can abort the
+ * session.
+ * @tier internal
+ */
 export interface WithVeto<By extends string, Count extends AnyAmount> {
   readonly vetoedBy: By;
   readonly atLeast: Count;
 }
 
-/** A sleep that goes on whoever leaves a family. @tier internal */
+/**
+ * Marks a sleep that nobody can veto.
+ * @tier internal
+ */
 export interface WithoutVeto {
   readonly vetoedBy?: never;
   readonly atLeast?: never;
@@ -155,13 +195,16 @@ export interface CheckNode<
 > {
   readonly instruction: "CheckForEvent";
   readonly label: L;
-  /** Label of the step whose event it is. */
+  /** The label of the earlier step whose event is looked for. */
   readonly of: Of;
   readonly from: From;
   readonly event: E;
 }
 
-/** Internal choice: `decide` names the branch. @tier internal */
+/**
+ * An internal choice: `decide` returns the label of the branch to take.
+ * @tier internal
+ */
 export interface SelectNode<L extends string, Labels extends string, Context, Branches> {
   readonly instruction: "Branch";
   readonly label: L;
@@ -170,7 +213,10 @@ export interface SelectNode<L extends string, Labels extends string, Context, Br
   readonly branches: Branches;
 }
 
-/** External choice: the branch is the one whose first event comes from `from`. @tier internal */
+/**
+ * An external choice: take the branch whose first event arrives from the role `from`.
+ * @tier internal
+ */
 export interface OfferNode<L extends string, From extends string, Branches> {
   readonly instruction: "Branch";
   readonly label: L;
@@ -178,7 +224,10 @@ export interface OfferNode<L extends string, From extends string, Branches> {
   readonly branches: Branches;
 }
 
-/** Steps that `Again` of the same label takes again; a body that falls through leaves it. @tier internal */
+/**
+ * A loop. An `Again` with the same label repeats `steps`, and reaching their end exits the loop.
+ * @tier internal
+ */
 export interface LoopNode<L extends string, Most extends AnyAmount, Steps> {
   readonly instruction: "Loop";
   readonly label: L;
@@ -186,23 +235,36 @@ export interface LoopNode<L extends string, Most extends AnyAmount, Steps> {
   readonly steps: Steps;
 }
 
-/** Back to the start of the loop of this label. @tier internal */
+/**
+ * Jump to the next iteration of the loop `label`.
+ * @tier internal
+ */
 export interface AgainNode<L extends string> {
   readonly instruction: "Again";
   readonly label: L;
 }
 
-/** Blocks side by side; what follows waits for all of them. @tier internal */
+/**
+ * Run blocks concurrently, and wait for all of them.
+ * @tier internal
+ */
 export interface ForkNode<L extends string, Blocks> {
   readonly instruction: "Fork";
   readonly label: L;
   readonly blocks: Blocks;
 }
 
-/** Makes a fork a race. Its `blocks` are those in which the role takes part, and its label names all. @tier internal */
+/**
+ * The fields that make a `Fork` a race. Its `blocks` are only those in which the role takes part,
+ * but its label names all of them.
+ * @tier internal
+ */
 export interface RaceFields<Arbiter extends string, Amount> {
   readonly first: Arbiter;
-  /** Roles stop at different points of a block that loses. So all of them skip this many iterations of its steps. */
+  /**
+   * The iteration numbers that each run of the race reserves for its steps. Roles stop at different
+   * points of a losing block, so all of them advance by this fixed amount.
+   */
   readonly stride: number;
   /** The blocks in which this role may have steps left when the arbiter records their end. */
   readonly trailing?: readonly string[];
@@ -218,33 +280,48 @@ export interface CallNode<L extends string, S, Players, Params, Context, Amount 
   readonly instruction: "RunSubProtocol";
   readonly label: L;
   readonly script: S;
-  /** Role of the callee → role here whose device, or devices, play it. */
+  /** Maps each role of the callee to the caller's role whose devices play it. */
   readonly roles: Players;
-  /** Roles of the callee that are families; one that a single device plays is a family of one. */
+  /**
+   * The callee's roles that are families. If a single device plays one, it is that family's only
+   * member.
+   */
   readonly families?: readonly string[];
-  /** Added to the callee's waits, because its roles enter it at different times. A key is the labels that lead to a step, joined by spaces. */
+  /**
+   * The time added to the callee's waits, because its roles enter it at different times. Each key
+   * is the path of labels to a step, joined by spaces.
+   */
   readonly delays?: Readonly<Record<string, Delay<Amount>>>;
   readonly params: (context: Context) => Awaitable<Params>;
 }
 
-/** Give the session up. @tier internal */
+/**
+ * Abort the session.
+ * @tier internal
+ */
 export interface AbortNode {
   readonly instruction: "Abort";
   readonly label: "abort";
   readonly reason: string;
 }
 
-/** Wait for another role to give the session up. @tier internal */
+/**
+ * Wait for another role to abort the session.
+ * @tier internal
+ */
 export interface AwaitAbortNode<From extends string, Within extends AnyAmount> {
   readonly instruction: "AwaitAbort";
   readonly label: "abort";
   readonly from: From;
   readonly within: Within;
-  /** Added to the head's `within`, which counts from when the author can act. */
+  /** The time added to the header's `within`, which counts from when the author can act. */
   readonly delay?: Delay<Within>;
 }
 
-/** End with the value under this label. @tier internal */
+/**
+ * End the session, with the value under `label` as its result.
+ * @tier internal
+ */
 export interface ReturnNode<L extends string> {
   readonly instruction: "Return";
   readonly label: L;
@@ -262,11 +339,14 @@ export interface LocalType<
   readonly role: Role;
   readonly abort: Abort;
   readonly body: Body;
-  /** What the names in `body` stand for. */
+  /** The event, value and context types that the labels in `body` refer to. */
   readonly scope: Scope;
 }
 
-/** A list of instructions, or the branches or blocks of one, of any script. @tier internal */
+/**
+ * A list of instructions in any script: its top level, a branch, a block or a loop body.
+ * @tier internal
+ */
 export type ScriptBody = readonly ScriptNode[];
 
 /** @tier internal */
@@ -274,10 +354,10 @@ export type ScriptBranches = Readonly<Record<string, ScriptBody>>;
 
 type Shared = Partial<WithGiven>;
 
-/** Selects the member of a family that writes or decides. */
+/** The fields that select the family member that sends or decides. */
 interface Selection {
   readonly only?: (context: never) => string;
-  /** Labels of the facts that it is given: what all agree on. */
+  /** The labels of the agreed values that `only` and `toOnly` receive. */
   readonly agreed?: readonly string[];
 }
 
@@ -302,7 +382,10 @@ export type CallingNode = CallNode<
     readonly onAbort?: "absent";
     /** Computes this role's `device` in the callee. */
     readonly inputs?: (context: never) => unknown;
-    /** The family whose members each have a session. A role that takes part in all of them has the quorum. */
+    /**
+     * The family whose members each get a session of their own. A role that takes part in all of
+     * those sessions also has `atLeast` and `within`.
+     */
     readonly each?: string;
     readonly atLeast?: AnyAmount;
     readonly within?: AnyAmount;
@@ -367,21 +450,32 @@ export type ScriptNode =
 export interface Script {
   readonly protocol: string;
   readonly role: string;
-  /** Digest of the choreography, hex: devices with different ones do not share a session. */
+  /**
+   * The hex hash that identifies the choreography's version. Devices with different digests cannot
+   * share a session.
+   */
   readonly digest: string;
   /** The digest as format 1 computed it, to finish sessions that were opened under it. */
   readonly legacyDigest?: string;
   readonly abort: AbortEvent;
-  /** Its sessions parse their params and compare their results. Absent if format 1 devices can run the same digest. */
+  /**
+   * With format 2, sessions parse their params and compare their results. Absent if format 1
+   * devices can run the same digest.
+   */
   readonly format?: 2;
   /** The schema of the session's params, if the choreography has one. */
   readonly params?: PayloadSchema<unknown>;
-  /** A role that resumes does not call the functions whose answers it has. */
+  /**
+   * With `false`, a role that resumes does not call the functions whose answers are in its journal.
+   */
   readonly rerun?: false;
   readonly steps: readonly ScriptNode[];
-  /** The script lacks its role's code: a device follows that role's steps by it, and cannot play it. */
+  /**
+   * Set if the script lacks its role's code. A device can use it to track that role's steps, but
+   * cannot play the role.
+   */
   readonly outline?: true;
-  /** The recursions in which the role takes a step, as they are written, the outer ones first. */
+  /** The choreography's loops in which the role has a step, outermost first. */
   readonly recursions?: readonly Recursion[];
   /** The streams that the role runs in segments. */
   readonly streams?: readonly Stream[];
@@ -392,17 +486,20 @@ export interface Script {
 /** A role's part in a stream. The steps after the loop count as part of it. @tier internal */
 export interface Stream {
   readonly loop: string;
-  /** Iterations in a segment. */
+  /** The number of iterations in a segment. */
   readonly length: number;
   /** All roles that take part. */
   readonly roles: readonly string[];
-  /** The single-device roles among them that the others do not wait for. */
+  /** The single-device roles in the stream that the others do not wait for. */
   readonly optional?: readonly string[];
-  /** This role's steps. */
+  /** The labels of this role's steps in the stream. */
   readonly steps: readonly string[];
-  /** Those that can be its first in a segment. */
+  /** The labels of the steps that can be this role's first in a segment. */
   readonly firsts: readonly string[];
-  /** It cannot always count the iterations, and leaves a segment when the role that it waits for has. */
+  /**
+   * Set if the role cannot always count the iterations. It then leaves a segment when the role that
+   * it waits for has left.
+   */
   readonly follows?: boolean;
 }
 
@@ -412,23 +509,33 @@ export interface ScriptIn<Protocol extends string, Role extends string> extends 
   readonly role: Role;
 }
 
-/** By which steps a role tells the turns of a recursion, whatever shape its own loops have. @tier internal */
+/**
+ * Describes how a role counts the iterations of a choreography's loop from its own steps, since its
+ * script's loops may have another shape.
+ * @tier internal
+ */
 export interface Recursion<Most = AnyAmount> {
   readonly label: string;
-  /** Most turns, where the role is told of each; one that is not cannot count them. */
+  /**
+   * The maximum number of iterations. Absent if the role does not observe every iteration, and so
+   * cannot count them.
+   */
   readonly atMost?: Most;
-  /** All that the role does in it. */
+  /** The labels of the role's steps in the loop. */
   readonly steps: readonly string[];
-  /** A turn begins where one of these comes after one of `ends`. */
+  /** A new iteration begins when a step in `begins` follows a step in `ends`. */
   readonly begins: readonly string[];
   readonly ends: readonly string[];
-  /** The steps of which the next turn reads what they made known. */
+  /** The labels whose values the next iteration reads as `last`. */
   readonly last?: readonly string[];
-  /** Those of them that everyone reads: all know and agree on what they made known. */
+  /** The subset of `last` that all roles know and agree on, which steps at `everyone` can read. */
   readonly agreed?: readonly string[];
 }
 
-/** A node, and the lists inside it where it has some: of a script, or of what it is made from. */
+/**
+ * The common shape of script nodes and projected nodes: an instruction that may have nested
+ * instruction lists.
+ */
 interface NodeAround<Node> {
   readonly instruction: string;
   readonly branches?: Readonly<Record<string, readonly Node[]>>;
@@ -442,7 +549,10 @@ export function bodiesIn<Node>(node: NodeAround<Node>): readonly (readonly Node[
   return [...Object.values(branches), steps, ...Object.values(blocks)];
 }
 
-/** All nodes of a list, however deep, each before those inside it. @tier internal */
+/**
+ * Returns all nodes of `body`, including nested ones, in pre-order.
+ * @tier internal
+ */
 export function allNodes<Node extends NodeAround<Node>>(body: readonly Node[]): readonly Node[] {
   const all: Node[] = [];
   const add = (node: Node): void => {
@@ -454,7 +564,10 @@ export function allNodes<Node extends NodeAround<Node>>(body: readonly Node[]): 
   return all;
 }
 
-/** The list changed, and then each list inside what it is now. @tier internal */
+/**
+ * Applies `change` to `body`, and then recursively to each nested list in the result.
+ * @tier internal
+ */
 export function changedBody(
   body: ScriptBody,
   change: (body: ScriptBody) => ScriptBody,

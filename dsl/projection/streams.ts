@@ -11,7 +11,7 @@ import { projection } from "./project.ts";
 import { MAX_EVENTS, strideOf } from "./race.ts";
 import { allNodes } from "./script.ts";
 import type { Stream } from "./script.ts";
-import { isStep, recursionsOf } from "./turns.ts";
+import { isStep, recursionsOf } from "./iterations.ts";
 
 /** Iterations in a segment. All devices of a session must have the same. */
 const SEGMENT_LENGTH = 64;

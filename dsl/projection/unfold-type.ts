@@ -1,7 +1,8 @@
 /**
- * Type level: recursions around a choice that a role learns of late. Where falling off the end of
- * what is projected is falling off the end of the recursion's steps, going back to it can be
- * unfolded once: the role then waits for the next turn's first event or for what tells it the end.
+ * Loop unfolding for type-level projection. If a role learns of a choice only in a later iteration,
+ * the loop's `again` is replaced by one copy of its body. The role then waits for either the next
+ * iteration's first event or the event that signals the exit. `unfold.ts` and `choice.ts` do the
+ * same for values.
  */
 import type { Snoc } from "../model/global-type.ts";
 import type {
@@ -18,7 +19,10 @@ import type {
 import type { MergeBranches, WaitsAfter } from "./merge-type.ts";
 import type { EnvType, Outside, ProjectSteps } from "./project-type.ts";
 
-/** A recursion around a place; `Unfolded` is "no", "under way", or its steps once more. */
+/**
+ * A loop that encloses the current position. `Complete` is true if the steps being projected extend
+ * to the end of its body. `Unfolded` is `"no"`, `"under way"`, or the projected copy of its body.
+ */
 interface AroundLoop<L extends string, Most, Steps, Next, Env, Complete extends boolean, Unfolded> {
   readonly label: L;
   readonly most: Most;
@@ -29,13 +33,16 @@ interface AroundLoop<L extends string, Most, Steps, Next, Env, Complete extends 
   readonly unfolded: Unfolded;
 }
 
-/** Inside a recursion. */
+/** `Env` with the loop `L` pushed as the innermost enclosing loop. */
 export type EnterLoop<L extends string, Most, Steps, Next, Env> =
   Env extends EnvType<infer Loops, infer Staying>
     ? EnvType<Snoc<Loops, AroundLoop<L, Most, Steps, Next, Env, true, "no">>, Staying>
     : never;
 
-/** Where something is projected without `Next`, which follows it: no recursion ends at its end. */
+/**
+ * The environment for projecting steps without their continuation `Next`. Unless `Next` is empty,
+ * the enclosing loops are marked incomplete, which prevents unfolding them.
+ */
 export type Truncated<Env, Next> = Next extends FallThrough
   ? Env
   : Env extends EnvType<infer Loops, infer Staying>
@@ -52,7 +59,7 @@ type Incomplete<Loops> =
     ? Snoc<Incomplete<Outer>, AroundLoop<L, M, S, N, E, false, U>>
     : Loops;
 
-/** Back to the recursion `L`; where it is unfolded, its steps once more. */
+/** The projection of `again L`: a jump, or the copy of the loop's body if it is unfolded. */
 export type GoBack<L extends string, Env> =
   Env extends EnvType<infer Loops, string> ? GoBackIn<L, Loops> : never;
 
@@ -70,7 +77,10 @@ type GoBackIn<L extends string, Loops> =
       : GoBackIn<L, Outer>
     : Then<LocalAgain<L>, Done>;
 
-/** With the innermost recursion unfolded, else with the innermost two, and so on; else `Failed`. */
+/**
+ * Retries the merge of the choice `L` with the innermost loop unfolded, then the innermost two, and
+ * so on. It gives `Failed` if no attempt succeeds.
+ */
 export type FollowUnfolded<
   L extends string,
   Branches,
@@ -110,7 +120,10 @@ type Unrolled<L extends string, Branches, Role extends string, Next, Env, Names 
       : never
     : never;
 
-/** The recursions `Names` with their steps once more, in which the choice `L` is a jump back to it. */
+/**
+ * Unfolds the loops `Names` by projecting each body once more. In those copies, the choice `L`
+ * becomes a jump back to itself.
+ */
 type UnfoldLoops<Loops, Names extends string, L extends string, Role extends string> =
   Loops extends Snoc<infer Outer, infer Loop1>
     ? UnfoldLoops<Outer, Names, L, Role> extends infer Before
@@ -158,7 +171,10 @@ type UnfoldLoops<Loops, Names extends string, L extends string, Role extends str
       : never
     : Loops;
 
-/** `Body` with its own last jump, or those of its last branches, replaced by what they go back to. */
+/**
+ * Replaces the final jump of `Body`, or of the branches of its final choice, by the unfolded body
+ * of the target loop.
+ */
 type UnfoldLast<Body, Loops> =
   Body extends Then<infer Node, infer Next>
     ? Next extends Done

@@ -1,4 +1,7 @@
-/** Where a projection stands: the role, the loops around it, and whether their ends are its end. */
+/**
+ * The environment of a projection, and helpers for unfolding a loop once. Unfolding lets a role
+ * merge a choice that it learns of only in a later iteration.
+ */
 import type { SameCode } from "../model/code.ts";
 import type { Choice, GlobalStep, GlobalType, Rec } from "../model/global.ts";
 import type { KnownWhere } from "../model/knowledge.ts";
@@ -6,23 +9,31 @@ import type { Conflict } from "./conflict.ts";
 import type { ProjectedBody, ProjectedNode } from "./local.ts";
 import { bodiesIn } from "./script.ts";
 
-/** What a role does, or the choice that it cannot follow. @tier internal */
+/**
+ * The result of a projection: the role's instructions, or a merge conflict.
+ * @tier internal
+ */
 export type Projection<Code> =
   | { readonly body: ProjectedBody<Code>; readonly conflict?: never }
   | { readonly body?: never; readonly conflict: Conflict<Code> };
 
-/** A recursion around the place that is projected. */
+/** A loop that encloses the steps being projected. */
 export interface Enclosing<Code> {
   readonly rec: Rec<Code>;
-  /** What is projected after the recursion's steps. */
+  /** The continuation with which the loop's body is projected. */
   readonly next: ProjectedBody<Code>;
-  /** Around the recursion itself. */
+  /** The environment outside the loop. */
   readonly env: Env<Code>;
-  /** Whether to fall off the end here is to fall off the end of the recursion's steps. */
+  /**
+   * True if the steps being projected extend to the end of the loop's body. Only then can the loop
+   * be unfolded.
+   */
   readonly complete: boolean;
-  /** Whether this is already its unfolding. */
+  /**
+   * True while the unfolded copy of the body is being projected, which prevents a second unfolding.
+   */
   readonly unfolding: boolean;
-  /** What stands for going back to it: its steps once more. */
+  /** The projected copy of the body that replaces a jump to this loop. */
   readonly unfolded?: ProjectedBody<Code>;
 }
 
@@ -31,13 +42,20 @@ export interface Env<Code> {
   readonly knowledge: KnownWhere<Code>;
   readonly role: string;
   readonly same: SameCode;
-  /** From the innermost outwards. */
+  /** The enclosing loops, innermost first. */
   readonly loops: readonly Enclosing<Code>[];
-  /** Choices that are under way around an unfolding: there, they are jumps back. */
+  /**
+   * The choices for which a loop is being unfolded. Inside the unfolded copy they project to jumps.
+   */
   readonly staying: readonly Choice<Code>[];
-  /** In a parallel block: whether the role only waits after the end of what is projected. */
+  /**
+   * In a parallel block, true if the role's next action after the steps being projected is a wait.
+   */
   readonly waitsAfter?: boolean;
-  /** The fold over the steps, which the choices call back. */
+  /**
+   * The function that projects a list of steps, passed in so that `choice.ts` can recurse into
+   * branches.
+   */
   readonly projectSteps: (
     steps: readonly GlobalStep<Code>[],
     next: ProjectedBody<Code>,
@@ -45,7 +63,7 @@ export interface Env<Code> {
   ) => Projection<Code>;
 }
 
-/** Inside a recursion. */
+/** Returns `env` with `rec` pushed as the innermost enclosing loop. */
 export function enterLoop<Code>(
   rec: Rec<Code>,
   next: ProjectedBody<Code>,
@@ -56,7 +74,10 @@ export function enterLoop<Code>(
   return { ...env, loops: [loop, ...env.loops] };
 }
 
-/** Where something is projected without `next`, which follows it: no loop ends at its end. */
+/**
+ * Returns the environment for projecting steps without their continuation `next`. Unless `next` is
+ * empty, the enclosing loops are marked incomplete, which prevents unfolding them.
+ */
 export function truncated<Code>(env: Env<Code>, next: ProjectedBody<Code>): Env<Code> {
   if (next.length === 0) return env;
   return {
@@ -66,8 +87,11 @@ export function truncated<Code>(env: Env<Code>, next: ProjectedBody<Code>): Env<
   };
 }
 
-/** Whether `body` goes back to `label` anywhere; bodies may be shared, so each is seen once. */
-export function goesBackTo<Code>(label: string, body: ProjectedBody<Code>): boolean {
+/**
+ * Returns whether `body` contains a jump to `label` at any depth. Nodes may be shared, so each is
+ * visited only once.
+ */
+export function jumpsTo<Code>(label: string, body: ProjectedBody<Code>): boolean {
   const seen = new Set<ProjectedNode<Code>>();
   const search = (nodes: ProjectedBody<Code>): boolean =>
     nodes.some((node) => {
@@ -79,7 +103,10 @@ export function goesBackTo<Code>(label: string, body: ProjectedBody<Code>): bool
   return search(body);
 }
 
-/** `body` with its own last jump, or those of its last branches, replaced by the loop's steps. */
+/**
+ * Replaces the final jump of `body`, or of the branches of its final choice, by the unfolded body
+ * of the target loop.
+ */
 export function unfoldLast<Code>(
   body: ProjectedBody<Code>,
   loops: readonly Enclosing<Code>[],

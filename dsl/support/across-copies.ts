@@ -1,6 +1,13 @@
-/** What the copies of this package in a process share. Next.js loads one for route handlers, and another for pages. */
+/**
+ * State and class identity that all copies of this package in one process share. Next.js, for
+ * example, loads one copy for route handlers and another for pages.
+ */
 
-/** @param name needs a new number whenever the value's type changes, because a copy can be of another version */
+/**
+ * Returns the process-wide value stored under `name`, which is `initial` on the first call.
+ * @param name needs a new number whenever the value's type changes, because a copy can be of
+ * another version
+ */
 export function acrossCopies<Value>(name: `${string}.${number}`, initial: Value): Value;
 export function acrossCopies(name: string, initial: unknown): unknown {
   const key = Symbol.for(`aura-choreography.${name}`);

@@ -39,7 +39,7 @@ export function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null;
 }
 
-/** Whether this is the `Object.prototype` of some realm. */
+/** Returns whether `value` is the `Object.prototype` of any realm. */
 export function isObjectPrototype(value: object): boolean {
   if (value === Object.prototype) return true;
   return Reflect.getPrototypeOf(value) === null && Object.hasOwn(value, "isPrototypeOf");
@@ -49,12 +49,15 @@ export function hasTag(value: unknown, name: string): boolean {
   return Object.prototype.toString.call(value) === `[object ${name}]`;
 }
 
-/** In this realm a tag does not count, because libraries give it to their own collections. */
+/**
+ * Returns whether `value` is a built-in `name` from another realm. The tag is ignored for objects
+ * of this realm, because libraries give such tags to their own collections.
+ */
 export function isForeign(value: unknown, name: string): boolean {
   return isObject(value) && !(value instanceof Object) && hasTag(value, name);
 }
 
-/** The message of whatever was thrown. */
+/** Returns the message of a thrown value, which need not be an `Error`. */
 export function errorMessage(thrown: unknown): string {
   return isError(thrown) ? thrown.message : String(thrown);
 }

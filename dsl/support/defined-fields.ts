@@ -1,4 +1,4 @@
-/** The fields of `fields` that are there: none of them is `undefined`. */
+/** Returns a copy of `fields` without the properties whose value is `undefined`. */
 export function present<Fields extends object>(
   fields: Fields,
 ): { readonly [K in keyof Fields]?: Exclude<Fields[K], undefined> };

@@ -1,6 +1,6 @@
 /** Decides whether a step can still happen. In doubt it can: every branch counts as possible, and no loop as exhausted. */
 import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
-import { isStep } from "../../dsl/projection/turns.ts";
+import { isStep } from "../../dsl/projection/iterations.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { visit } from "./fold.ts";
 import type { Cases, NodeOf } from "./fold.ts";

@@ -1,7 +1,7 @@
 /** In which turn of which recursion a role is: told by its steps, as the choreography is written. */
 import type { AnyAmount } from "../../dsl/model/amount.ts";
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
-import { isStep } from "../../dsl/projection/turns.ts";
+import { isStep } from "../../dsl/projection/iterations.ts";
 import { detached } from "../event/detached.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { setField } from "../value/plain.ts";

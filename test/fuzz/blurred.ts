@@ -2,7 +2,7 @@
 import { allSteps } from "../../dsl/model/global.ts";
 import { agreedBy, knowledgeIn } from "../../dsl/model/knowledge.ts";
 import { project } from "../../dsl/projection/project.ts";
-import { blurredIn } from "../../dsl/projection/turns.ts";
+import { unobservedLoops } from "../../dsl/projection/iterations.ts";
 import { everyone } from "../../dsl/model/role.ts";
 import type { Global } from "./steps.ts";
 
@@ -10,7 +10,9 @@ import type { Global } from "./steps.ts";
 export function isBlurred(global: Global): boolean {
   const roles = Object.keys(global.roles);
   const blurred = new Set(
-    roles.flatMap((role) => blurredIn(global, project(global, role)).flatMap(({ steps }) => steps)),
+    roles.flatMap((role) =>
+      unobservedLoops(global, project(global, role)).flatMap(({ steps }) => steps),
+    ),
   );
   if (blurred.size === 0) return false;
   const { before } = knowledgeIn(global);

@@ -8,7 +8,7 @@ import { Pinned } from "../../dsl/model/pinned.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
 import { project } from "../../dsl/projection/project.ts";
 import { changedBody } from "../../dsl/projection/script.ts";
-import { recursionsOf } from "../../dsl/projection/turns.ts";
+import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import type { Recursion, Script, ScriptBody } from "../../dsl/projection/script.ts";
 import { isComputedStep } from "../../runtime/event/computed.ts";
 import { CONTINUED } from "../../runtime/event/continued.ts";

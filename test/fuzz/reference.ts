@@ -9,7 +9,7 @@ import {
 import type { Call, EventStep, GlobalStep } from "../../dsl/model/global.ts";
 import { project } from "../../dsl/projection/project.ts";
 import type { Recursion } from "../../dsl/projection/script.ts";
-import { recursionsOf } from "../../dsl/projection/turns.ts";
+import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import { addressedStep } from "../../runtime/event/addressed.ts";
 import { membersOf } from "../../runtime/event/session.ts";
 import type { Participants } from "../../dsl/model/role.ts";

@@ -7,7 +7,7 @@ import type { AnyAccept } from "../../dsl/model/action.ts";
 import type { AnyEvent } from "../../dsl/model/event.ts";
 import type { GlobalStep } from "../../dsl/model/global.ts";
 import type { Recursion, Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
-import { recursionsOf } from "../../dsl/projection/turns.ts";
+import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import type { Protocol } from "../../dsl/application/protocol.ts";
 import { openSession } from "../../runtime/index.ts";
 import type { Session, SessionSpec, Participants } from "../../runtime/index.ts";

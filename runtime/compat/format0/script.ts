@@ -4,7 +4,7 @@
  */
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Recursion, Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import { isStep } from "../../../dsl/projection/turns.ts";
+import { isStep } from "../../../dsl/projection/iterations.ts";
 
 /** The script in the current layout. A script of a later format is returned as it is. */
 export function fromFormat0<S extends Script>(script: S): S {

@@ -12,7 +12,7 @@ import type {
   ScriptNode,
 } from "../../../dsl/projection/script.ts";
 import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
-import { isStep } from "../../../dsl/projection/turns.ts";
+import { isStep } from "../../../dsl/projection/iterations.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { blockIn, wonStep } from "../../event/race.ts";

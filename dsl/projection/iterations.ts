@@ -1,8 +1,8 @@
 /**
- * The turns of a recursion as it is written. A role's own loops can have another shape: one that is told
- * late that a recursion was left has its first turn before its loop. So turns are told by the steps that
- * the role takes: one begins where a step that can be the role's first of a turn comes after one that can
- * be its last.
+ * Works out how a role counts the iterations of a choreography's loop. Its script's loops can have
+ * another shape: if it learns late that the loop has ended, its first iteration comes before its
+ * `Loop`. So iterations are counted from the role's steps. A new one begins when a step that can be
+ * the role's first in an iteration follows one that can be its last.
  */
 import { sameCode } from "../model/code.ts";
 import { allSteps } from "../model/global.ts";
@@ -11,17 +11,20 @@ import { agreedBy, knowledgeIn } from "../model/knowledge.ts";
 import { allNodes } from "./script.ts";
 import type { Recursion } from "./script.ts";
 
-/** An instruction of a script, as far as it matters here. */
+/** The fields of a script instruction that this analysis reads. */
 interface AnyNode {
   readonly instruction: string;
   readonly label?: string;
-  /** Of a choice that somebody else makes. */
+  /** On a `Branch`, the other role that decides. */
   readonly from?: string;
-  /** Of a choice that one member of a family makes. Every role computes the selection. */
+  /** On a `Branch`, the selector of the family member that decides. Every role evaluates it. */
   readonly only?: unknown;
 }
 
-/** The recursions of `global` in which a role that does `body` takes a step, the outer ones first. */
+/**
+ * Returns a `Recursion` for each loop of `global` in which the role with the script `body` has a
+ * step, outermost first.
+ */
 export function recursionsOf<Code>(
   global: Pick<GlobalType<Code>, "roles" | "steps">,
   body: readonly AnyNode[],
@@ -33,10 +36,10 @@ export function recursionsOf<Code>(
 }
 
 /**
- * The recursions in which a role can take what an earlier turn made known for something of the latest, or
- * can have forgotten what the latest did: it is not told where each turn begins, or not of the last.
+ * Returns the loops after which a role's values may not be those of the final iteration, because it
+ * does not observe the start of every iteration or has no step in the last one.
  */
-export function blurredIn<Code>(
+export function unobservedLoops<Code>(
   global: Pick<GlobalType<Code>, "steps">,
   body: readonly AnyNode[],
 ): readonly Pick<Recursion, "label" | "steps">[] {
@@ -51,11 +54,14 @@ function walksIn<Code>({ steps }: Pick<GlobalType<Code>, "steps">, body: readonl
   return allSteps(steps)
     .filter((step) => step.verb === "rec")
     .filter((rec, index, all) => all.findIndex((other) => isCopy(other, rec)) === index)
-    .map((rec) => ({ rec, ...new TurnWalk(rec, taken).through(steps) }))
+    .map((rec) => ({ rec, ...new IterationWalk(rec, taken).through(steps) }))
     .filter(({ recursion }) => recursion.steps.length > 0);
 }
 
-/** A recursion that several branches repeat is one recursion: its steps do not tell the copies apart. */
+/**
+ * Returns whether two loops are copies in different branches. They count as one loop, since their
+ * steps cannot tell them apart.
+ */
 function isCopy<Code>(one: Rec<Code>, other: Rec<Code>): boolean {
   if (one === other) return true;
   const outline = (rec: Rec<Code>): string =>
@@ -67,7 +73,10 @@ function isCopy<Code>(one: Rec<Code>, other: Rec<Code>): boolean {
   );
 }
 
-/** What the next turn reads, of one role and of everyone. */
+/**
+ * Returns the labels that carry over to the next iteration (`last`), and the subset that everyone
+ * agrees on.
+ */
 function lastIn<Code>(
   global: Pick<GlobalType<Code>, "roles" | "steps">,
   { last }: Rec<Code>,
@@ -81,37 +90,49 @@ function lastIn<Code>(
 
 const control: ReadonlySet<string> = new Set(["Loop", "Again", "Abort", "AwaitAbort", "Return"]);
 
-/** Whether `node` performs a step, and does not only find the way or end it. */
+/**
+ * Returns whether an instruction performs a step of the choreography, as opposed to pure control
+ * flow.
+ */
 export function isStep({ instruction, from, only }: AnyNode): boolean {
   const isOffer = instruction === "Branch" && from !== undefined && only === undefined;
   return !isOffer && !control.has(instruction);
 }
 
 /**
- * What has happened to the recursion since the role's last step: nothing, one turn has ended, or it was
- * entered.
+ * The loop's progress since the role's last step: still the `same` iteration, the `next` iteration,
+ * or the loop was `entered`.
  */
 type Since = "same" | "next" | "entered";
 
-/** The steps that the role may have taken last, each with what has happened since: `"next Ask"`. */
+/**
+ * The abstract state of the walk: each step that the role may have taken last, prefixed by its
+ * `Since`, as in `"next Ask"`.
+ */
 type Before = ReadonlySet<string>;
 
-const nowhere: Before = new Set();
+const unreachable: Before = new Set();
 
-/** All ways of one role through the steps, as one recursion sees them. */
-class TurnWalk<Code> {
+/**
+ * Walks all paths of one role through a choreography, to find which of its steps begin and end the
+ * iterations of one loop.
+ */
+class IterationWalk<Code> {
   readonly #rec: Rec<Code>;
   readonly #taken: ReadonlySet<string>;
   readonly #inside = new Set<string>();
   readonly #outside = new Set<string>();
   readonly #begins = new Set<string>();
   readonly #ends = new Set<string>();
-  /** By two steps that can follow each other, what happens between them. */
+  /**
+   * For each pair of consecutive steps of the role, the loop's progress between them. Conflicting
+   * entries mean that the role cannot count.
+   */
   readonly #between = new Map<string, Since>();
-  /** What comes back to each recursion around. */
+  /** The states that reach the `again` of each enclosing loop, by the loop's label. */
   readonly #back = new Map<string, Set<string>>();
-  #isTold = true;
-  #isLastTold = true;
+  #canCount = true;
+  #seesLastIteration = true;
 
   constructor(rec: Rec<Code>, taken: ReadonlySet<string>) {
     this.#rec = rec;
@@ -120,13 +141,13 @@ class TurnWalk<Code> {
 
   through(steps: Steps<Code>): {
     readonly recursion: Recursion<AmountCode<Code>>;
-    /** Whether the role takes a step in the last turn, too. */
+    /** True if the role always has a step in the final iteration. */
     readonly isLastTold: boolean;
   } {
     this.#sequence(steps, new Set(["same "]), false);
     const { label, atMost } = this.#rec;
-    // A step that can be taken inside and outside does not tell where the role is.
-    const isTold = this.#isTold && ![...this.#inside].some((step) => this.#outside.has(step));
+    // If a label occurs both inside and outside the loop, the role cannot tell from it where it is.
+    const isTold = this.#canCount && ![...this.#inside].some((step) => this.#outside.has(step));
     const recursion = {
       label,
       ...(isTold && { atMost }),
@@ -134,7 +155,7 @@ class TurnWalk<Code> {
       begins: [...this.#begins],
       ends: [...this.#ends],
     };
-    return { recursion, isLastTold: this.#isLastTold };
+    return { recursion, isLastTold: this.#seesLastIteration };
   }
 
   #sequence(steps: Steps<Code>, before: Before, isInside: boolean): Before {
@@ -147,7 +168,7 @@ class TurnWalk<Code> {
         const isOwn = this.#taken.has(step.label);
         const decided = this.#take(step.label, before, isInside);
         const ends = step.branches.map(({ label, steps }) => {
-          // Whoever decides knows the branch, though its first step may be another's.
+          // The decider knows the branch, even if the branch's first step belongs to another role.
           const start = isOwn ? this.#pass(label, decided, isInside) : decided;
           return this.#sequence(steps, start, isInside);
         });
@@ -159,11 +180,12 @@ class TurnWalk<Code> {
           : this.#repeat(step, before, isInside);
       case "again":
         this.#goBack(step.label, before, isInside);
-        return nowhere;
+        return unreachable;
       case "parallel": {
         const forked = this.#take(step.label, before, isInside);
         const isForked = this.#taken.has(step.label);
-        // A role of one block goes through that one; one of several comes out of all together.
+        // A role that is in one block walks through that block. A role that is in several has a
+        // `Fork`, which counts as one step.
         const within = (now: Before, { steps }: (typeof step.blocks)[number]): Before => {
           const end = this.#sequence(steps, now, isInside);
           return isForked ? now : end;
@@ -171,7 +193,7 @@ class TurnWalk<Code> {
         return step.blocks.reduce(within, forked);
       }
       case "abort":
-        return nowhere;
+        return unreachable;
       default:
         return this.#take(step.label, before, isInside);
     }
@@ -188,16 +210,16 @@ class TurnWalk<Code> {
   }
 
   #leave(end: Before): Before {
-    if ([...end].some((each) => each.startsWith("next "))) this.#isLastTold = false;
+    if ([...end].some((each) => each.startsWith("next "))) this.#seesLastIteration = false;
     return end;
   }
 
   #goBack(label: string, before: Before, isInside: boolean): void {
-    const isTurn = isInside && label === this.#rec.label;
-    // A turn without any step of the role: it cannot count it.
-    if (isTurn && [...before].some((each) => !each.startsWith("same "))) this.#isTold = false;
+    const isOwnJump = isInside && label === this.#rec.label;
+    // The role has no step in this iteration, so it cannot count it.
+    if (isOwnJump && [...before].some((each) => !each.startsWith("same "))) this.#canCount = false;
     const back = this.#back.get(label);
-    for (const each of isTurn ? since(before, "next") : before) back?.add(each);
+    for (const each of isOwnJump ? since(before, "next") : before) back?.add(each);
   }
 
   #take(label: string, before: Before, isInside: boolean): Before {
@@ -212,9 +234,9 @@ class TurnWalk<Code> {
   }
 
   #follow(before: string, label: string): void {
-    const [how, last] = parted(before);
+    const [how, last] = parseState(before);
     const pair = `${last}\n${label}`;
-    if ((this.#between.get(pair) ?? how) !== how) this.#isTold = false;
+    if ((this.#between.get(pair) ?? how) !== how) this.#canCount = false;
     this.#between.set(pair, how);
     if (how !== "next" || !this.#inside.has(last)) return;
     this.#ends.add(last);
@@ -223,10 +245,10 @@ class TurnWalk<Code> {
 }
 
 function since(before: Before, how: Since): Before {
-  return new Set([...before].map((each) => `${how} ${parted(each)[1]}`));
+  return new Set([...before].map((each) => `${how} ${parseState(each)[1]}`));
 }
 
-function parted(before: string): readonly [how: Since, last: string] {
+function parseState(before: string): readonly [how: Since, last: string] {
   const at = before.indexOf(" ");
   const how = before.slice(0, at);
   return [how === "next" || how === "entered" ? how : "same", before.slice(at + 1)];
