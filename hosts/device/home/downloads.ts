@@ -1,4 +1,7 @@
-/** The code that a page downloads before it opens a device or joins an account. A signal ends each wait. */
+/**
+ * Downloads the lazily loaded code that a web page needs before it opens a device or joins an
+ * account. Each wait can be cancelled.
+ */
 import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
 import { awaitDownload } from "../../../runtime/platform/download.ts";
 import { downloadAutomergeClient } from "../network/connect.ts";
@@ -9,7 +12,7 @@ export async function downloadEncryption(signal: AbortSignal | undefined): Promi
   if ((await awaitDownload(loadSuite(), { signal })) === undefined) requireWanted(signal);
 }
 
-/** Only a `relayAdapter` needs a client that the page does not have yet. */
+/** Downloads the Automerge relay client, which only a `relayAdapter` needs. */
 export async function downloadRelayClient(
   { relayAdapter }: Pick<RelayAccess, "relayAdapter">,
   signal: AbortSignal | undefined,

@@ -1,4 +1,7 @@
-/** What the folder of a device says of its account. */
+/**
+ * Reads and writes the account record in a device's folder: the device's id, the roster and the
+ * relay.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { encodeRoster, readRoster } from "../../../runtime/index.ts";
@@ -27,15 +30,17 @@ export interface HomeFolder extends PlatformOptions {
   readonly passphrase?: string;
 }
 
-/** The account of a device, and where the two find each other. */
-export interface Belonging {
+/** A device's account: its roster, and how to reach the other members. */
+export interface AccountRecord {
   readonly roster: AccountRoster;
-  /** Absent where it has no relay. */
+  /** The relay's URL and the channel's secret. Absent if the account has no relay. */
   readonly place?: AccountPlace | undefined;
 }
 
-interface StoredAccount extends Pick<Belonging, "place"> {
-  /** Absent in format 1, which refuses a record that has it. */
+interface StoredAccount extends Pick<AccountRecord, "place"> {
+  /**
+   * The record's format. Absent in format 1, whose releases refuse a record that has this field.
+   */
   readonly version?: number | undefined;
   readonly id: string;
   readonly roster: Uint8Array;
@@ -49,13 +54,19 @@ const stored = record<StoredAccount>({
 });
 const NAME = "account";
 
-/** @param id of the device */
-export function saveAccount(store: KeyStore, id: string, { roster, place }: Belonging): void {
+/**
+ * Stores the account record.
+ * @param id this device's id
+ */
+export function saveAccount(store: KeyStore, id: string, { roster, place }: AccountRecord): void {
   const account = { version: FORMAT, id, roster: encodeRoster(roster) };
   store.save(NAME, place === undefined ? account : { ...account, place: present({ ...place }) });
 }
 
-export function readAccount(store: KeyStore, folder: string): Belonging & { readonly id: string } {
+export function readAccount(
+  store: KeyStore,
+  folder: string,
+): AccountRecord & { readonly id: string } {
   refuseMissingRecords(store, folder);
   if (!keepsAccount(store)) {
     throw new ProtocolError({
@@ -77,7 +88,10 @@ export function readAccount(store: KeyStore, folder: string): Belonging & { read
   });
 }
 
-/** Makes earlier releases refuse the folder. Call it before the device advertises its format. */
+/**
+ * Rewrites the account record in the current format, so that earlier releases refuse the folder.
+ * Call it before the device advertises its format.
+ */
 export function upgradeAccount(store: KeyStore, folder: string): void {
   if (versionOf(store.load(NAME)) === FORMAT) return;
   const account = readAccount(store, folder);

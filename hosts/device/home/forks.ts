@@ -1,4 +1,7 @@
-/** A device stays with the constitution that it has adopted, and reports rivals. */
+/**
+ * Detects and reports forks of the account's membership, and validates manual overrides. On a fork,
+ * a device keeps the constitution that it has adopted.
+ */
 import { isPayloadOf } from "../../../runtime/account/events.ts";
 import type { AccountRoster, Constitution, MemoryLedger } from "../../../runtime/index.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -38,7 +41,8 @@ export function watchForks(open: OpenDevice): void {
     for (const { rival, voters } of open.isClosed ? [] : forksIn(ledger)) {
       if (reported.has(rival.hash) || rival.height <= storage.saved().roster.constitution.height)
         continue;
-      // From now on the choice does not depend on the order in which stored events are read.
+      // Save the current roster, so that after a restart the choice does not depend on the order in
+      // which stored events are read.
       storage.save({ roster: ledger.state.roster });
       reported.add(rival.hash);
       const what = `the account has forked: ${voters.join(", ")} voted for a rival membership at height ${rival.height}, which this device ignores`;
@@ -53,7 +57,11 @@ export function watchForks(open: OpenDevice): void {
   });
 }
 
-/** @throws ProtocolError `InvalidInput` for a roster that `Home.adopt` must not take */
+/**
+ * Checks a roster that is passed to `Home.adopt`.
+ * @throws ProtocolError `InvalidInput` if it is of another account, omits this device, or undoes a
+ * change
+ */
 export function requireAdoptable(open: OpenDevice, roster: AccountRoster): void {
   const fault = faultOf(open, roster);
   if (fault === undefined) return;
@@ -73,7 +81,8 @@ function faultOf(
   if (next.members.every(({ id }) => id !== device.id)) return "does not include this device";
   if (current.former.some(({ id }) => next.former.every((one) => one.id !== id)))
     return "undoes a removal";
-  // A manual change can be corrected, and a reported fork has to be resolved, by another manual change.
+  // Allow a rival roster in two cases: to correct an earlier manual override at the same height,
+  // and to resolve a reported fork.
   const isManual = storage.saved().roster.constitution.hash === current.hash;
   const isRival =
     next.height < current.height + (isManual ? 0 : 1) && ledger.state.past(next.hash) === undefined;

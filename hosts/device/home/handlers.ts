@@ -1,4 +1,7 @@
-/** Answers the invitations to an application's protocols. */
+/**
+ * Implements `Home.handle`: passes invitations to the application's handlers, and joins or declines
+ * as they answer.
+ */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -50,7 +53,7 @@ export type HandlerAnswer<Inputs, Result, Actions = unknown> =
 export type Handler<Params, Who extends Participants, Inputs, Result, Actions = unknown> = (
   invitation: Invitation<Params, Who, Inputs, Result, Actions> &
     FromContact & {
-      /** Who plays each role. The starter chose them, so check every role that you rely on. */
+      /** The players of each role. The starter chose them, so check every role that you rely on. */
       readonly players: Players<Who>;
     },
   asking: Asking,
@@ -172,7 +175,8 @@ export class Handlers {
           "Return { actions }, { inputs } or {} to join, or { decline: reason }",
         );
       if (answer.decline !== undefined) return agent.decline(invitation, answer.decline);
-      // The starter chose the roles. One that needs no action is played only if the answer lists it, or lists none.
+      // The starter chose the roles, so decline a role that the answer's `actions` omits, even if
+      // it needs no action. An answer that lists no role accepts any.
       const listed = Object.keys(invitation.protocol.roles).filter(
         (role) => fieldOf(fieldOf(answer, "actions"), role) !== undefined,
       );
@@ -185,13 +189,15 @@ export class Handlers {
       run = join(() =>
         agent.join(invitation, withContact<Inputs, Result, Actions>(joining, invitation)),
       );
-      // A peer with steps to undo waits for this role's end without a deadline.
+      // Make sure that this role's end gets written, since a peer with steps to undo waits for it
+      // without a deadline.
       const { scripts } = invitation.protocol;
       if (Object.values(scripts).some(mayUndo)) this.#starts.follow({ agent, scripts, run });
       onJoined?.();
       await (answer.onRun === undefined ? run.result : answer.onRun(run));
     } catch (error) {
-      // An interrupted session stays open, for the next attempt or a corrected program.
+      // Do not decline a resumed or interrupted session. It stays open for the next attempt or a
+      // corrected program.
       if (run === undefined && resumed !== true && !signal.aborted)
         agent.decline(
           invitation,
@@ -219,7 +225,10 @@ function identify(id: string, { device, ledger }: DeviceAgent, { contacts }: Fro
   return contact === undefined ? { kind: "unknown", id } : { kind: "contact", ...contact };
 }
 
-/** Returns nothing if the session ends or expires, or `closing` fires, before the answer comes. */
+/**
+ * Calls the handler. Returns `undefined` if the session aborts or expires, or `closing` fires,
+ * before the handler answers.
+ */
 async function askUntilEnd<Answer>(
   { ledger, time }: DeviceAgent,
   {
@@ -233,7 +242,8 @@ async function askUntilEnd<Answer>(
     undoes === undefined &&
     ["Aborted", "TimedOut"].includes(ledger.state.session(id)?.status ?? "");
   const expiry = new AbortController();
-  // A session that has expired already is still answered, so that its role records the end.
+  // Set no timer for a session that has already expired. It is still answered, so that this
+  // device's role records its end.
   const cancel =
     undoes === undefined && expires > time.epoch()
       ? time.at(expires, () => expiry.abort())

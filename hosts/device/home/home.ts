@@ -1,4 +1,7 @@
-/** The object that an application uses: one device of an account, with its folder and its connections. */
+/**
+ * `Home`, the main class for applications: one device of an account, with its folder and its
+ * connections.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Complete, Generated, RequiredIn } from "../../../dsl/application/arguments-type.ts";
 import type { HistoryIn } from "../../../dsl/application/history.ts";
@@ -81,7 +84,10 @@ export class Home {
   readonly #losses: Losses;
   readonly #status: StatusStore;
   readonly #turn: Turn;
-  /** The browser has deleted the folder. `onError` has been told, so `close` does not fail for it. */
+  /**
+   * True if the browser has deleted the folder. That was reported to `onError`, so `close` does not
+   * throw for it.
+   */
   #isLost = false;
   #closing: Shutdown | undefined;
 
@@ -116,10 +122,12 @@ export class Home {
     let loss: Error | undefined;
     let onAsked = (): void => void (refusal = takenOver());
     try {
-      // A browser may be offline by the time it first decrypts.
+      // Download the encryption code now, since a browser may be offline by the time that it first
+      // decrypts.
       await downloadEncryption(signal);
       requireWanted(signal);
-      // A wait for another tab can be as long as a use.
+      // Waiting for another tab can take as long as using the device, so it counts as using the
+      // folder.
       turn.setInUse(options.ifOpen !== undefined);
       const open = await openWhenFree(options, {
         onAsked: () => onAsked(),
@@ -170,8 +178,9 @@ export class Home {
   }
 
   /**
-   * Members, keys with their thresholds, recoverability and pending work, as far as this device knows. It returns the
-   * same promise until `snapshot` changes, so React can read `use(useSyncExternalStore(home.subscribe, home.status))`.
+   * Returns the members, keys with their thresholds, recoverability and pending work, as far as
+   * this device knows. It returns the same promise until `snapshot` changes, so React can read
+   * `use(useSyncExternalStore(home.subscribe, home.status))`.
    */
   status = (): Promise<HomeStatus> => this.#status.promise();
 
@@ -190,8 +199,8 @@ export class Home {
     this.#status.subscribe(listener);
 
   /**
-   * A signed string with which other accounts invite this device: see `contact`. It grants no access to the account.
-   *
+   * Returns this device's card, a signed string with which other accounts invite it: see `contact`.
+   * It grants no access to the account.
    * @throws ProtocolError `InvalidState` if the account has no relay
    */
   async card(): Promise<string> {
@@ -303,7 +312,8 @@ export class Home {
   async adopt(roster: AccountRoster): Promise<void> {
     this.#open.requireOpen();
     requireAdoptable(this.#open, roster);
-    // A restored device does the same when it has caught up.
+    // Keep counters and lock tokens from repeating. A restored device does this later, once it has
+    // caught up.
     if (this.#open.catchUp === undefined) beforeAdopting(this.#open, roster.constitution);
     await this.#open.mayComplete(this.#open.adopt(roster));
   }
@@ -354,7 +364,7 @@ export class Home {
   /** Encrypts for all present, future and recovered devices. Works offline. */
   async encrypt(plaintext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
     const account = await this.#open.readyToRead();
-    // The ciphertext may use a new data key.
+    // Wait for the disk, since the ciphertext may use a data key that was just generated.
     return whenWritten(this.#open.storage.disk.files, account.encrypt(plaintext, options));
   }
 
@@ -389,7 +399,7 @@ export class Home {
     return this.#change(this.#open.ready(), (account) => account.link(offers, options));
   }
 
-  /** The latest link with each other account. */
+  /** Returns the latest link with each other account. */
   async links(options?: CallOptions): Promise<readonly Link[]> {
     return (await this.#open.readyToRead()).links(options);
   }
@@ -414,7 +424,7 @@ export class Home {
     return this.#change(this.#open.ready(), (account) => account.revokeTickets(options));
   }
 
-  /** The signed record of a session, which anyone can verify with `checkReceipt`. */
+  /** Returns the signed record of a session, which anyone can verify with `checkReceipt`. */
   receipt(session: string): Receipt {
     return makeReceipt(this.#contacts.ledgerOf(session) ?? this.#open.ledger, session);
   }
@@ -458,7 +468,8 @@ export class Home {
     ]).catch((error: unknown) => {
       if (!this.#isLost) throw error;
     });
-    // Set first, because a handler's signal can call `close` again.
+    // Set `#closing` before `beginClosing`, whose abort signal can make a handler call `close`
+    // again.
     this.#closing = new Shutdown(closed, {
       hosts: () => hosts().map(({ callbacks }) => callbacks),
       time: open.clock,
@@ -469,7 +480,10 @@ export class Home {
     return this.#closing.wait();
   }
 
-  /** Frees the folder at once for the next device, since this one can write no more. */
+  /**
+   * Closes after the browser has deleted the folder. It releases the folder at once, since this
+   * device cannot write any more.
+   */
   #closeAfterLoss(): void {
     this.#isLost = true;
     this.#turn.end();
@@ -484,7 +498,10 @@ export class Home {
   }
 }
 
-/** Checks the options before another tab is asked to close. */
+/**
+ * Validates `ifOpen` and `signal`, and returns the signal. This runs before another tab is asked to
+ * close.
+ */
 function signalOf({ ifOpen, signal }: OpenHomeOptions): AbortSignal | undefined {
   if (ifOpen === undefined) return undefined;
   const isSignal = signal === undefined || "aborted" in Object(signal);
@@ -506,7 +523,7 @@ async function openWhenFree(options: OpenHomeOptions, listener: DiskListener): P
         signalOf(options),
       );
     } catch (error) {
-      // Another waiting process can be quicker.
+      // Try again if another waiting process took the folder first.
       const isTaken = error instanceof ProtocolError && error.reason === "AlreadyOpen";
       if (!isTaken || ifOpen === undefined) throw error;
     }

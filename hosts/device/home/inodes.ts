@@ -1,4 +1,7 @@
-/** Tells a folder whose change time has moved, after `chown` for example, from a copy: it still has the same inodes. */
+/**
+ * Distinguishes the original folder from a copy by its inodes, when the change time in its stamp
+ * has moved for a harmless reason such as `chown`.
+ */
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { nodeModule } from "../../../runtime/platform/node-module.ts";
 import { writeWhole } from "../../../runtime/platform/files.ts";
@@ -7,9 +10,15 @@ import type { HomeFolder } from "./folder.ts";
 import { PLATFORM } from "./platform.ts";
 import type { Inode } from "./platform.ts";
 
-/** A separate file, because earlier releases compare the whole stamp. */
+/**
+ * The file that records the inodes. It is separate from the stamp, because earlier releases compare
+ * the whole stamp.
+ */
 const INODES = "instance.inodes";
-/** The most nanoseconds between the creation of the marker and its last change in `stampFolder`. */
+/**
+ * The longest time, in nanoseconds, between the creation of the marker file and its last change in
+ * `stampFolder`.
+ */
 const STAMPING_NS = 10_000_000_000n;
 
 interface Stamped {
@@ -25,12 +34,18 @@ export function recordInodes(target: Stamped, stamp: string): void {
     writeWhole(target.files, target.home.folder, INODES, utf8ToBytes(inodeRecord(stamp, inodes)));
 }
 
-/** Whether the folder is the one that got this stamp, and was not restored since. */
+/**
+ * Returns true if this is the very folder that got the stamp, and no backup has been restored over
+ * it since.
+ */
 export function isOriginal(target: Stamped, stamp: string): boolean {
   return hasStampedInodes(target, stamp) && !wasOverwritten(target);
 }
 
-/** Without `statx`, Node reports the change time as the birth time. A file then looks new after each change, which is safe. */
+/**
+ * Reads a file's inode data in Node. Without `statx`, Node reports the change time as the birth
+ * time. A changed folder then looks like a copy, which is the safe error.
+ */
 export function nodeInode(path: string): Inode | undefined {
   const stats = nodeModule("node:fs")?.statSync(path, { bigint: true, throwIfNoEntry: false });
   if (stats === undefined) return undefined;
@@ -56,22 +71,28 @@ function inodesOf({ home, marker: name }: Stamped): Inodes | undefined {
   return { folder, marker };
 }
 
-/** Linux reuses inode numbers, and tools on macOS and Windows preserve birth times, so both are needed. */
+/**
+ * Formats the inode numbers and birth times. Both are needed: Linux reuses inode numbers, and tools
+ * on macOS and Windows preserve birth times.
+ */
 function inodeRecord(stamp: string, { folder, marker }: Inodes): string {
   return `${stamp}\nfolder ${folder.number} ${folder.born}\nmarker ${marker.number} ${marker.born}`;
 }
 
-/** Whether the folder and its marker are the very ones that were stamped. */
+/**
+ * Returns true if the folder and its marker file have the same inodes as when they were stamped.
+ */
 function hasStampedInodes(target: Stamped, stamp: string): boolean {
   const { home, files } = target;
   const inodes = inodesOf(target);
-  // A marker with a second name may have been restored from a backup of hard links.
+  // A marker with more than one hard link may have been restored from a hard-link backup.
   if (inodes === undefined || inodes.marker.links > 1n) return false;
   const record = files.list(home.folder).includes(INODES)
     ? new TextDecoder().decode(files.read(`${home.folder}/${INODES}`))
     : "";
   if (record.startsWith(`${stamp}\n`)) return record === inodeRecord(stamp, inodes);
-  // An earlier release recorded only the change time. A copy is born after it, unless birth times can be set.
+  // Earlier releases recorded no inodes, only the change time. A copy's birth time is later than
+  // that, unless the platform lets tools set birth times.
   const changed = /^changed (\d+)$/.exec(stamp)?.[1];
   const { folder, marker } = inodes;
   if (changed === undefined || marker.canSetBirth) return false;
@@ -80,8 +101,9 @@ function hasStampedInodes(target: Stamped, stamp: string): boolean {
 }
 
 /**
- * Restoring over the folder, as `cp -a` does, can keep its inodes, and the marker too if the device has not restarted
- * since the backup. Files that were created since the marker then have contents that are older than the files are.
+ * Detects a backup restored over the folder, as by `cp -a`, which can keep the inodes of the folder
+ * and the marker. Files created since the marker then have a modification time before their birth
+ * time.
  */
 function wasOverwritten(target: Stamped): boolean {
   const { home, files } = target;

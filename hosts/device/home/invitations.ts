@@ -1,4 +1,7 @@
-/** Invites devices and guardians, and the new device of a recovery. */
+/**
+ * Implements `Home.invite` and `Home.recover`: invites devices, guardians, and the new device of a
+ * recovery.
+ */
 import type { Duration } from "../../../dsl/model/duration.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Asking } from "../../../protocols/index.ts";
@@ -15,7 +18,7 @@ import { partsOf } from "../account/device.ts";
 import { askPolicy } from "../account/policy.ts";
 import { invite } from "../network/invitation.ts";
 import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
-import { devicesAhead, leftBehind } from "./left-behind.ts";
+import { devicesAhead, leftBehindError } from "./left-behind.ts";
 import { CATCH_UP_WAIT } from "./lifecycle.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { DAY } from "./options.ts";
@@ -69,7 +72,7 @@ export class DeviceInvitations {
         try {
           return await open.mayComplete(keeper.change({ add: [member] }, pending));
         } catch (error) {
-          // If another change came first, this one is proposed on top of it.
+          // If another change was adopted first, loop to propose this one on top of it.
           if (pending.signal.aborted || open.ledger.state.constitution.hash === constitution.hash)
             throw error;
         }
@@ -116,7 +119,8 @@ export class DeviceInvitations {
         open.requireOpen();
         const roster = recoveringRoster(ledger, [member]);
         await open.account.prepareRecovery(roster);
-        // A guardian that is catching up may have moved on meanwhile.
+        // Adopt only if the constitution is unchanged. A guardian that is catching up may have
+        // adopted another during the await.
         if (roster.constitution.previous === ledger.state.constitution.hash)
           await open.adopt(roster);
       }
@@ -138,11 +142,16 @@ export class DeviceInvitations {
     await Promise.all([...this.#invitations].map(({ withdraw }) => withdraw()));
   }
 
-  /** A recovery from before a removal would miss every later key and secret, so it must be meant to contest it. */
+  /**
+   * Throws if the account has changes that this guardian has not followed, unless `lost` shows that
+   * the recovery deliberately contests them. A recovery from before a removal misses every later
+   * key and secret.
+   */
   #requireSideChosen(lost: readonly string[] | undefined): void {
-    // Surviving devices could not follow a recovery from before their override.
+    // Surviving devices that have made a manual override could not follow a recovery that starts
+    // before it.
     const ahead = devicesAhead(this.#open).filter((id) => lost?.includes(id) === false);
-    if (ahead.length > 0) throw leftBehind(this.#open, ahead);
+    if (ahead.length > 0) throw leftBehindError(this.#open, ahead);
     const loss = lossesIn(this.#open.ledger).find(({ outcome }) => outcome !== undefined);
     if (loss === undefined) return;
     const survivors = [loss.reporter, loss.witness];
@@ -154,7 +163,10 @@ export class DeviceInvitations {
     );
   }
 
-  /** Anybody who has seen the code can use it, so the inviting user is asked too. */
+  /**
+   * Asks this device's own user to approve the joining member, since anybody who has seen the
+   * invitation code can use it.
+   */
   async #approve(member: Member, { signal }: Asking): Promise<void> {
     const { ledger, device, options } = this.#open;
     const next = changedByHand(ledger, { add: [member] }).constitution;
@@ -220,14 +232,17 @@ export class DeviceInvitations {
 }
 
 async function dataKeysFor(open: OpenDevice, id: string): Promise<Uint8Array | undefined> {
-  // The account reports a damaged key file.
+  // Hand over no keys if the key file is damaged, which the account reports itself.
   const keys = await partsOf(open.account)
     .dataKeys.handover()
     .catch(() => undefined);
   return voterIds(open).includes(id) ? keys : undefined;
 }
 
-/** @throws ProtocolError `Timeout` unless the device has read what the relay holds */
+/**
+ * Waits until the device has read the account's events from the relay.
+ * @throws ProtocolError `Timeout` if that takes too long
+ */
 async function requireRelayRead(open: OpenDevice): Promise<void> {
   const hasRead = (): boolean => !["disconnected", "loading"].includes(open.relay?.state() ?? "");
   if (await open.until(hasRead, CATCH_UP_WAIT)) return;

@@ -1,6 +1,7 @@
 /**
- * A member that the account has continued without looks for the proof in the latest relay channel, and tells its user
- * what it waits for. A manual override has no proof: only the member's own user can make it adopt the result.
+ * Handles a member that has missed a change of membership. It looks for the change's proof in the
+ * latest relay channel, and tells its user what it is waiting for. A manual override has no proof,
+ * so only the member's own user can make it adopt one.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { lossesIn } from "../../../runtime/membership/loss.ts";
@@ -13,20 +14,25 @@ import { guardiansOf } from "../account/sharing.ts";
 import { isUnheardSinceRestore } from "../account/recovery-set/lost-history.ts";
 import { voterIds } from "../account/calls.ts";
 
-/** Epochs for the votes or the proof of a removal to arrive after its announcement. */
+/** Epochs to wait for the votes or proof of a removal after its announcement. */
 const GRACE = 10;
-/** Epochs for an online device to send the latest channel key, and to refill that mailbox. */
+/**
+ * Epochs to wait for an online device to send the latest channel key, and to post the account's
+ * events to that channel.
+ */
 const ANSWER_WAIT = 20;
 const ADOPT =
   "pass the roster of a current member (home.account.agent.ledger.state.roster) to adopt here (in aura device: roster there, and adopt here)";
 
-/** The voters that have announced a removal that nothing in this device's ledger accounts for. */
+/**
+ * Returns the voters that have announced a removal that nothing in this device's ledger explains.
+ */
 export function devicesAhead(open: OpenDevice): readonly string[] {
   const ahead = open.relay?.accountChannel.board.aheadOfDevice() ?? [];
   return ahead.length > 0 && isUnexplained(open) ? ahead : [];
 }
 
-export function leftBehind(open: OpenDevice, ahead: readonly string[]): ProtocolError {
+export function leftBehindError(open: OpenDevice, ahead: readonly string[]): ProtocolError {
   return open.error(
     "InvalidState",
     `${ahead.join(", ") || "the account"} continued from a change of members that this device cannot verify, such as a manual override`,
@@ -43,12 +49,16 @@ export function pendingMembership(open: OpenDevice): readonly PendingWork[] {
   ];
 }
 
-/** A later move of the relay is announced under the key that this device lacks. */
+/**
+ * Returns a pending entry if this device lacks the relay channel's latest key. Its advice mentions
+ * a move of the relay, since that would be announced under the missing key.
+ */
 function pendingKey(open: OpenDevice): readonly PendingWork[] {
   const accountChannel = open.relay?.accountChannel;
   if (accountChannel === undefined) return [];
   const { board, kept } = accountChannel;
-  // A voter replaces a key that it cannot open, perhaps at a relay that the others have left.
+  // A restored voter replaces a channel key that it cannot decrypt. If no other device has answered
+  // since, they may have left this relay.
   const isUnanswered = board.hasReplacedKey(kept) && isAlone(open) && isUnheardSinceRestore(open);
   if (!board.awaitsKey(kept) && !isUnanswered) return [];
   const waitingFor = isNewcomer(open.ledger, open.device.id)
@@ -64,12 +74,16 @@ export function watchMembership(open: OpenDevice): void {
     errorOf(open) !== undefined ||
     (isAlone(open) && laterNotice(open) !== undefined && isUnexplained(open));
   whenLasting(open, GRACE, isStuck, () => open.relay?.accountChannel.readAhead());
-  // The user of a restored device may have adopted the change once already, and does not expect to be asked again.
+  // Report to `onError` on a restored device, whose user may have adopted the change once already
+  // and does not expect to do so again.
   const isDue = (): boolean => open.wasRestored && errorOf(open) !== undefined;
   whenLasting(open, GRACE + ANSWER_WAIT, isDue, () => open.options.onError(errorOf(open)));
 }
 
-/** Acts once for each constitution under which the condition lasts for so many epochs. */
+/**
+ * Calls `act` if the condition holds and still holds `epochs` later, at most once for each
+ * constitution.
+ */
 function whenLasting(
   open: OpenDevice,
   epochs: number,
@@ -103,7 +117,7 @@ function errorOf(open: OpenDevice): ProtocolError | undefined {
   const isCutOff =
     relay?.state() === "locked-out" || !reachesVoter(open) || (open.wasRestored && isAlone(open));
   if (ahead.length === 0 && !isCutOff) return undefined;
-  const { what, todo } = leftBehind(
+  const { what, todo } = leftBehindError(
     open,
     ahead.filter((id) => id !== device.id),
   );
@@ -121,13 +135,16 @@ function errorOf(open: OpenDevice): ProtocolError | undefined {
   return open.error("InvalidState", what, advice, helpers);
 }
 
-/** Whether there are other voters, and none is connected. */
+/** Returns true if the account has other voters and none of them is connected. */
 function isAlone(open: OpenDevice): boolean {
   const others = voterIds(open).filter((id) => id !== open.device.id);
   return others.length > 0 && others.every((id) => !open.network.connected.includes(id));
 }
 
-/** If so, an announcement that nobody here can verify is junk from a removed device, or its proof is on the way. */
+/**
+ * Returns true if this device is a voter or is connected to one. An unverifiable announcement is
+ * then junk from a removed device, or its proof is about to arrive.
+ */
 function reachesVoter({ ledger, device, network }: OpenDevice): boolean {
   return voterIds({ ledger }).some((id) => id === device.id || network.connected.includes(id));
 }

@@ -1,4 +1,7 @@
-/** An open device: it starts its parts, catches up after a restore, adopts rosters and closes. */
+/**
+ * `OpenDevice`, the internal state behind a `Home`. It starts the storage, network and account,
+ * catches up after a restore, adopts rosters and closes.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AccountRoster, SignedEvent, TimeSource } from "../../../runtime/index.ts";
 import { endorsements } from "../../../runtime/membership/endorsement.ts";
@@ -35,7 +38,7 @@ export const CATCH_UP_WAIT = 20;
 /** Epochs after opening in which the first connection to the relay is expected. */
 const CONNECT_WAIT = 3;
 
-/** By `Home`, for `aura-choreography/automerge`. */
+/** Maps each `Home` to its internals, for the `aura-choreography/automerge` entry point. */
 export const openDevices: WeakMap<object, OpenDevice> = new WeakMap();
 
 export class OpenDevice {
@@ -45,22 +48,34 @@ export class OpenDevice {
   readonly device: Storage["device"];
   readonly ledger: Storage["ledger"];
   readonly time: TimeSource;
-  /** See `Platform.clock`. */
+  /**
+   * The clock for network timeouts, which is independent of the application's `time`. See
+   * `Platform.clock`.
+   */
   readonly clock: TimeSource;
-  /** Suspended while the device catches up, and replaced afterwards. */
+  /**
+   * The account operations. This object is suspended while a restored device catches up, and
+   * replaced afterwards.
+   */
   account: AccountDevice;
   relay: RelayConnection | undefined;
   catchUp: CatchUp | undefined;
   isClosed = false;
-  /** Stays true after the device has caught up. */
+  /**
+   * True if the device was found to be restored from a backup. It stays true after the device has
+   * caught up.
+   */
   wasRestored = false;
-  /** Called once, before the next write to the ledger. It may throw to refuse it. */
+  /**
+   * A one-shot check that runs before the next write to the ledger, and may throw to refuse the
+   * write.
+   */
   beforeNextAppend: (() => void) | undefined;
-  /** See `AccountContext.hooks`. */
+  /** Uploads this device's unsent documents before it is removed. See `AccountContext.hooks`. */
   beforeLeaving: AccountContext["hooks"]["beforeLeaving"];
   /** Notifies when the account's follow-up work may have changed. */
   readonly activity: Notifier = new Notifier();
-  /** Notifies of each event, and each step of a session on this device. */
+  /** Notifies of each ledger event, and each step of a session on this device. */
   readonly steps: Notifier = new Notifier();
   readonly #closing = new AbortController();
   readonly #backlog: AccountBacklog;
@@ -99,7 +114,8 @@ export class OpenDevice {
     const isRestored = options.restored ?? isCopy(options, files);
     if (isRestored && storage.saved().place !== undefined) this.#startCatchUp();
     else {
-      // Without a relay there is nothing to catch up with.
+      // Without a relay, a restored device has nothing to catch up with, so it finishes the restore
+      // at once.
       if (isRestored) afterRestoring(this);
       stampFolder(options, files);
     }
@@ -146,7 +162,7 @@ export class OpenDevice {
         closers,
       );
       backlog.follow(open.relay);
-      open.#eraseExpired().catch(options.onError);
+      open.#settleExpired().catch(options.onError);
       return open;
     } catch (error) {
       await (open?.close() ?? closeAll(closers));
@@ -154,7 +170,10 @@ export class OpenDevice {
     }
   }
 
-  /** Fires when the device accepts no new work. Running side effects get some time until `isClosed`. */
+  /**
+   * Fires when the device stops accepting new work. Running side effects then get some time before
+   * `isClosed` is set.
+   */
   get closing(): AbortSignal {
     return this.#closing.signal;
   }
@@ -180,7 +199,7 @@ export class OpenDevice {
     for (const listener of this.#listeners) this.reporting(listener);
   }
 
-  /** Runs work that has no caller to throw to. */
+  /** Runs background work, and passes any exception to `onError`. */
   reporting(work: () => void): void {
     try {
       work();
@@ -200,7 +219,10 @@ export class OpenDevice {
     return condition();
   }
 
-  /** The account, once the device may write. */
+  /**
+   * Returns the account once the device may write. Throws if it is closed, or a restored device
+   * does not catch up in time.
+   */
   async ready(): Promise<AccountDevice> {
     await this.until(() => this.catchUp === undefined, CATCH_UP_WAIT);
     this.requireOpen();
@@ -208,7 +230,10 @@ export class OpenDevice {
     return this.account;
   }
 
-  /** The account for a call that may need no write. It waits only for a catch-up that is making progress. */
+  /**
+   * Returns the account for a call that may need no write. It waits for a restored device only
+   * while that is reading events.
+   */
   async readyToRead(): Promise<AccountDevice> {
     await this.until(() => this.catchUp?.need !== "events", CATCH_UP_WAIT);
     this.requireOpen();
@@ -216,8 +241,9 @@ export class OpenDevice {
   }
 
   /**
-   * As `ready`, after reading what the relay holds. That shows a guardian the current membership, and a disk image its
-   * own later votes. An unreachable relay delays the call only just after opening.
+   * Like `ready`, but first reads the account's events from the relay. A guardian then knows the
+   * current membership, and a restored disk image its own later votes. An unreachable relay delays
+   * the call only just after opening.
    */
   async readyAfterReading(): Promise<AccountDevice> {
     const state = (): ChannelState | undefined => this.relay?.state();
@@ -227,20 +253,27 @@ export class OpenDevice {
     return this.ready();
   }
 
-  /** After a restore: waits briefly until the relay has what the device wrote when it caught up. */
+  /**
+   * After a restore, waits briefly until the relay has the events that the device wrote when it
+   * caught up.
+   */
   async untilPublished(): Promise<void> {
     const { storedSets } = this.relay?.accountChannel ?? {};
     if (!this.wasRestored || storedSets === undefined) return;
     await this.until(() => storedSets.isComplete, CONNECT_WAIT);
   }
 
-  /** For an operation that other devices, or this one after a restart, can complete although the disk failed. */
+  /**
+   * Awaits an operation and its writes. A disk failure is rethrown as `MayHaveStarted`, since other
+   * devices, or this one after a restart, can still complete the operation.
+   */
   async mayComplete<T>(operation: Promise<T>): Promise<T> {
     try {
       return await whenWritten(this.storage.disk.files, operation);
     } catch (error) {
       const isStorage = error instanceof ProtocolError && error.code === "Storage";
-      // A restored device refuses before it writes.
+      // A restored device's `Storage` error is rethrown unchanged, since it refuses before writing
+      // anything.
       if (!isStorage || error.reason !== undefined || this.catchUp !== undefined) throw error;
       throw mayHaveStarted(error, "the operation may have started, and may still complete");
     }
@@ -280,7 +313,10 @@ export class OpenDevice {
     return new ProtocolError({ code: "Aborted", reason, what, todo, missing, where });
   }
 
-  /** Continues from a roster that no quorum has voted for. Sessions, locks and connections carry on. */
+  /**
+   * Adopts a roster that no quorum has voted for, as after a recovery or a manual override.
+   * Sessions, locks and connections continue.
+   */
   async adopt(roster: AccountRoster): Promise<void> {
     if (this.isClosed) return;
     this.storage.save({ roster });
@@ -293,12 +329,12 @@ export class OpenDevice {
     await this.storage.disk.settle();
   }
 
-  /** A connection of the caller's own, to any relay. */
+  /** Opens a separate connection to any relay. The caller must close it. */
   connectTo(url: string, onError: (error: unknown) => void): Promise<NegotiatedClient> {
     return connectClient(url, { ...relayAccess(this.options, this.storage.disk), onError });
   }
 
-  /** Adds a part that closes before the storage does. */
+  /** Registers a cleanup that runs before the storage closes. */
   onClose(close: () => Promise<void>): void {
     this.#closers.unshift(close);
   }
@@ -313,8 +349,11 @@ export class OpenDevice {
     return closeAll(this.#closers);
   }
 
-  /** Reports the orphans of sessions that expired while the device was closed, for which no abort may ever arrive. */
-  async #eraseExpired(): Promise<void> {
+  /**
+   * Reports the orphaned side effects of sessions that expired while the device was closed, since
+   * no abort may ever arrive for them.
+   */
+  async #settleExpired(): Promise<void> {
     const { closing } = this;
     const backlog = this.#backlog;
     await waitUntil(() => !backlog.isUnread(), { watch: backlog.watch, signal: closing });
@@ -322,17 +361,23 @@ export class OpenDevice {
     await this.account.agent.host.settlement.settleExpired();
   }
 
-  /** A backup from this run is then detected even if it is restored in place. */
+  /**
+   * Renews the folder's stamp on closing, so that a backup taken during this run is detected even
+   * if it is restored in place.
+   */
   #restamp(): void {
     try {
       stampFolder(this.options, this.storage.disk.files);
     } catch (error) {
-      // Closing must work on a full disk.
+      // Ignore storage errors, since closing must work on a full disk.
       if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
     }
   }
 
-  /** Offers a fresh sealing key. The event wakes everything that follows the account, and stops an older copy. */
+  /**
+   * Publishes a fresh sealing key. The new event wakes all subscribers to the account, and makes
+   * any older copy of this device stop writing.
+   */
   async #announce(): Promise<void> {
     if (this.catchUp !== undefined || this.ledger.state.member(this.device.id) === undefined)
       return;
@@ -343,7 +388,8 @@ export class OpenDevice {
     const { options, device, ledger, storage } = this;
     const onError = (error: unknown): void => {
       if (this.catchUp === undefined && !this.isClosed) options.onError(error);
-      // No event marks that this device does not follow a recovery, which its documents wait to know.
+      // Notify the watchers, since document sync waits to learn that this device will not follow a
+      // recovery, and no event marks that.
       if (error instanceof ProtocolError && error.code === "NotAdmitted") this.notify();
     };
     const account = new AccountDevice({
@@ -351,7 +397,7 @@ export class OpenDevice {
       device,
       ledger,
       onError,
-      // Not through the `onError` above: an orphan is reported even after `close`.
+      // Bypass the `onError` wrapper above, so that an orphan is reported even after `close`.
       onOrphan: options.onOrphan ?? ((orphan) => void reportOrphan(orphan, options)),
       observe: (notice) => {
         this.steps.notify();
@@ -373,7 +419,10 @@ export class OpenDevice {
     return account;
   }
 
-  /** An own event that comes from a peer proves that this folder is not the device's latest state. */
+  /**
+   * Handles an event from a peer. A new event signed by this device proves that its folder is out
+   * of date, so it becomes read-only and catches up.
+   */
   #received(event: SignedEvent): void {
     if (this.catchUp !== undefined) return this.catchUp.received(event);
     if (event.author !== this.device.id || this.isClosed) return;
@@ -402,7 +451,10 @@ export class OpenDevice {
     this.notify();
   }
 
-  /** Whether the others have left the relay channel after a recovery, which a restored device must resume to follow. */
+  /**
+   * Returns true if this restored device predates a recovery after which the others left its relay
+   * channel. It must stop catching up in order to follow that recovery.
+   */
   isBeforeRecovery(): boolean {
     const { ledger, relay, catchUp } = this;
     if (catchUp === undefined || relay?.accountChannel.board.laterNotice() === undefined)
@@ -416,8 +468,9 @@ export class OpenDevice {
   }
 
   /**
-   * Events that have expired at the relay come from a connected member. A sole device and a guardian may meet nobody for
-   * a year, and go on with the recovery set.
+   * Returns the relay channel's state for catching up. Events that have expired at the relay must
+   * come from a connected member. A sole device or a guardian may meet nobody for a year, so it
+   * continues with only the recovery set.
    */
   #channelState(): ChannelState {
     const state = this.relay?.state() ?? "empty";

@@ -23,7 +23,7 @@ import { DeviceNetwork } from "../network/network.ts";
 import { connectRelay } from "../network/relay.ts";
 import type { RelayConnection } from "../network/relay.ts";
 import { readAccount, saveAccount, storeOf, upgradeAccount } from "./folder.ts";
-import type { Belonging } from "./folder.ts";
+import type { AccountRecord } from "./folder.ts";
 import type { HomeOptions } from "./options.ts";
 import { closeTimeoutMs } from "./options.ts";
 import { platformOf, relayAccess } from "./platform.ts";
@@ -64,8 +64,8 @@ export interface Storage {
   /** The relays that the `relay` option has replaced, until the members there have been told. */
   readonly switches: FormerRelayList;
   readonly setPassphrase: (passphrase: string | null) => void;
-  readonly saved: () => Belonging;
-  readonly save: (change: Partial<Belonging>) => void;
+  readonly saved: () => AccountRecord;
+  readonly save: (change: Partial<AccountRecord>) => void;
 }
 
 /** How an open device hears that another tab asks for its disk, or has deleted it. */
@@ -110,7 +110,7 @@ export async function openStorage(
   reportMissingLedger(files, folder, report, onError);
   reportMissingKeys(store, folder, expectedKeys(ledger, id), onError);
   const formerRelays = new FormerRelayList(store, onError);
-  const save = (change: Partial<Belonging>, isCopied: boolean = true): void => {
+  const save = (change: Partial<AccountRecord>, isCopied: boolean = true): void => {
     const from = account.place?.url;
     const to = change.place?.url ?? from;
     const removed = idsOf(ledger.state.constitution.former);
@@ -123,7 +123,7 @@ export async function openStorage(
   const setPassphrase = (passphrase: string | null): void =>
     changePassphrase(options, store, rekey, passphrase);
   const isWhole = report.lost === 0 && report.incarnation > 1;
-  const saved = (): Belonging => account;
+  const saved = (): AccountRecord => account;
   const parts = { disk, store, device, ledger, marks, formerRelays, switches };
   const { place } = account;
   if (url !== undefined && url !== place?.url) {

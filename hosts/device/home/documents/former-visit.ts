@@ -1,4 +1,7 @@
-/** A connection to a relay that the account has left, on which the device only reads documents. */
+/**
+ * A read-only connection to one relay that the account has left, to fetch the documents that remain
+ * there.
+ */
 import type { NegotiatedClient } from "../../../wire/log-client.ts";
 import type { FormerRelay } from "../../disk/former-relays.ts";
 import type { OpenDevice } from "../lifecycle.ts";
@@ -7,10 +10,16 @@ import type { KeyRing } from "./key-ring.ts";
 import type { DocumentLibrary } from "./library.ts";
 import { DocumentLog } from "./log.ts";
 
-/** Epochs of silence after which the relay counts as unreachable: at first, and once it has answered. */
+/**
+ * Epochs of silence after which the former relay counts as unreachable: before its first page, and
+ * (below) between later pages.
+ */
 const FIRST_PAGE_WAIT = 5;
 const NEXT_PAGE_WAIT = 60;
-/** It is taken to be gone after this much silence, so long after the move. */
+/**
+ * A former relay counts as gone for good after this many epochs of silence, once `GONE_AFTER`
+ * epochs have passed since the move.
+ */
 const LAST_WAIT = 600;
 const GONE_AFTER = 30 * 86_400;
 
@@ -23,17 +32,25 @@ export interface VisitOptions {
 }
 
 export class FormerVisit {
-  /** With the `id` of an `UncopiedRelay`, if it is one. */
+  /**
+   * The relay being read. It has an `id` if it comes from an `UncopiedRelay` note on the ledger.
+   */
   readonly relay: FormerRelay & { readonly id?: string };
   readonly #options: VisitOptions;
-  /** The cursors of another relay only make the device read from the start. */
+  /**
+   * The saved read positions. They may belong to another relay, which is harmless: an unknown
+   * cursor reads the log from its start.
+   */
   readonly #positions: Positions["logs"];
   readonly #logs = new Map<string, DocumentLog>();
   readonly #connecting: Promise<unknown>;
   #client: NegotiatedClient | undefined;
   #hasAnswered = false;
   #heardAt: number;
-  /** Since when the current relay has been connected. Silence before that may be the device's own. */
+  /**
+   * The epoch since which the account's current relay has been connected. Earlier silence may only
+   * mean that this device was offline.
+   */
   #onlineAt = Infinity;
   readonly #stop: (() => void) | undefined;
 
@@ -56,7 +73,10 @@ export class FormerVisit {
     return [...this.#logs.values()];
   }
 
-  /** An Automerge sync server has no logs. */
+  /**
+   * True once every log has been read to its end. An Automerge sync server has no logs, so it is at
+   * its end at once.
+   */
   get isAtEnd(): boolean {
     if (this.#client === undefined) return false;
     return this.#client.logs?.() === undefined || this.all.every(({ isCurrent }) => isCurrent);
@@ -66,7 +86,11 @@ export class FormerVisit {
     return !this.isAtEnd && this.#now >= this.#silentAt;
   }
 
-  /** A relay that accepts no connection may be gone for good, so it holds the device up only just after the move. */
+  /**
+   * True while the device should wait for this relay's documents. A relay that accepts no
+   * connection may be gone, so it is waited for only just after the move, or if it is known to hold
+   * uncopied documents.
+   */
   get isReading(): boolean {
     const isNew = this.#now < this.relay.leftAt + FIRST_PAGE_WAIT || this.relay.id !== undefined;
     return (isNew || this.#client?.isConnected() === true) && !this.isAtEnd && !this.isSilent;
@@ -77,9 +101,8 @@ export class FormerVisit {
   }
 
   /**
-   * Returns whether the library got a part.
-   *
-   * @param mayRead whether the membership is up to date
+   * Reads the pages that have arrived. Returns true if a part was added to the local documents.
+   * @param mayRead true if the membership is up to date, so that authors can be checked
    */
   update(mayRead: boolean): boolean {
     const { library, wake } = this.#options;

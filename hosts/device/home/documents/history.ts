@@ -1,19 +1,28 @@
-/** The parts of one document that this device has, and which of them the relay has. */
+/**
+ * Tracks the parts (chunks of Automerge history) of one document that this device has, and which of
+ * them the relay has.
+ */
 import { joinBytes } from "../../../../runtime/crypto/hash.ts";
 import { advance, headsOf, includesAll, isTombstone, partsUpTo, sizeOf } from "./part.ts";
 import type { Part } from "./part.ts";
 
-/** Automerge keeps all history, so a snapshot gains little over a few changes, or over large ones. */
+/**
+ * Thresholds for requesting a snapshot. Automerge keeps all history, so a snapshot saves little
+ * over a few changes, or over large ones.
+ */
 const MIN_CHANGES = 64;
 const MAX_MEAN_CHANGE_BYTES = 32 * 1024;
 const MIN_BYTES = 16 * 1024;
 const MAX_PARTS = 1000;
-/** Heads from just before a snapshot, on which a concurrent change may be based. */
+/**
+ * The number of earlier heads that a snapshot lists in its `base`, since a concurrent change may
+ * build on one of them.
+ */
 const RECENT_HASHES = 16;
 const MAX_UNCONFIRMED = 256;
 
 export class PartHistory {
-  /** Each follows the parts that it needs. */
+  /** The document's parts in dependency order. */
   parts: Part[] = [];
   /** Parts whose base is missing, or is hidden inside a snapshot. Only Automerge can tell which. */
   detached: Part[] = [];
@@ -22,9 +31,9 @@ export class PartHistory {
   #known = new Set<string>();
   #changes = 0;
   readonly #posted = new Set<Part>();
-  /** Changes that the relay has with all their ancestors. */
+  /** Hashes of the changes that the relay has, together with all their ancestors. */
   #atRelay = new Set<string>();
-  /** Read from the relay before their base. */
+  /** Parts that were read from the relay before their base, and so do not count as posted yet. */
   #unconfirmed: Part[] = [];
   #snapshot: Part | undefined;
   #changesAtRequest = 0;
@@ -37,12 +46,12 @@ export class PartHistory {
     return isTombstone(this.parts[0]);
   }
 
-  /** Whether there is a document to open. */
+  /** True if the document has content and has not been removed. */
   get isHeld(): boolean {
     return this.parts.length > 0 && !this.isRemoved;
   }
 
-  /** With the detached parts. */
+  /** The size in bytes, including the detached parts. */
   get totalSize(): number {
     return this.size + sizeOf(this.detached);
   }
@@ -59,7 +68,7 @@ export class PartHistory {
     return sizeOf(this.parts.filter((part) => !this.#posted.has(part)));
   }
 
-  /** Whether the relay has these changes, which the history has. */
+  /** Returns true if the relay has these changes, which must be in this history. */
   hasPosted(changes: readonly string[]): boolean {
     return !this.hasUnsent || includesAll(this.#atRelay, changes);
   }
@@ -68,15 +77,15 @@ export class PartHistory {
     return includesAll(this.#known, changes);
   }
 
-  /** Notes changes that the `Repo` has found inside a snapshot. */
+  /** Records changes that the `Repo` has found inside a snapshot. */
   noteAncestors(changes: readonly string[]): void {
     for (const hash of changes) this.#known.add(hash);
   }
 
   /**
-   * Returns whether the part was kept.
-   *
-   * @param isLocal it comes from the `Repo`, which has been told what this history has
+   * Adds a part. Returns false if it was dropped as redundant, or because the document was removed.
+   * @param isLocal true if the part comes from the `Repo`, which knows this history, so that the
+   * part's base is present
    */
   add(part: Part, isLocal: boolean): boolean {
     if (this.isRemoved) return false;
@@ -94,13 +103,13 @@ export class PartHistory {
     return true;
   }
 
-  /** Notes that the relay's current log has this part. */
+  /** Records that the relay's current log has this part. */
   confirm(part: Part): void {
     this.#unconfirmed = [...this.#unconfirmed.slice(-MAX_UNCONFIRMED), part];
     this.#confirmWaiting();
   }
 
-  /** Replaces the knowledge of what the relay has. */
+  /** Resets the record of what the relay has to the changes up to `heads`. */
   setPosted(heads: readonly string[]): void {
     this.#posted.clear();
     this.#atRelay = new Set(heads);
@@ -108,7 +117,7 @@ export class PartHistory {
     this.#markPosted();
   }
 
-  /** What the relay lacks, as one part. */
+  /** Returns everything that the relay lacks, merged into one part. */
   unsent(): Part {
     if (this.#posted.size === 0) return this.whole();
     const parts = this.parts.filter((part) => !this.#posted.has(part));
@@ -120,7 +129,10 @@ export class PartHistory {
     return { ...merged(parts), heads, base: recentHashes(parts, heads), isWhole: true };
   }
 
-  /** Whether enough changes have accumulated. An unanswered request is repeated only after as many again. */
+  /**
+   * True if enough changes have accumulated for a snapshot. An unanswered request is repeated only
+   * after their number has doubled.
+   */
   get needsSnapshot(): boolean {
     if (this.#snapshot !== undefined || this.#changes < 2 * this.#changesAtRequest + MIN_CHANGES)
       return false;
@@ -134,15 +146,19 @@ export class PartHistory {
     this.#changesAtRequest = this.#changes;
   }
 
-  /** Keeps a snapshot of known heads until `dueSnapshot` returns it. */
+  /** Holds a snapshot, whose heads this history knows, until `dueSnapshot` returns it. */
   offer(snapshot: Part): void {
     this.#snapshot = snapshot;
   }
 
-  /** A snapshot waits while it would turn a small upload into a large one. */
+  /**
+   * Returns the snapshot to apply now, if any. It is held back while it would turn a small pending
+   * upload into a large one.
+   */
   dueSnapshot(): Part | undefined {
     const snapshot = this.#snapshot;
-    // Without a snapshot, as from Automerge 2, joining the parts at least bounds the cost of an edit.
+    // Automerge 2 provides no snapshots. Joining the parts into one at least bounds the cost of
+    // each edit.
     if (snapshot === undefined)
       return this.parts.length >= 2 * MAX_PARTS && !this.hasUnsent ? this.whole() : undefined;
     const unsent = this.#coveredBy(snapshot).filter((part) => !this.#posted.has(part));
@@ -159,7 +175,10 @@ export class PartHistory {
     return partsUpTo(this.parts, [...heads, ...base]);
   }
 
-  /** A part without data only says that some of the heads are ancestors of others. */
+  /**
+   * Returns true for a part without data which shows that some of the current heads are ancestors
+   * of others.
+   */
   #shortensHeads({ heads, base, data }: Part): boolean {
     return data.length === 0 && base.some((hash) => this.#heads.has(hash) && !heads.includes(hash));
   }
@@ -167,7 +186,7 @@ export class PartHistory {
   #append(part: Part): void {
     this.parts.push(part);
     this.size += sizeOf([part]);
-    // A second copy of the whole document is worth a snapshot too.
+    // Count a second whole copy of the document as enough changes to trigger a snapshot.
     this.#changes += part.changes + (part.isWhole && this.parts.length > 1 ? MIN_CHANGES : 0);
     advance(this.#heads, part);
     for (const hash of [...part.heads, ...part.base]) this.#known.add(hash);
@@ -178,7 +197,8 @@ export class PartHistory {
     const gone = new Set(covered);
     const rest = this.parts.filter((part) => !gone.has(part));
     const atRelay = this.#atRelay;
-    // Others go on from what the relay has, however far this device has gone offline.
+    // Keep the last hashes that the relay has in the snapshot's base. Other devices build on those,
+    // however many offline changes this device has made.
     const anchors = covered
       .filter((part) => !this.#posted.has(part))
       .flatMap((part) =>
@@ -206,7 +226,8 @@ export class PartHistory {
 
   #attach(): void {
     for (;;) {
-      // Newest first: whoever has a part's heads has its base too.
+      // Knowing a part's heads implies knowing its base. Go newest first, so that this carries
+      // through a chain of parts.
       for (const { heads, base } of this.detached.toReversed())
         if (this.knows(heads)) for (const hash of base) this.#known.add(hash);
       this.detached = this.detached.filter(({ heads }) => !this.knows(heads));
@@ -216,7 +237,10 @@ export class PartHistory {
     }
   }
 
-  /** A part counts as posted only with its base: the relay may have lost that. */
+  /**
+   * Marks the waiting parts as posted, but only those whose base the relay has too, since it may
+   * have lost that base.
+   */
   #confirmWaiting(): void {
     for (;;) {
       const next = this.#unconfirmed.find(
@@ -247,7 +271,7 @@ function merged(parts: readonly Part[]): Pick<Part, "changes" | "data"> {
   };
 }
 
-/** The base of the last part, and a few hashes from before it. */
+/** Returns the last part's base and a few hashes from before it, newest first. */
 function recentHashes(parts: readonly Part[], except: readonly string[]): readonly string[] {
   const newestFirst = parts
     .slice(-RECENT_HASHES)

@@ -1,4 +1,7 @@
-/** The file in which a device keeps its documents: a sequence of encrypted records, each after its length. */
+/**
+ * The append-only file in which a device stores its documents: a sequence of length-prefixed,
+ * encrypted records.
+ */
 import { joinBytes, lengthPrefixed, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
 import { refuseNewerSealed, sealAtRest } from "../../../../runtime/crypto/vault.ts";
@@ -28,21 +31,27 @@ export interface LogPosition {
   readonly cursor: string;
   /** The size of the log up to the cursor. */
   readonly bytes: number;
-  /** Devices whose fence has been seen. Unless the cursor is at the start, it is behind their fences. */
+  /**
+   * The removed devices whose fence has been seen in this log. Unless the cursor is empty, all
+   * those fences precede it.
+   */
   readonly fenced: readonly string[];
 }
 
 export interface Positions {
-  /** By the id of the data key. */
+  /** The read position in each log, by data key id. */
   readonly logs: Readonly<Record<string, LogPosition>>;
-  /** The key of the log that the device writes to. */
+  /** The id of the data key whose log the device writes to. */
   readonly current: string;
 }
 
 export interface JournalRecord {
-  /** Applied in this order. */
+  /** The document parts added since the previous record, in the order in which to apply them. */
   readonly added: readonly AddedPart[];
-  /** The heads that the current log has up to the cursor, for the documents where they have changed. */
+  /**
+   * For each document where they have changed, the heads that the relay's current log has up to the
+   * cursor.
+   */
   readonly posted: Readonly<Record<string, readonly string[]>>;
   readonly positions?: Positions | undefined;
 }
@@ -74,7 +83,10 @@ export function hasJournal(files: Files, folder: string): boolean {
 
 export class DocumentJournal {
   readonly path: string;
-  /** Nothing if the file is missing or may end in half a record. The next write must then replace it. */
+  /**
+   * The file's size in bytes. It is undefined if the file is missing or may end in a torn record,
+   * so that the next write must replace it.
+   */
   size: number | undefined;
   readonly #file: RecordFile;
   readonly #files: Files;
@@ -82,7 +94,10 @@ export class DocumentJournal {
   readonly #device: Device;
   readonly #key: Uint8Array;
 
-  /** The key is derived from the device's identity, so a passphrase protects it, and every backup has it. */
+  /**
+   * The encryption key is derived from the device's signing key, so a passphrase protects it, and
+   * every backup has it.
+   */
   constructor(files: Files, folder: string, device: Device) {
     this.#files = files;
     this.#folder = folder;
@@ -93,8 +108,8 @@ export class DocumentJournal {
   }
 
   /**
-   * Leaves out what a crash has torn off the end. These records have no header or checksum, so only decryption can tell.
-   *
+   * Reads all intact records, omitting any that a crash has torn at the end. Records have no
+   * checksum, so damage is detected by decryption.
    * @throws ProtocolError `Storage` if the file cannot be read, `Outdated` if a newer release wrote it
    */
   read(): { readonly records: readonly JournalRecord[]; readonly isDamaged: boolean } {
@@ -109,25 +124,32 @@ export class DocumentJournal {
       const end = at + 4 + view.getUint32(at);
       const one = this.#open(file.subarray(at + 4, end));
       read.push(one);
-      // The length itself may be damaged.
+      // After a bad record, search for the next one, since its length prefix may be damaged too.
       at = one === undefined ? nextRecord(file, at + 1) : end;
     }
     if (at === file.length && !read.includes(undefined)) this.size = at;
     return {
       records: read.flatMap((one) => one ?? []),
-      // The first record is never torn, because it is renamed into place.
+      // A bad first record is always damage. It cannot be torn, because it is written with an
+      // atomic rename.
       isDamaged: read[0] === undefined || hasHole(read),
     };
   }
 
-  /** @throws ProtocolError `Storage` */
+  /**
+   * Appends one record.
+   * @throws ProtocolError `Storage`
+   */
   append(added: JournalRecord): void {
     const bytes = this.#seal(added);
     const before = this.size ?? 0;
     this.#write(before + bytes.length, () => this.#file.append(bytes));
   }
 
-  /** @throws ProtocolError `Storage` */
+  /**
+   * Atomically replaces the file with these records.
+   * @throws ProtocolError `Storage`
+   */
   replace(records: readonly JournalRecord[]): void {
     const bytes = joinBytes(records.map((one) => this.#seal(one)));
     this.#write(bytes.length, () => this.#file.replace(bytes));
@@ -153,7 +175,10 @@ export class DocumentJournal {
   }
 }
 
-/** Where the next length is followed by the header of sealed bytes. */
+/**
+ * Returns the offset of the next record, found by searching for the magic bytes that begin sealed
+ * data.
+ */
 function nextRecord(file: Uint8Array, from: number): number {
   for (let at = from; at < file.length; at += 1)
     if (SEALED.every((byte, offset) => file[at + 4 + offset] === byte)) return at;

@@ -1,4 +1,7 @@
-/** The data keys of an open device, without waiting, and whether more are on their way. */
+/**
+ * A synchronous view of an open device's data keys for document sync, which also tracks whether
+ * more keys are expected.
+ */
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { Notifier } from "../../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
@@ -11,16 +14,19 @@ import { SECRETS_SESSION, readRecords } from "../../account/secret-records.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 
-/** Epochs after which a key that the ledger mentions is taken to be out of reach for now. */
+/**
+ * Epochs to wait for a data key that the ledger mentions and this device lacks, before continuing
+ * without it.
+ */
 const KEY_WAIT = 30;
-/** Epochs for which a device without any key waits for one. */
+/** Epochs that a device without any data key waits for one, before it generates an interim key. */
 const FIRST_KEY_WAIT = 5;
 
 export class KeyRing {
   all: readonly DataKey[] = [];
-  /** The keys for documents. No removed device has them. */
+  /** The ids of the data keys that may encrypt documents now. No removed device has them. */
   currentIds: readonly string[] = [];
-  /** The devices that have a key which this one lacks. */
+  /** The ids of the devices that have a data key which this device lacks. */
   holders: readonly string[] = [];
   readonly close: () => void;
   readonly #open: OpenDevice;
@@ -28,19 +34,20 @@ export class KeyRing {
   #loads = 0;
   #missing = "";
   #isExpected = true;
-  /** The number of keys that the ledger had announced at the latest load. */
+  /** The number of data keys that the ledger had announced when the keys were last loaded. */
   #announced = 0;
   #missingSince = -Infinity;
   #interimAt: number | undefined;
 
-  /** @param wake asks for the keys to be looked at, at once or in that epoch */
+  /** @param wake schedules a sync step, at once or in the given epoch */
   constructor(open: OpenDevice, wake: (epoch?: number) => void) {
     this.#open = open;
     this.#wake = wake;
     const load = (): void => {
-      // Not after the wait: a key must not stay current for a moment after a removal.
+      // Update this before the asynchronous load, so that an old key does not stay current for a
+      // moment after a removal.
       this.currentIds = this.#usableIds();
-      // The account reports a damaged key file, and no key is on its way then.
+      // Stop expecting keys if the load fails. The account itself reports a damaged key file.
       this.#load().catch(() => {
         this.#announced = Infinity;
         wake();
@@ -51,14 +58,17 @@ export class KeyRing {
     load();
   }
 
-  /** Whether the device has every key that another device or a recovery can give it. */
+  /** True if the device has every data key that another device or a recovery can give it. */
   get isComplete(): boolean {
     return !this.#isExpected && !this.isAwaited;
   }
 
-  /** Whether a key has been missing only for so long as one usually takes to arrive. */
+  /**
+   * True if a data key is missing, and has not been for longer than one usually takes to arrive.
+   */
   get isAwaited(): boolean {
-    // A load lags behind the ledger, and a new device reads the whole ledger and its own empty log in one go.
+    // The last load may predate an announcement, as when a new device reads the whole ledger and
+    // its own empty log at once.
     if (readRecords(partsOf(this.#open.account), "NewDataKey").length > this.#announced)
       return true;
     const due = this.#missingSince + KEY_WAIT;
@@ -67,13 +77,16 @@ export class KeyRing {
     return true;
   }
 
-  /** An inviter of version 0.3 hands over no keys. While the other devices are offline, edits go under an interim key. */
+  /**
+   * Generates an interim data key if the account's keys do not arrive in time, so that edits can be
+   * saved. An inviter of version 0.3 hands over no keys, and the other devices may be offline.
+   */
   requireOne(): void {
     const { account, time } = this.#open;
     if (this.all.length > 0 || this.currentIds.length === 0) return;
     if (time.epoch() >= (this.#interimAt ??= time.epoch() + FIRST_KEY_WAIT)) {
       this.#interimAt = time.epoch() + KEY_WAIT;
-      // The account reports a full disk and a restored folder.
+      // Ignore a failure, since the account already reports a full disk or a restored folder.
       partsOf(account)
         .rewrap.currentKey()
         .catch(() => undefined);
@@ -81,7 +94,10 @@ export class KeyRing {
     this.#wake(this.#interimAt);
   }
 
-  /** A device that can read the account's documents must not move them to an interim key. */
+  /**
+   * Returns the ids of the current data keys. Interim keys count only if the device has no others,
+   * since it must not move the account's documents to one.
+   */
   #usableIds(): readonly string[] {
     const { dataKeys } = partsOf(this.#open.account);
     const hasOnlyInterim =
@@ -110,7 +126,8 @@ export class KeyRing {
     );
     if (load !== this.#loads) return;
     this.#announced = announced.length;
-    // After a recovery, an escrow opens once its key has been reshared, which can take days.
+    // After a recovery, an escrowed data key can be opened only once its threshold key has been
+    // reshared, which can take days.
     const awaitsResharing = ledger.state.constitution.keys.some(
       ({ keyset, groupKey }) =>
         escrowed.some((one) => equalBytes(one.groupKey, groupKey)) &&
@@ -128,7 +145,10 @@ export class KeyRing {
   }
 }
 
-/** Leaves out the escrows to a key that was lost with its devices. */
+/**
+ * Returns the escrows that can still be opened, omitting those encrypted to a key that was lost
+ * with its devices.
+ */
 async function openable(
   context: KeyContext,
   escrows: readonly Escrow[],
@@ -141,7 +161,7 @@ async function openable(
   return escrows.filter((one) => keys.some(({ groupKey }) => equalBytes(groupKey, one.groupKey)));
 }
 
-/** The device's keys, once those that are on their way have had time to arrive. */
+/** Returns the device's data keys, after waiting a while for those that are still expected. */
 export async function availableKeys(
   open: OpenDevice,
   signal: AbortSignal | undefined,

@@ -1,25 +1,31 @@
-/** A device's copy of all documents of its account. It is what makes them outlast a restart, a full quota or a lost relay. */
+/**
+ * A device's local copy of all its account's documents, saved in the journal. It lets them survive
+ * a restart, a full quota or a lost relay.
+ */
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { PartHistory } from "./history.ts";
 import type { AddedPart, DocumentJournal, JournalRecord, Positions } from "./journal.ts";
 import type { DocumentPart, Part } from "./part.ts";
 
-/** Replaced parts that the journal may hold beyond the size of the documents. */
+/** The journal is rewritten when it exceeds twice the size of the documents by this many bytes. */
 const JOURNAL_SLACK_BYTES = 256 * 1024;
 
 export class DocumentLibrary {
-  /** Change a history's parts only through the library, which keeps totals so that no step visits every document. */
+  /**
+   * Each document's history, by id. Change a history only through the library, which keeps running
+   * totals so that no step has to visit every document.
+   */
   readonly documents: Map<string, PartHistory> = new Map();
-  /** Whether records were missing from the middle of the journal. */
+  /** True if records were missing from the middle of the journal when it was read. */
   readonly wasDamaged: boolean;
-  /** As last saved. */
+  /** The read positions in the relay's logs, as last saved. */
   positions: Positions = { logs: {}, current: "" };
   readonly #journal: DocumentJournal;
   #added: AddedPart[] = [];
-  /** Documents whose posted heads may differ from the journal's. */
+  /** The ids of the documents whose posted heads may differ from those in the journal. */
   readonly #moved = new Set<string>();
   readonly #changed = new Set<string>();
-  /** Documents that `compact` has not seen in their present state. */
+  /** The ids of the documents that have changed since the last `compact`. */
   readonly #touched = new Set<string>();
   readonly #unsent = new Set<string>();
   #size = 0;
@@ -39,12 +45,15 @@ export class DocumentLibrary {
     }
   }
 
-  /** The size of all documents. */
+  /** The total size of all documents, in bytes. */
   get size(): number {
     return this.#size;
   }
 
-  /** The ids of the documents that can be opened. It is the same array until one comes or goes. */
+  /**
+   * The ids of the documents that can be opened. The same array is returned until a document is
+   * added or removed.
+   */
   get held(): readonly string[] {
     return (this.#held ??= [...this.documents]
       .filter(([, { isHeld }]) => isHeld)
@@ -55,7 +64,7 @@ export class DocumentLibrary {
     return [...this.documents.values()].reduce((sum, one) => sum + one.size - one.unsentSize, 0);
   }
 
-  /** Whether the journal lacks a part. */
+  /** True if some part has not been written to the journal yet. */
   get hasUnsaved(): boolean {
     return this.#added.length > 0;
   }
@@ -64,7 +73,7 @@ export class DocumentLibrary {
     return [...this.#unsent];
   }
 
-  /** Returns the part as it was kept, if it was. */
+  /** Adds a part to its document. Returns the part as stored, or `undefined` if it was dropped. */
   add(document: DocumentPart, from: AddedPart["from"]): Part | undefined {
     if (!this.#update(document.id, (one) => one.add(document.part, from === "repo")))
       return undefined;
@@ -73,18 +82,18 @@ export class DocumentLibrary {
     return document.part.isWhole ? this.#history(document.id).parts[0] : document.part;
   }
 
-  /** Keeps a snapshot of known heads for `compact`. */
+  /** Holds a snapshot from the `Repo` until `compact` applies it. */
   offer({ id, part }: DocumentPart): void {
     this.#update(id, (one) => one.offer(part));
   }
 
-  /** Notes that the relay's current log has the part. */
+  /** Records that the relay's current log has the part. */
   confirm({ id, part }: DocumentPart): void {
     this.#update(id, (one) => one.confirm(part));
     this.#moved.add(id);
   }
 
-  /** For a log that has lost messages, or a new one. */
+  /** Marks every part as not posted, because the relay's log is new or has lost messages. */
   forgetPosted(): void {
     for (const id of this.documents.keys()) {
       this.#update(id, (one) => one.setPosted([]));
@@ -92,7 +101,7 @@ export class DocumentLibrary {
     }
   }
 
-  /** The ids of the documents that have got a part since the last call. */
+  /** Returns the ids of the documents that have gained a part since the last call. */
   takeChanged(): readonly string[] {
     const changed = [...this.#changed];
     this.#changed.clear();
@@ -109,6 +118,8 @@ export class DocumentLibrary {
   }
 
   /**
+   * Writes the new parts and the read positions to the journal, rewriting it if it has grown too
+   * large.
    * @param positions absent in the middle of an upload, where reading cannot resume
    * @throws ProtocolError `Storage`
    */
@@ -160,7 +171,7 @@ export class DocumentLibrary {
   }
 }
 
-/** The start of each log. */
+/** Returns the positions with each log reset to its start, keeping the fences that were seen. */
 export function rewound({ logs, current }: Positions): Positions {
   const starts = Object.entries(logs).map(
     ([id, { fenced }]) => [id, { cursor: "", bytes: 0, fenced }] as const,

@@ -1,4 +1,7 @@
-/** The log of documents under one data key, on one connection to a relay: reading, admitting and posting batches. */
+/**
+ * One data key's document log on one relay connection. It reads and verifies batches of document
+ * parts, and posts this device's own.
+ */
 import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { newerFormat } from "../../../../runtime/format.ts";
@@ -22,7 +25,7 @@ import type { Segment } from "./segments.ts";
 
 export interface DocumentLogOptions extends AuthorsOptions {
   readonly logs: LogClient;
-  /** Asks for `read` to be called, at once or in that epoch. */
+  /** Schedules a call of `read`, at once or in the given epoch. */
   readonly wake: (epoch?: number) => void;
   readonly onPage: () => void;
 }
@@ -34,9 +37,12 @@ export interface LogReader {
 
 interface OwnUpload {
   readonly upload: string;
-  /** Messages that need not be decrypted when they come back. */
+  /**
+   * The pieces that were posted and not yet read back. They are recognised by their bytes, which
+   * avoids decrypting them.
+   */
   readonly unread: SealedPiece[];
-  /** Set when the last piece has come back: whether all had. */
+  /** Set when the last piece has been read back: true if the whole upload was reassembled. */
   isRead?: boolean;
 }
 
@@ -46,23 +52,31 @@ export class DocumentLog {
   cursor: string;
   /** The size of the log up to the cursor. */
   bytes: number;
-  /** The number of pieces that other devices have been seen to post. */
+  /** The number of pieces read that do not belong to this device's current upload. */
   foreignPieces = 0;
   /** The epoch in which the last piece of another author was read. */
   lastForeignAt: number = -Infinity;
-  /** New documents that a device has said it will post. */
+  /** The ids of new documents that some device has announced it will post. */
   readonly announced: Set<string> = new Set();
-  /** See `UnverifiedChanges`. */
+  /**
+   * Parts by removed or unknown authors, which stay unapplied until the user decides. See
+   * `UnverifiedChanges`.
+   */
   unverified: DocumentPart[] = [];
-  /** Whether other devices may be asking their users about changes in this log. */
+  /**
+   * True if this log has held unverified changes, so that other devices may be asking their users
+   * about them.
+   */
   hadUnverified = false;
-  /** See `EVICTING`. */
+  /** True while another device is rewriting the log in place. See `EVICTING`. */
   isEvictedByOther = false;
-  /** Absent until `index` has been called. */
+  /**
+   * The log's segments, the ranges that the relay can delete. Absent until `index` has been called.
+   */
   segments: Segment[] | undefined;
   /** Counts the gaps and reconnections, after which an acknowledged message may be gone. */
   interruptions = 0;
-  /** Set if the log has a message of a later release. */
+  /** The error to report if the log has a message that only a later release can read. */
   outdated: ProtocolError | undefined;
   readonly #options: DocumentLogOptions;
   readonly #codec: PieceCodec;
@@ -72,10 +86,13 @@ export class DocumentLog {
   readonly #stop: readonly (() => void)[];
   #assembly = new Assembly();
   #isAtEnd = false;
-  /** False on the first way from the start to the end, which sees the log as it is. */
+  /**
+   * False during the first read from the log's start to its end, in which old truncation and
+   * eviction markers must be ignored.
+   */
   #hasReadBefore: boolean;
   #unverifiedAssembly = new Assembly();
-  /** Whether a message of a later release may count, although a removed device may have written it. */
+  /** True if a message from a later release was skipped, and may be valid. */
   #hasSkipped = false;
   #own: OwnUpload | undefined;
   #isClosed = false;
@@ -101,32 +118,47 @@ export class DocumentLog {
     ];
   }
 
-  /** Whether the log has been read to its end on the latest connection. */
+  /** True if the log has been read to its end on the latest connection. */
   get isCurrent(): boolean {
     return this.#isAtEnd && this.#pages.length === 0;
   }
 
-  /** Whether the device has understood every message up to the cursor, or knows it to be invalid. */
+  /**
+   * True if every message up to the cursor has been applied or is known to be invalid, so that
+   * deleting them loses nothing.
+   */
   get isUnderstood(): boolean {
     return this.unverified.length === 0 && !this.#hasSkipped;
   }
 
-  /** Whether reading could resume at the cursor. */
+  /**
+   * True if no upload is partly read and reading is not paused, so that it could resume at the
+   * cursor.
+   */
   get isBetweenUploads(): boolean {
     return this.#assembly.isIdle && !this.#authors.isPaused;
   }
 
-  /** Whether it was closed, or a change of members may have admitted an author whose messages were passed over. */
+  /**
+   * True if the log must be read again from its start: it was closed, or a change of members may
+   * have admitted an author whose messages were skipped.
+   */
   get needsRereading(): boolean {
     return this.#isClosed || this.#authors.mayKnowStranger;
   }
 
-  /** Whether another device has said that this one was removed. */
+  /**
+   * True if the log has a fence that names this device, which means that another device has removed
+   * it.
+   */
   get shutsOutDevice(): boolean {
     return this.#authors.shutsOutDevice;
   }
 
-  /** The start of the log, if the next reading has to judge its messages again. */
+  /**
+   * The position to save. It is the start of the log if the next read has to verify the messages
+   * again.
+   */
   get position(): LogPosition {
     const { fenced, canResume } = this.#authors;
     const { cursor, bytes } =
@@ -167,15 +199,18 @@ export class DocumentLog {
   }
 
   /**
-   * Posts a batch, and returns whether it was read back whole. An acknowledgement alone would not show that.
-   *
+   * Posts a batch, and returns true if it was read back whole. The relay's acknowledgements alone
+   * would not show that readers can reassemble it.
    * @throws ProtocolError `Storage` over the quota
    */
   post(batch: Batch, budget?: Budget): Promise<boolean> {
     return this.#upload(encode(batch), budget);
   }
 
-  /** Posts zeros, which compress to little, until every reader has abandoned the stalled uploads. Their authors then start again. */
+  /**
+   * Posts padding, which compresses to little, until every reader has abandoned the stalled
+   * uploads. Their authors then start again.
+   */
   async abandonUploads(): Promise<void> {
     for (let sent = 0; sent <= PATIENCE_BYTES && !this.#assembly.isIdle; sent += PIECE_BYTES)
       await this.#upload(new Uint8Array(PIECE_BYTES), "headroom");
@@ -207,11 +242,14 @@ export class DocumentLog {
     return this.#unlessClosed(this.logs.erase(this.#codec.channel, range));
   }
 
-  /** Downloads the log again to find its `segments`. They stay absent if it has changes that `read` may not have seen. */
+  /**
+   * Downloads the log again to compute `segments`. They stay absent if the download has messages
+   * that `read` may not have seen.
+   */
   async index(): Promise<void> {
     if (this.segments?.at(-1)?.cursor === this.cursor) return;
     const keep = async (pages: readonly LogPage[]): Promise<void> => {
-      // As a device that a recovery adds would judge them.
+      // Verify authors from a blank state, as a device that a recovery adds would.
       const authors = new LogAuthors({ ...this.#options, position: undefined });
       const segments = segmentsOf(pages, this.#codec, authors, this.#options.open.device.id);
       const bytes = segments.reduce((sum, one) => sum + one.bytes, 0);
@@ -233,7 +271,10 @@ export class DocumentLog {
     this.#progress.notify();
   }
 
-  /** A request on a connection that the device has left may never be answered. */
+  /**
+   * Waits for a request, or until the log is closed. A request on a connection that the device has
+   * left may never be answered.
+   */
   async #unlessClosed(request: Promise<void>): Promise<void> {
     let unwatch = (): void => undefined;
     const closed = new Promise<void>((resolve) => {
@@ -300,7 +341,8 @@ export class DocumentLog {
     if (batch === undefined) return undefined;
     if (batch.remaining !== undefined && piece.author !== device.id)
       this.isEvictedByOther = batch.remaining === EVICTING && this.#hasReadBefore;
-    // Another device has decided on the changes, and deleted them. The next reading shows whether any are left.
+    // A truncation means that another device has resolved the unverified changes and deleted them.
+    // Read the log again to see whether any are left.
     if (batch.remaining !== undefined && this.unverified.length > 0 && this.#hasReadBefore) {
       this.close();
       this.#options.wake();

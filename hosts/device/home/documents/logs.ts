@@ -1,4 +1,7 @@
-/** The logs of all data keys that a device has. It reads each into the library, and writes to that of the current key. */
+/**
+ * The relay logs of all of a device's data keys. Each is read into the local library, and the
+ * current key's log is written to.
+ */
 import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { partsOf } from "../../account/device.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
@@ -17,15 +20,24 @@ interface LogsOptions {
   readonly onPage: () => void;
 }
 
-/** Follows the id in `Positions.current` while `keepsOld` holds. */
+/** A suffix of the key id in `Positions.current`, which records that `keepsOld` is true. */
 const WITH_OLD = " and earlier";
 
 export class DocumentLogs {
-  /** Absent between a removal and the arrival of the next key. */
+  /**
+   * The log of the current data key. Absent between a device's removal and the arrival of the next
+   * key.
+   */
   current: DocumentLog | undefined;
-  /** Set when the device starts to find out afresh what the relay has. The uploader clears it. */
+  /**
+   * True when the device has started a *survey*, in which it forgets what the relay has and finds
+   * out again. The uploader clears it.
+   */
   isSurveying = false;
-  /** Whether the unsent changes may include some that a relay had acknowledged. After a restart, that is unknown. */
+  /**
+   * True if the unsent changes may include some that a relay had acknowledged and then lost. After
+   * a restart, this is assumed.
+   */
   mayHaveLost: boolean;
   /**
    * After `replaceKey`, the old logs stay until the guardians can recover the current key, which may take months. What
@@ -54,7 +66,10 @@ export class DocumentLogs {
     return [...this.#logs.values()];
   }
 
-  /** The logs of earlier keys, and of one that two devices' rotations have made superfluous. */
+  /**
+   * The logs other than the current one: those of earlier keys, and of a key that lost when two
+   * devices rotated at once.
+   */
   get old(): readonly DocumentLog[] {
     return this.all.filter((log) => log !== this.current);
   }
@@ -68,7 +83,10 @@ export class DocumentLogs {
     return this.all.find(({ outdated }) => outdated !== undefined)?.outdated;
   }
 
-  /** Whether the device has read the account's own messages, and has followed every removal that the relay knows of. */
+  /**
+   * True if the device has read the account's events from the relay, and has followed every removal
+   * that the relay knows of.
+   */
   get knowsMembers(): boolean {
     const { relay, account } = this.#open;
     return (
@@ -79,14 +97,15 @@ export class DocumentLogs {
   }
 
   /**
-   * As `knowsMembers`, but first asks the relay again unless it has just answered. A connection that looks open may have
-   * died long ago, and what is posted to it would be sent on the next one, under a key that a removed device has.
+   * Like `knowsMembers`, but first checks with the relay unless it has just answered. A connection
+   * that looks open may be long dead, and anything posted to it would be sent on the next one,
+   * under a key that a removed device has.
    */
   confirmMembers(): boolean {
     return this.knowsMembers && partsOf(this.#open.account).backlog?.isUnread() !== true;
   }
 
-  /** Nothing while reading could not resume at the cursors. */
+  /** The read positions to save, or `undefined` while reading could not resume at the cursors. */
   get positions(): Positions | undefined {
     const canResume = this.all.every((log) => log.isBetweenUploads);
     return canResume && !this.#isEvicting && !this.all.some((log) => log.needsRereading)
@@ -94,7 +113,7 @@ export class DocumentLogs {
       : undefined;
   }
 
-  /** Follows new keys and a move of the relay, and applies what has arrived. */
+  /** Opens the logs of new keys or of a new relay, and applies the pages that have arrived. */
   update(keys: readonly DataKey[], currentIds: readonly string[]): void {
     const [id] = keys
       .map((key) => key.id)
@@ -118,8 +137,9 @@ export class DocumentLogs {
   }
 
   /**
-   * Returns whether it has rewritten every log. If not, or after a crash, the device reads each log from its start,
-   * because a cursor behind the deleted messages would show neither the log's size nor a missing tombstone.
+   * Rewrites the logs in place with `Eviction`, and returns true if it finished. Otherwise, and
+   * after a crash, each log is read again from its start, because a cursor past the deleted
+   * messages would show neither the log's size nor a missing tombstone.
    */
   async evict(current: DocumentLog, isKeyKept: () => boolean): Promise<boolean> {
     const open = this.#open;
@@ -140,7 +160,7 @@ export class DocumentLogs {
     }
   }
 
-  /** Finds out afresh what the relay has. */
+  /** Forgets what the relay has, and reads all logs again from their start. */
   readAgain(): void {
     this.mayHaveLost = true;
     this.#library.forgetPosted();
@@ -148,7 +168,11 @@ export class DocumentLogs {
     this.#options.wake();
   }
 
-  /** A removed device could delete a log that has its fence. */
+  /**
+   * Returns true if the documents should stay in the old logs for now, because a recovery would not
+   * obtain the key `id`. Never if an old log has a fence, since the removed device could delete
+   * that log.
+   */
   #canRelyOnOld(id: string): boolean {
     if (isRecoverableWith(partsOf(this.#open.account), id)) return false;
     const positions = Object.values(this.#positions().logs);
@@ -156,7 +180,8 @@ export class DocumentLogs {
   }
 
   #positions(): Positions {
-    // A saved start means that the log has to be surveyed again, which one that never had a message does not.
+    // Omit logs that have never had a message, since a saved empty cursor means that the log must
+    // be read and compared again.
     const used = this.all.filter(
       ({ key, cursor }) => cursor !== "" || key.id in this.#library.positions.logs,
     );
@@ -186,7 +211,10 @@ export class DocumentLogs {
     }
   }
 
-  /** A device that a recovery has added may have found the relay empty only because its database was lost. */
+  /**
+   * Returns true if this device replaced `lost` in a recovery and found no documents at the relay,
+   * which may only mean that the relay's database was lost.
+   */
   #isBlank(lost: string): boolean {
     const { recoveries } = partsOf(this.#open.account);
     const { id } = this.#open.device;

@@ -1,4 +1,7 @@
-/** Why a device cannot sync documents at all. */
+/**
+ * Detects the conditions under which a device cannot sync documents at all, and builds their
+ * errors.
+ */
 import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { Constitution } from "../../../../runtime/index.ts";
@@ -34,7 +37,7 @@ type Kind = keyof typeof OBSTACLES;
 export class Obstacles {
   readonly #open: OpenDevice;
   readonly #logs: DocumentLogs;
-  /** One error for each kind, so that it is reported once. */
+  /** Caches one error object for each kind of obstacle, so that it is reported once. */
   readonly #errors = new Map<Kind, ProtocolError>();
   #isRemoved: boolean;
 
@@ -45,7 +48,7 @@ export class Obstacles {
     open.watch(() => void (this.#isRemoved = isRemoved(open)));
   }
 
-  /** Whether this is a device of the account, rather than a guardian or a removed one. */
+  /** True unless this device is a guardian or has been removed. */
   get isDevice(): boolean {
     return !this.#isRemoved && this.#kind() !== "guardian";
   }
@@ -63,7 +66,10 @@ export class Obstacles {
     );
   }
 
-  /** The device reads on, because the proof may yet arrive. */
+  /**
+   * Returns an obstacle that is likely but not proven. It is reported, but the device keeps
+   * reading, since the events that explain it may still arrive.
+   */
   #suspected(): Kind | undefined {
     if (partsOf(this.#open.account).outcomes.unfollowedRemoval() === "diverged") return "diverged";
     if (devicesAhead(this.#open).length > 0) return "leftBehind";
@@ -79,7 +85,10 @@ export class Obstacles {
   }
 }
 
-/** A device does not adopt a loss or a recovery that removes it. */
+/**
+ * Returns true if this device has been removed. Loss reports and recoveries are checked too, since
+ * a device never adopts one that removes it.
+ */
 function isRemoved({ ledger, device, account }: OpenDevice): boolean {
   const { recoveries } = partsOf(account);
   const isFormer = ({ former }: Constitution): boolean => former.some(({ id }) => id === device.id);

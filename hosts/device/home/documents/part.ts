@@ -1,26 +1,32 @@
-/** A part of a document's history: Automerge's bytes, and the heads that say where they belong. */
+/**
+ * Defines a *part*, a chunk of a document's history: Automerge's bytes, with the change hashes that
+ * say where they belong.
+ */
 import { boolean, bytes, integer, list, record, text } from "../../../../runtime/schema.ts";
 import type { Schema } from "../../../../runtime/schema.ts";
 
 export interface Part {
-  /** With the changes up to `base`, the data has every change up to these. */
+  /**
+   * The latest changes in this part. Together with the changes up to `base`, the data has every
+   * change up to these.
+   */
   readonly heads: readonly string[];
-  /** Ancestors of `heads`. */
+  /** Ancestors of `heads`: the changes that this part builds on. */
   readonly base: readonly string[];
-  /** Whether the data needs no earlier part. */
+  /** True if the data holds the whole history up to `heads`, and so needs no earlier part. */
   readonly isWhole: boolean;
-  /** The number of single changes in the data, which a snapshot would compress. */
+  /** The number of individually encoded changes in the data, which a snapshot would compress. */
   readonly changes: number;
   readonly data: Uint8Array;
 }
 
 export interface DocumentPart {
-  /** The document id. */
+  /** The Automerge document's id. */
   readonly id: string;
   readonly part: Part;
 }
 
-/** No change has this hash. */
+/** The head of a tombstone. No real change has this hash. */
 const REMOVED = "0".repeat(64);
 
 /** Replaces the history of a document that was deleted from the account. */
@@ -37,7 +43,7 @@ export function isTombstone(part: Part | undefined): boolean {
 }
 
 export const hashes: Schema<readonly string[]> = list(text({ matches: /^[0-9a-f]{64}$/ }));
-/** Base58, as in a document's URL. */
+/** The schema of a document id, which is base58, as in a document's URL. */
 export const documentId: Schema<string> = text({ matches: /^[1-9A-HJ-NP-Za-km-z]{8,128}$/ });
 
 export const documentPart: Schema<DocumentPart> = record<DocumentPart>({
@@ -51,7 +57,7 @@ export const documentPart: Schema<DocumentPart> = record<DocumentPart>({
   }),
 });
 
-/** Roughly the bytes of the parts when they are encoded. */
+/** Estimates the encoded size of the parts, in bytes. */
 export function sizeOf(parts: readonly Part[]): number {
   return parts.reduce(
     (sum, { heads, base, data }) => sum + data.length + 66 * (heads.length + base.length + 1),
@@ -59,7 +65,7 @@ export function sizeOf(parts: readonly Part[]): number {
   );
 }
 
-/** The heads of the parts together. A few may be ancestors of others. */
+/** Returns the combined heads of the parts. A few may be ancestors of others. */
 export function headsOf(parts: readonly Part[]): readonly string[] {
   const heads = new Set<string>();
   for (const part of parts) advance(heads, part);
@@ -75,7 +81,10 @@ export function includesAll(set: ReadonlySet<string>, members: readonly string[]
   return members.every((member) => set.has(member));
 }
 
-/** The parts that a holder of these changes provably has. */
+/**
+ * Returns the parts that a replica with these changes must have too, found by following each part's
+ * base.
+ */
 export function partsUpTo(parts: readonly Part[], changes: Iterable<string>): readonly Part[] {
   const held = new Set(changes);
   const found: Part[] = [];

@@ -1,4 +1,7 @@
-/** The messages in a log of documents. A batch is cut into pieces, and each is compressed, signed and encrypted. */
+/**
+ * Encodes the messages of a document log. A batch is cut into pieces, and each piece is compressed,
+ * signed and encrypted.
+ */
 import { deflateSync, inflateSync } from "fflate";
 import { concatBytes, labelled, toHex, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
@@ -12,24 +15,30 @@ import type { DataKey } from "../../account/secrets/data-keys.ts";
 import { documentChannel } from "./fences.ts";
 import { tryDecoding, tryOpening } from "./sealed.ts";
 
-/** Small enough that the account's own messages do not wait long behind one. */
+/**
+ * The maximum size of a piece, small enough that the account's own messages do not wait long behind
+ * one.
+ */
 export const PIECE_BYTES: number = 256 * 1024;
 const SIGNATURE_BYTES = 64;
 const ROW_BYTES = 200;
-/** A piece is compressed if this much of it shrinks by a tenth. */
+/** A large piece is compressed only if a sample of this size shrinks by a tenth. */
 const SAMPLE_BYTES = 4096;
 
-/** The field names of a batch as CBOR, which would be a tenth of a small edit's message. It is part of the format. */
+/**
+ * The DEFLATE preset dictionary: a batch's CBOR field names, which would otherwise be a tenth of a
+ * small edit's message. It is part of the format.
+ */
 const dictionary = utf8ToBytes("epartsbidxdpartdbasex@ddataXeheadsx@gchangesgisWhole");
 
 export interface Piece {
   readonly version: typeof FORMAT;
   readonly author: string;
-  /** Names the batch. */
+  /** A random id that all pieces of one batch share. */
   readonly upload: string;
   readonly index: number;
   readonly count: number;
-  /** The length before compression. The data is compressed if it is shorter. */
+  /** The length before compression. `data` is compressed if it is shorter than this. */
   readonly length: number;
   readonly data: Uint8Array;
 }
@@ -75,7 +84,10 @@ export class PieceCodec {
     return toHex(this.#device.random(4));
   }
 
-  /** Each message comes with its piece, uncompressed. */
+  /**
+   * Cuts a batch into pieces, and yields each encrypted message together with its uncompressed
+   * piece.
+   */
   *seal(upload: string, batch: Uint8Array): Generator<SealedPiece> {
     const { id: author, signing, random } = this.#device;
     const count = Math.ceil(batch.length / PIECE_BYTES);
@@ -107,12 +119,12 @@ export class PieceCodec {
   }
 }
 
-/** What the relay charges for a message. */
+/** Returns the bytes that a message counts against the relay's quota. */
 export function storedSize({ length }: Uint8Array): number {
   return length + ROW_BYTES;
 }
 
-/** Returns nothing for data that does not inflate. */
+/** Returns a piece's uncompressed data, or `undefined` if it does not inflate. */
 export function contentOf({ length, data }: Piece): Uint8Array | undefined {
   try {
     return data.length < length

@@ -1,7 +1,9 @@
-/** Reads a log once, from its start. */
 import type { LogClient, LogPage } from "../../../wire/log-client.ts";
 
-/** Never settles if the client closes first. */
+/**
+ * Reads a relay log once, from its start to its current end. The promise never settles if the
+ * client closes first.
+ */
 export function readToEnd(
   logs: LogClient,
   channel: string,

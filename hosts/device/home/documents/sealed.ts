@@ -1,9 +1,9 @@
-/** Decrypts and decodes bytes that may be anything. */
+/** Decrypts and decodes untrusted bytes without throwing. */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { openAtRest } from "../../../../runtime/crypto/vault.ts";
 import { readCbor } from "../../../../runtime/value/cbor.ts";
 
-/** Returns nothing for another key or changed bytes. */
+/** Decrypts, or returns `undefined` if the key is wrong or the bytes were changed. */
 export function tryOpening(
   sealed: Uint8Array,
   key: Uint8Array,
@@ -17,7 +17,10 @@ export function tryOpening(
   }
 }
 
-/** Returns nothing for bytes that are not CBOR. The caller has bounded their length. */
+/**
+ * Decodes CBOR, or returns `undefined` if the bytes are invalid. The caller must have bounded their
+ * length.
+ */
 export function tryDecoding(bytes: Uint8Array | undefined): unknown {
   const reading = bytes && readCbor(bytes, { maxBytes: Infinity, maxDepth: 16 });
   return reading?.ok === true ? reading.value : undefined;

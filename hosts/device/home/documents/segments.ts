@@ -1,4 +1,7 @@
-/** Which documents each stretch of a log holds. The relay deletes only between cursors, which are the ends of pages. */
+/**
+ * Indexes which documents each segment of a log holds. A segment is one page of messages, since the
+ * relay deletes only between page cursors.
+ */
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { LogPage } from "../../../wire/log-client.ts";
 import { Assembly, uploadOf } from "./assembly.ts";
@@ -10,30 +13,34 @@ import type { PieceCodec } from "./pieces.ts";
 
 export interface Upload {
   readonly start: Segment;
-  /** Whether another device may yet complete it. */
+  /** True if the upload is unfinished and another device may still complete it. */
   isOpen: boolean;
-  /** Without their data. None if the upload is incomplete. */
+  /** The upload's document parts, without their data. Empty if the upload is incomplete. */
   parts: readonly DocumentPart[];
-  /** Whether every reader accepts all its pieces. */
+  /** True if every reader accepts all the upload's pieces as coming from a valid author. */
   counts: boolean;
 }
 
 export interface Segment {
-  /** Its end. */
+  /** The cursor at the end of the segment. */
   readonly cursor: string;
   bytes: number;
-  /** The uploads that have a piece in it. */
+  /** The uploads that have a piece in this segment. */
   readonly uploads: Set<Upload>;
 }
 
-/** The parts that the log loses with this segment, once the earlier ones are gone. */
+/**
+ * Returns the parts that the log loses when this segment is deleted, given that the earlier
+ * segments are gone.
+ */
 export function partsIn(segment: Segment): readonly DocumentPart[] {
   return [...segment.uploads].flatMap(({ start, parts }) => (start === segment ? parts : []));
 }
 
 /**
- * @param authors at the start of the log
- * @param self this device, which is not posting
+ * Builds one segment for each page of a log.
+ * @param authors the author check, in its state for the start of the log
+ * @param self this device's id. It is not posting meanwhile, so its unfinished uploads are not open
  */
 export function segmentsOf(
   pages: readonly LogPage[],
@@ -46,7 +53,7 @@ export function segmentsOf(
   const segments = pages.map(({ cursor, messages }) => {
     const start: Segment = { cursor, bytes: 0, uploads: new Set() };
     for (const message of messages) {
-      // A fence shuts out only the pieces that follow it.
+      // Process fences in order, since a fence invalidates only the pieces that follow it.
       if (authors.readFence(message)) continue;
       const opened = codec.open(message);
       start.bytes += storedSize(message);

@@ -1,4 +1,7 @@
-/** Keeps a device's library in step with the relay, with or without a `Repo`. */
+/**
+ * The main loop of document sync. It keeps a device's local documents and the relay's logs
+ * consistent, with or without a `Repo`.
+ */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { Notifier } from "../../../../runtime/time/notifier.ts";
@@ -19,18 +22,27 @@ import { UnverifiedChanges } from "./unverified.ts";
 import type { Ask } from "./unverified.ts";
 import { Uploader } from "./uploader.ts";
 
-/** Epochs between two attempts on a full disk, and between two writes that would only move a cursor. */
+/**
+ * Epochs between two attempts to save on a full disk, and between two saves that would only move a
+ * cursor.
+ */
 const SAVE_INTERVAL = 5;
-/** The following are in seconds of the platform's clock. The first connection is expected this soon after the start. */
+/**
+ * Seconds after the start within which the first connection is expected. This wait and the next two
+ * use the platform's clock, not epochs.
+ */
 const CONNECT_WAIT = 3;
 const STALL_WAIT = 60;
 const CLOSE_WAIT_MS = 3000;
 
-/** The application's `Repo`s. */
+/** The sync loop's interface to the application's `Repo`s. */
 export interface Editors {
-  /** Resolves when their changes so far are in the library. */
+  /** Resolves when the changes that the `Repo`s have made so far are in the library. */
   readonly collect: () => Promise<void>;
-  /** Relates this device's parts of a document to the relay's. */
+  /**
+   * Has the `Repo` work out how this device's parts of a document relate to the relay's, which only
+   * Automerge can do.
+   */
   readonly reconcile: (id: string) => void;
   readonly ask: Ask;
   readonly close: () => void;
@@ -44,7 +56,7 @@ export class DocumentSync {
   readonly uploader: Uploader;
   readonly obstacles: Obstacles;
   readonly alarm: Alarm;
-  /** Notified after each step, and on closing. */
+  /** Notified after each iteration of the sync loop, and on closing. */
   readonly steps: Notifier = new Notifier();
   editors: Editors | undefined;
   diskError: ProtocolError | undefined;
@@ -55,7 +67,10 @@ export class DocumentSync {
   #lastPageAt = -Infinity;
   #nextSave = -Infinity;
 
-  /** @throws ProtocolError `Storage` if the device's copy cannot be read, `Outdated` if a newer release wrote it */
+  /**
+   * Loads the local documents and starts syncing.
+   * @throws ProtocolError `Storage` if the device's copy cannot be read, `Outdated` if a newer release wrote it
+   */
   constructor(open: OpenDevice) {
     const journal = new DocumentJournal(open.storage.disk.files, open.options.folder, open.device);
     const library = new DocumentLibrary(journal);
@@ -76,13 +91,14 @@ export class DocumentSync {
     this.#unverified = new UnverifiedChanges(open, library, wake);
     if (library.wasDamaged) open.options.onError(damaged(open, journal.path));
     open.watch(() => wake());
-    // The relay's answer counts for a second, and a hidden tab's timers take longer.
+    // Step without a timer, since the relay's confirmation is valid for only a second, and a hidden
+    // tab's timers take longer.
     partsOf(open.account).backlog?.watch(() => alarm.ringNow());
     open.onClose(() => this.#close());
     wake();
   }
 
-  /** Whether the device has reached the end of every log that it has the key to. */
+  /** True if the device has reached the end of every log that it has the key to. */
   get hasRead(): boolean {
     return this.logs.isCurrent && !this.former.isReading;
   }
@@ -91,13 +107,13 @@ export class DocumentSync {
     return this.#watched.some(({ isUnderstood }) => !isUnderstood);
   }
 
-  /** Whether the library had all the account's documents when the device was last connected. */
+  /** True if the library had all the account's documents when the device was last connected. */
   get isCurrent(): boolean {
     const isWhole = this.keys.isComplete && !this.hasSkipped;
     return this.hasRead && isWhole && (this.former.error ?? this.obstacles.error) === undefined;
   }
 
-  /** Why changes are neither saved nor sent, whatever the relay would answer. */
+  /** An error that keeps changes from being saved or sent, whatever the relay would answer. */
   get lastingError(): ProtocolError | undefined {
     return this.obstacles.error ?? this.diskError ?? this.logs.outdated;
   }
@@ -106,7 +122,10 @@ export class DocumentSync {
     return this.lastingError ?? this.uploader.error ?? this.#unverified.error ?? this.former.error;
   }
 
-  /** Saves and sends without waiting for the end of a pause. Returns how to ask whether the relay has refused since. */
+  /**
+   * Saves and sends now, skipping any backoff. Returns a function that gives the relay's refusal,
+   * if there has been one since.
+   */
   stepNow(): () => ProtocolError | undefined {
     const { uploader } = this;
     const { refusals } = uploader;
@@ -129,8 +148,9 @@ export class DocumentSync {
   }
 
   /**
-   * Checks whether the relay has the changes that the library has now. A rewrite that follows them counts too, or a
-   * program that flushes and closes would never finish one.
+   * Returns a test for whether the relay has all changes that the library has now. The test also
+   * waits for a log rewrite that follows them, or a program that flushes and closes would never
+   * finish one.
    */
   sentCheck(): () => boolean {
     const { uploader } = this;
@@ -143,7 +163,10 @@ export class DocumentSync {
     };
   }
 
-  /** Waits for the condition while the relay is connected and data moves. Returns whether it holds. */
+  /**
+   * Waits for the condition for as long as the relay is connected and pages keep arriving. Returns
+   * true if the condition holds.
+   */
   async whileProgressing(
     condition: () => boolean,
     { signal }: { readonly signal?: AbortSignal | undefined } = {},
@@ -157,7 +180,7 @@ export class DocumentSync {
       this.obstacles.error !== undefined ||
       this.#isOffline ||
       this.#seconds >= Math.max(start, this.#lastPageAt) + STALL_WAIT;
-    // No event marks the loss of the connection.
+    // Poll every second, since nothing notifies of a lost connection.
     while (!isOver()) {
       const deadline = { time, epoch: time.epoch() + 1 };
       await waitUntil(isOver, { watch: this.steps.watch, deadline, signal });
@@ -210,7 +233,8 @@ export class DocumentSync {
     const { library } = this;
     const now = this.#open.time.epoch();
     const { positions } = this.logs;
-    // An account without documents gets no file, or each of its starts would look for them.
+    // Create no journal for an account without documents, since the file would make every start
+    // begin syncing.
     if (library.documents.size === 0 && this.editors === undefined) return;
     const hasMoved = positions && !equalBytes(encode(positions), encode(library.positions));
     if (!library.hasUnsaved && hasMoved !== true) return;
@@ -221,7 +245,7 @@ export class DocumentSync {
     this.diskError = error && (this.diskError ?? error);
   }
 
-  /** Returns the disk's error, and has a later step try again. */
+  /** Runs a write. On a disk error, it schedules a retry and returns the error. */
   #writing(write: () => void): ProtocolError | undefined {
     try {
       write();

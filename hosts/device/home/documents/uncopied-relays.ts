@@ -1,6 +1,6 @@
 /**
- * The relays that the account has left without all its documents. They are on the ledger, so that every member knows,
- * and a device that joins or is recovered later can fetch them.
+ * Records on the ledger the relays that the account left without copying all its documents, so that
+ * every member knows, and a device that joins or is recovered later can fetch them.
  */
 import { toHex, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
 import type { AccountContext } from "../../account/context.ts";
@@ -18,7 +18,10 @@ export interface UncopiedRelay extends FormerRelay {
   readonly id: string;
 }
 
-/** The URL holds a token, so it is encrypted under the board's key, which every member has. */
+/**
+ * Records that the current relay is being left with documents on it. Its URL holds a token, so it
+ * is encrypted under the announcement channel's key, which every member has.
+ */
 export function noteUncopied({ account, device, time }: OpenDevice, relay: RelayConnection): void {
   writeRecord(partsOf(account), "UncopiedRelay", {
     id: toHex(device.random(16)),
@@ -37,12 +40,15 @@ export function uncopiedRelays({ account, relay, time }: OpenDevice): readonly U
     const opened = relay?.accountChannel.board.relayChannel.open(sealed);
     const url = opened && new TextDecoder().decode(opened);
     if (url === undefined || url === relay?.place().url) return [];
-    // A date in the future would never let the devices give up.
+    // Treat a date in the future as long past, or the devices would never stop trying the relay.
     return { id, url, leftAt: leftAt > time.epoch() + DAY ? 0 : leftAt, removed, isCopied: false };
   });
 }
 
-/** Signs the notes of removed devices again, because the relay keeps only those of members. */
+/**
+ * Rewrites under this device's name the notes that removed devices wrote, because the relay keeps
+ * only members' notes.
+ */
 export function adoptUncopied({ account }: OpenDevice): void {
   for (const { id, sealed, leftAt, removed, isByVoter } of openNotes(partsOf(account)))
     if (!isByVoter) writeRecord(partsOf(account), "UncopiedRelay", { id, sealed, leftAt, removed });
@@ -54,7 +60,8 @@ function openNotes(
   const notes = readRecords(context, "UncopiedRelay")
     .filter(({ id }) => readRecords(context, "FetchedRelay").every((one) => one.id !== id))
     .toSorted((a, b) => Number(a.isByVoter) - Number(b.isByVoter))
-    // A thief must not vouch for a fence against itself.
+    // Ignore a removed author's `removed` list, with which its thief could claim that the old relay
+    // has a fence against it.
     .map((note) => (note.isByVoter ? note : { ...note, removed: [] }));
   return [...new Map(notes.map((note) => [note.id, note])).values()];
 }

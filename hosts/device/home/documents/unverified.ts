@@ -1,6 +1,7 @@
 /**
- * Changes at the relay that may or may not count. A restored database can hold a removed device's last edits, or what its
- * thief wrote while the fence was missing, and the two look alike. They stay at the relay until the user decides.
+ * Handles document changes whose author cannot be verified. A restored relay can hold a removed
+ * device's last edits, or what its thief wrote while the fence was missing, and the two look alike.
+ * They stay at the relay until the user decides.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
@@ -9,7 +10,10 @@ import type { DocumentLibrary } from "./library.ts";
 import type { DocumentLog } from "./log.ts";
 import type { DocumentPart } from "./part.ts";
 
-/** Epochs for the `Repo` to recognise the changes, or for their author's membership to arrive. */
+/**
+ * Epochs to wait before reporting, in which the `Repo` may recognise the changes, or their author's
+ * membership may arrive.
+ */
 const REPORT_AFTER = 15;
 
 /** Asks a `Repo` which of these changes the document has. Returns false if there is none to ask. */
@@ -30,7 +34,10 @@ export class UnverifiedChanges {
     this.#wake = wake;
   }
 
-  /** Drops the changes that the device has anyway, and reports the others. */
+  /**
+   * Drops the unverified changes that the device already has, and sets `error` if others remain for
+   * too long.
+   */
   update(logs: readonly DocumentLog[], ask: Ask | undefined): void {
     for (const log of logs) log.unverified = this.#unknown(log.unverified);
     const left = logs.flatMap(({ unverified }) => unverified);
@@ -40,7 +47,7 @@ export class UnverifiedChanges {
       return;
     }
     if (!logs.every(({ isCurrent }) => isCurrent)) return;
-    // A Repo that has just been made gets its time to answer too.
+    // Restart the wait when a `Repo` appears, so that it has time to recognise the changes.
     if (ask !== undefined && !this.#couldAsk) {
       this.error = undefined;
       this.#reportAt = undefined;
@@ -75,7 +82,10 @@ export class UnverifiedChanges {
       .toReversed();
   }
 
-  /** Only Automerge can look inside a snapshot. */
+  /**
+   * Asks the `Repo` whether it already has the changes, since only Automerge can look inside a
+   * snapshot.
+   */
   #ask(left: readonly DocumentPart[], ask: Ask): void {
     const byId = new Map<string, DocumentPart[]>();
     for (const one of left) if (!this.#asked.has(one)) getOrMake(byId, one.id, () => []).push(one);

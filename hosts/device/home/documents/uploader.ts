@@ -1,4 +1,7 @@
-/** Posts what the relay lacks, and deletes there what is superseded. */
+/**
+ * Posts the document changes that the relay lacks, and deletes superseded messages there to stay
+ * within the quota.
+ */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";
 import { backoff } from "../../../../runtime/time/backoff.ts";
@@ -17,14 +20,20 @@ import type { DocumentPart } from "./part.ts";
 import { PIECE_BYTES } from "./pieces.ts";
 import { partsIn } from "./segments.ts";
 
-/** A log may be this much more than twice the size of the documents. */
+/** A log is rewritten when it exceeds twice the size of the documents by this many bytes. */
 const SLACK_BYTES = 32 * 1024;
-/** The size of a batch once the relay has refused one. */
-const LAST_BYTES = 4096;
+/**
+ * The maximum size of a batch after the relay has refused one, so that the last of the quota can
+ * still be used.
+ */
+const SMALL_BATCH_BYTES = 4096;
 const EVICTION_ATTEMPTS = 3;
-/** The following are in epochs. */
+/** The longest backoff after a failed task. This constant and the next two are in epochs. */
 const MAX_RETRY = 30;
-/** After a survey, each online device waits this much longer than the one before it, which may post the same. */
+/**
+ * After finding out afresh what the relay lacks, each online device waits this much longer than the
+ * previous one, which may be posting the same changes.
+ */
 const NEXT_AFTER = 2;
 const MAX_HOLD = 60;
 
@@ -32,30 +41,36 @@ export interface UploaderOptions {
   readonly open: OpenDevice;
   readonly library: DocumentLibrary;
   readonly logs: DocumentLogs;
-  /** Asks for `update` to be called, at once or in that epoch. */
+  /** Schedules a call of `update`, at once or in the given epoch. */
   readonly wake: (epoch?: number) => void;
-  /** Has the `Repo` relate this device's parts of a document to the relay's. */
+  /** Has the `Repo` work out how this device's parts of a document relate to the relay's. */
   readonly reconcile: (id: string) => void;
 }
 
 export class Uploader {
-  /** Set from a refusal until the relay has everything. */
+  /** The quota error, from the relay's first refusal until it has all changes. */
   error: ProtocolError | undefined;
   refusals = 0;
   isBusy = false;
-  /** Counts tasks. */
+  /** The number of upload tasks that have ended, with or without success. */
   finished = 0;
   readonly #options: UploaderOptions;
   #notBefore = -Infinity;
   #failures = 0;
   #hold: { readonly end: number; pieces: number } | undefined;
-  /** Until the relay has everything, another eviction gains nothing unless the documents have shrunk. */
+  /**
+   * The documents' size at the last eviction (in-place rewrite). Until the relay has everything,
+   * another one gains nothing unless they have shrunk.
+   */
   #sizeAtEviction = Infinity;
   #failedEvictions = 0;
   #stopWatching: (() => void) | undefined;
-  /** The library does not track which detached parts the relay has, so a survey posts them all. */
+  /**
+   * True if the detached parts must be posted again. The library does not track which of them the
+   * relay has, so all are posted after a survey.
+   */
   #owesDetached = false;
-  /** Whether the relay has refused a batch since space was last freed. */
+  /** True if the relay has refused a batch since space was last freed. */
   #isFull = false;
   /** The size of the log after a rewrite that failed. The next one waits until the log has grown. */
   #failedRewriteAt = -Infinity;
@@ -64,7 +79,7 @@ export class Uploader {
     this.#options = options;
   }
 
-  /** Ends the pause after a failure. */
+  /** Ends the backoff after a failure. */
   retry(): void {
     if (this.#failures > 0) this.#notBefore = -Infinity;
   }
@@ -78,8 +93,8 @@ export class Uploader {
     }
     if (this.isBusy || log === undefined || !this.#mayPost(log)) return;
     if (log.isEvictedByOther) {
-      const givesUpAt = log.lastForeignAt + MAX_HOLD;
-      return open.time.epoch() < givesUpAt ? wake(givesUpAt) : logs.readAgain();
+      const waitsUntil = log.lastForeignAt + MAX_HOLD;
+      return open.time.epoch() < waitsUntil ? wake(waitsUntil) : logs.readAgain();
     }
     this.#holdBack(log);
     if (open.time.epoch() < this.#notBefore) return wake(this.#notBefore);
@@ -93,7 +108,10 @@ export class Uploader {
     });
   }
 
-  /** Returns whether it has deleted anything at the relay. */
+  /**
+   * Tries to free quota by trimming old logs, or else by an eviction. Returns false if neither is
+   * possible.
+   */
   async #makeSpace(): Promise<boolean> {
     for (const old of this.#options.logs.old)
       if (old.bytes > 0 && old.segments === undefined) await old.index();
@@ -106,7 +124,10 @@ export class Uploader {
     return isReady && !log.shutsOutDevice && open.catchUp === undefined;
   }
 
-  /** After a survey, leaves time for the `Repo` to show what the relay has after all, and for others to post it. */
+  /**
+   * Delays posting after a survey of the relay, so that the `Repo` can find changes that the relay
+   * has after all, and other devices can post first.
+   */
   #holdBack(log: DocumentLog): void {
     const { open, library, logs, reconcile } = this.#options;
     const now = open.time.epoch();
@@ -130,18 +151,20 @@ export class Uploader {
     else this.#hold = undefined;
   }
 
-  /** A task returns whether it has achieved its aim. */
+  /** Returns the most urgent upload task, if any. A task resolves with true if it succeeded. */
   #nextTask(log: DocumentLog): (() => Promise<boolean>) | undefined {
     const { open, library, logs } = this.#options;
-    // Only a device that has made the log grow rewrites it, so that its readers do not all do so at once.
+    // Check for bloat only after posting, so that only the device that made the log grow rewrites
+    // it, and not all its readers at once.
     if (library.unsent().length > 0)
       return async () => (await this.#postUnsent(log)) && this.#rewriteIfBloated(log);
     if (open.isClosed) return undefined;
     if (this.#owesDetached) return () => this.#postDetached(log);
-    if (log.hadUnverified && this.#mayCut(log)) return () => this.#rewrite(log);
+    if (log.hadUnverified && this.#mayTruncate(log)) return () => this.#rewrite(log);
     const old = logs.old.find(({ bytes, isUnderstood }) => bytes > 0 && isUnderstood);
     if (old !== undefined && this.#mayRetire()) return () => this.#retire(old, log);
-    // Removed documents can fill the quota although the relay has every change.
+    // If the relay refuses the account's own records, removed documents may be filling the quota
+    // even though nothing is unsent.
     const isRefused = open.relay?.accountChannel.storedSets.isRefused === true;
     return isRefused && this.#mayEvict() ? () => this.#evict() : undefined;
   }
@@ -165,8 +188,9 @@ export class Uploader {
   }
 
   /**
-   * Posts one batch, of the smallest documents, so that a large one holds up no other. It announces the new documents
-   * that have to wait, because it may link to them. Documents leave an old log in its order instead: see `#trim`.
+   * Posts one batch with the smallest unsent documents, so that a large one blocks no other. The
+   * batch announces the new documents that must wait, because it may link to them. When moving out
+   * of an old log, documents go in that log's order instead: see `#trim`.
    */
   async #postUnsent(log: DocumentLog): Promise<boolean> {
     const { open, library, logs } = this.#options;
@@ -179,13 +203,14 @@ export class Uploader {
       return history?.hasUnsent === true ? { id, history, size: history.unsentSize } : [];
     });
     if (!isMoving || this.#isFull) unsent.sort((a, b) => a.size - b.size);
-    const limit = this.#isFull ? LAST_BYTES : PIECE_BYTES;
+    const limit = this.#isFull ? SMALL_BATCH_BYTES : PIECE_BYTES;
     const [first = []] = batches(unsent, Infinity, limit, ({ size }) => size);
     const waiting = (this.#isFull ? [] : unsent.slice(first.length)).filter(
       ({ id, history }) => !log.announced.has(id) && history.postedHeads.length === 0,
     );
     const parts = first.map(({ id, history }) => ({ id, part: history.unsent() }));
-    // The key's escrow comes first, because the documents may use up the quota.
+    // Before the first post to a log, send its data key's escrow, because the documents may use up
+    // the quota.
     if (log.bytes === 0) open.relay?.accountChannel.storedSets.flush();
     if (!(await log.post({ parts: [...parts, ...waiting.map(({ id }) => announcement(id))] })))
       return false;
@@ -194,7 +219,10 @@ export class Uploader {
     return true;
   }
 
-  /** Deletes the start of each indexed log as far as the current one has its documents, so the two need little more space than one. */
+  /**
+   * Deletes the leading segments of each indexed old log whose documents the current log already
+   * has, so that two logs need little more space than one.
+   */
   async #trim(): Promise<boolean> {
     const { library, logs } = this.#options;
     const isNeeded = (id: string): boolean => {
@@ -222,17 +250,17 @@ export class Uploader {
     const { bytes } = log;
     const { size } = library;
     const isBloated = bytes > 2 * size + SLACK_BYTES;
-    // A rewrite that is cut short only adds to the log.
+    // While closing, start only a small rewrite, since an interrupted one just adds to the log.
     const hasTime = !open.isClosed || size <= PIECE_BYTES;
     const isDue = isBloated && hasTime && bytes >= this.#failedRewriteAt + SLACK_BYTES;
-    return !isDue || !this.#mayCut(log) || this.#rewrite(log);
+    return !isDue || !this.#mayTruncate(log) || this.#rewrite(log);
   }
 
-  #mayCut(log: DocumentLog): boolean {
+  #mayTruncate(log: DocumentLog): boolean {
     return log.isUnderstood && log.isBetweenUploads && this.#mayPost(log);
   }
 
-  /** The relay deletes only from the start of a log, so all documents are posted again first. */
+  /** Compacts a log by posting every document whole, and then deleting everything before that. */
   async #rewrite(log: DocumentLog): Promise<boolean> {
     const { library } = this.#options;
     const { cursor, bytes } = log;
@@ -261,8 +289,9 @@ export class Uploader {
   }
 
   /**
-   * Over the quota, the logs are rewritten only if all documents fit in their place. A single log must also shrink, and either
-   * take only one message or hold removed documents.
+   * Returns true if an in-place rewrite is safe and worthwhile. All documents must fit in the space
+   * of the logs. A single log must also shrink, and either hold removed documents or need only one
+   * message.
    */
   #mayEvict(): boolean {
     const { open, library, logs } = this.#options;
@@ -283,26 +312,31 @@ export class Uploader {
     const log = logs.current;
     const { size } = library;
     if (log === undefined) return false;
-    // The documents leave an old log only once the relay has the escrow of their new key.
+    // Send the new key's escrow first, since documents may leave an old log only once the relay has
+    // it.
     await open.relay?.accountChannel.storedSets.flushOverQuota();
-    const isDone = await logs.evict(log, () => this.#isKeyKept());
+    const isDone = await logs.evict(log, () => this.#isKeyEscrowed());
     open.relay?.accountChannel.storedSets.flush();
     this.#failedEvictions = isDone ? 0 : this.#failedEvictions + 1;
     if (isDone || this.#failedEvictions % EVICTION_ATTEMPTS === 0) this.#sizeAtEviction = size;
     this.#stopWatching?.();
-    // The next connection may be steadier, or lead to an upgraded relay.
+    // After a failed eviction, allow another on the next connection, which may be steadier or lead
+    // to an upgraded relay.
     if (!isDone) this.#stopWatching = log.logs.onConnect(() => (this.#sizeAtEviction = Infinity));
     return true;
   }
 
-  /** Whether the current log can stand in for the old ones, even if this device is lost. */
+  /**
+   * Returns true if the old logs may be deleted, because a recovery could read the current log even
+   * if this device is lost.
+   */
   #mayRetire(): boolean {
     const { library, logs } = this.#options;
-    return this.#isKeyKept() && logs.isCurrent && !library.hasUnsaved && this.#mayDropOldKeys();
+    return this.#isKeyEscrowed() && logs.isCurrent && !library.hasUnsaved && this.#mayDropOldKeys();
   }
 
-  /** Whether the relay or the guardians have the escrow of the current key. */
-  #isKeyKept(): boolean {
+  /** Returns true if the relay or the guardians have the escrow of the current data key. */
+  #isKeyEscrowed(): boolean {
     const { open } = this.#options;
     const { packages, recoverySet } = partsOf(open.account);
     return (
@@ -313,13 +347,16 @@ export class Uploader {
     );
   }
 
-  /** A recovery must find the current key before the log of an old one goes. */
+  /**
+   * Returns true if the logs of old keys are not needed for a recovery, because it would obtain the
+   * current key.
+   */
   #mayDropOldKeys(): boolean {
     const { open, logs } = this.#options;
     const isNeeded = logs.old.some(({ bytes }) => bytes > 0);
     if (this.#awaitsGuardians()) return false;
     const { isComplete, isRefused } = open.relay?.accountChannel.storedSets ?? {};
-    // Over the quota, the eviction posts the escrow.
+    // A refused escrow is no obstacle, since the eviction posts it above the quota.
     return !isNeeded || isComplete === true || isRefused === true;
   }
 
