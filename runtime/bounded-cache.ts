@@ -1,13 +1,13 @@
-/** A cache that forgets what was not asked for lately. */
+/** A cache of bounded size that evicts the entries not used recently. */
 export interface BoundedCache<V> {
-  /** The value kept under `key`, made and kept now if there is none. */
+  /** Returns the value cached under `key`, computing and caching it first if there is none. */
   readonly getOrMake: (key: string, make: () => V) => V;
 }
 
 /**
- * Two generations: when the young one is full, it becomes the old one, which is forgotten. To delete
- * the oldest entry of a map each time would cost a search past all that were deleted before.
- *
+ * Creates an approximate LRU cache with two generations: when the young one is full, it replaces
+ * the old one. Evicting single entries from a `Map` would be slower, because finding the oldest has
+ * to skip all deleted ones.
  * @param capacity entries kept, at least 1
  */
 export function boundedCache<V extends object | boolean>(capacity: number): BoundedCache<V> {

@@ -1,4 +1,4 @@
-/** How one constitution follows another. */
+/** Builds and validates the successor of a constitution, the account's membership configuration. */
 import { toHex } from "../crypto/hash.ts";
 import { show } from "../event/show.ts";
 import { MAX_ENDS } from "./constitution-schema.ts";
@@ -12,10 +12,9 @@ import type {
 } from "./constitution.ts";
 
 /**
- * The constitution that a change makes of another.
- *
- * @param endsOf hashes of a member's last events, which are to count when it has left
- * @throws ProtocolError `InvalidInput` where nobody could live under it
+ * Applies a change to a constitution, and returns the successor.
+ * @param endsOf returns the hashes of a removed member's last valid events
+ * @throws ProtocolError `InvalidInput` if the result is not a valid successor
  */
 export function amended(
   before: Constitution,
@@ -47,7 +46,7 @@ export function amended(
   return checkedConstitution(document, fault ?? successionFault(before, document));
 }
 
-/** Why the second constitution cannot come after the first; nothing where it can. */
+/** Returns the reason why `next` cannot succeed `before`, or `undefined` if it can. */
 export function successionFault(
   before: Constitution,
   next: ConstitutionDocument,
@@ -60,10 +59,11 @@ export function successionFault(
     const same = members.get(one.id) ?? former.get(one.id);
     if (same === undefined) return `${one.id} is listed neither as a member nor as removed`;
     if (!isSame(one, same)) return `${one.id} has another signing key in it`;
-    // Else whoever proposes to add a tablet could take over the votes of all others with it.
-    // One that had none can get a vote, as a new member can: the holders are shown it.
-    const votes = votesOf(one);
-    if (votes !== "" && members.has(one.id) && votes !== votesOf(members.get(one.id)))
+    // An existing voting key must not change, or a proposal that adds a device could also take over
+    // everyone's votes. A member without one may get one, as a new member may, because the
+    // approving users see that.
+    const votes = votingKeyText(one);
+    if (votes !== "" && members.has(one.id) && votes !== votingKeyText(members.get(one.id)))
       return `${one.id} has another voting key in it`;
   }
   for (const one of before.former) {
@@ -81,7 +81,10 @@ export function successionFault(
   return faultOf(next);
 }
 
-/** A key stays as it is, or another one comes under a higher token. One that is gone could come back as an old one. */
+/**
+ * Whether a group key is unchanged in the successor, or replaced under a higher fencing token. Keys
+ * cannot be deleted, because an old package could then return.
+ */
 function canFollow(key: GroupKey, next: readonly GroupKey[]): boolean {
   const other = next.find(({ keyset }) => keyset === key.keyset);
   return other !== undefined && (other.token > key.token || show(other) === show(key));
@@ -93,7 +96,7 @@ function isSame(a: Known, b: Known): boolean {
   return a.kind === b.kind && toHex(a.signingKey) === toHex(b.signingKey);
 }
 
-function votesOf(member: Member | undefined): string {
+function votingKeyText(member: Member | undefined): string {
   const key = member?.kind === "device" ? member.votingKey : undefined;
   return key === undefined ? "" : `${toHex(key.root)} ${key.from}`;
 }

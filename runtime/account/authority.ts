@@ -1,26 +1,33 @@
 /**
- * Where the account stands: from the constitution where its holder put this replica, on to each that a quorum voted
- * for. The order of the votes matters only in a fork, where a replica stays with the successor that it adopted first.
+ * Determines the account's current constitution. It starts from the roster that the replica trusts,
+ * and follows each successor that a quorum voted for. The order of the votes matters only in a
+ * fork, where a replica keeps the successor that it adopted first.
  */
 import { toHex } from "../crypto/hash.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { firstConstitution } from "./constitution.ts";
 import type { Constitution, FormerMember, Member } from "./constitution.ts";
 
-/** Who belongs to an account: what a device has to be told before it can follow what comes of it. @tier advanced */
+/**
+ * A replica's trusted starting point: an account id and a membership configuration, from which it
+ * follows all later changes.
+ * @tier advanced
+ */
 export interface AccountRoster {
   /** Hex id: the hash of the account's first constitution. */
   readonly account: string;
-  /** Where the device starts. */
+  /** The constitution from which the replica starts. */
   readonly constitution: Constitution;
-  /** Those before it that nobody voted for: the account's first, and those that its holder put devices on by hand. */
+  /**
+   * Earlier constitutions that were adopted without a vote: the account's first, and any manual
+   * overrides.
+   */
   readonly earlier: readonly Constitution[];
 }
 
 /**
- * A new account.
- *
- * @param members in any order; the id of the account is a hash of them and their keys
+ * Returns the roster of a new account.
+ * @param members in any order; the account id is a hash of them and their keys
  * @throws ProtocolError `InvalidInput` for members that are malformed, or share an id or a key
  * @tier advanced
  */
@@ -29,16 +36,16 @@ export function accountRoster(members: readonly Member[]): AccountRoster {
   return Object.freeze({ account: constitution.hash, constitution, earlier: [] });
 }
 
-/** A vote for what comes after a constitution. */
+/** One device's vote for the successor of a constitution. */
 export interface SuccessorVote {
-  /** Hash of the constitution that it is a vote on. */
+  /** Hash of the constitution under which the vote was cast. */
   readonly on: string;
   readonly successor: Constitution;
-  /** Device id. */
+  /** Id of the voting device. */
   readonly by: string;
 }
 
-/** A constitution that was voted for, and by how many events of each device. */
+/** A proposed successor, with the number of vote events for it from each device. */
 interface Candidacy {
   readonly successor: Constitution;
   readonly votes: Map<string, number>;
@@ -61,49 +68,51 @@ export class Authority {
     this.#standing = standingOf(roster.constitution);
   }
 
-  /** The one that holds now. */
+  /** The current constitution. */
   get constitution(): Constitution {
     return this.#constitution;
   }
 
-  /** What a device has to be told that is to follow the account from here on. */
+  /** The roster with which another device can follow the account from the current constitution. */
   get roster(): AccountRoster {
     const { account, constitution, earlier } = this.#roster;
     const unvoted = [...earlier, constitution].filter((one) => one !== this.#constitution);
     return Object.freeze({ account, constitution: this.#constitution, earlier: unvoted });
   }
 
-  /** A constitution that can be voted on: one that was given, or that a quorum voted for. */
+  /**
+   * Looks up a constitution under which votes are admitted: one from the roster, or one that a
+   * quorum elected.
+   */
   known(hash: string): Constitution | undefined {
     return this.#known.get(hash);
   }
 
-  /** The constitution, if it holds or did before. */
+  /** Looks up the current constitution or one of its ancestors by hash. */
   past(hash: string): Constitution | undefined {
     return this.#lineage.get(hash);
   }
 
   /**
-   * Takes in a vote, or takes it back.
-   *
-   * @returns ids of those whose word counts otherwise than before, and hashes of constitutions that are new here;
-   *   nothing if the vote leaves its successor short of a quorum
+   * Adds a vote, or retracts it.
+   * @returns the ids of members whose status changed, and the hashes of constitutions that became
+   * known or unknown; `undefined` if an added vote leaves its successor short of a quorum
    */
-  change({ on, successor, by }: SuccessorVote, isHere: boolean): readonly string[] | undefined {
+  change({ on, successor, by }: SuccessorVote, isAdded: boolean): readonly string[] | undefined {
     const candidates = getOrMake(this.#candidacies, on, () => new Map<string, Candidacy>());
     const { votes } = getOrMake(candidates, successor.hash, () => ({
       successor,
       votes: new Map<string, number>(),
     }));
-    const left = (votes.get(by) ?? 0) + (isHere ? 1 : -1);
+    const left = (votes.get(by) ?? 0) + (isAdded ? 1 : -1);
     if (left > 0) votes.set(by, left);
     else votes.delete(by);
     if (votes.size === 0) candidates.delete(successor.hash);
-    if (isHere && votes.size < (this.#known.get(on)?.quorum ?? 0)) return undefined;
+    if (isAdded && votes.size < (this.#known.get(on)?.quorum ?? 0)) return undefined;
     return this.#fold();
   }
 
-  /** Starts from another roster. Returns the same as {@link change}. */
+  /** Restarts from another roster. Returns the same as {@link change}. */
   adopt(roster: AccountRoster): readonly string[] {
     this.#roster = roster;
     return this.#fold();
@@ -138,14 +147,20 @@ export class Authority {
     return elected.find(({ hash }) => this.#lineage.has(hash)) ?? elected[0];
   }
 
-  /** Two are elected only if several devices equivocate, or a copy of a sole voter does. */
+  /**
+   * Returns the successors of `at` that have a quorum. There are two only if several devices
+   * equivocate, or a copy of a sole voter does.
+   */
   #elected(at: Constitution): readonly Constitution[] {
     const candidates = [...(this.#candidacies.get(at.hash)?.values() ?? [])];
     const elected = candidates.filter(({ votes }) => votes.size >= at.quorum);
     return elected.map(({ successor }) => successor).sort(byHash);
   }
 
-  /** What one device alone votes for is nothing that others could be said to vote under. */
+  /**
+   * Collects the roster's constitutions and all their elected descendants. A proposal without a
+   * quorum is left out, so that no votes are admitted under it.
+   */
   #allKnown(): ReadonlyMap<string, Constitution> {
     const { constitution, earlier } = this.#roster;
     const known = new Map<string, Constitution>();
@@ -172,7 +187,10 @@ function byHash(a: Constitution, b: Constitution): number {
   return a.hash < b.hash ? -1 : 1;
 }
 
-/** Of each member, present or former, all that decides whether its word counts. */
+/**
+ * Summarises, per current or former member, everything that decides whether its events are
+ * admitted. Comparing two summaries finds the members that a change affects.
+ */
 function standingOf({ members, former }: Constitution): ReadonlyMap<string, string> {
   const text = ({ kind, signingKey }: Member | FormerMember): string =>
     `${kind} ${toHex(signingKey)}`;

@@ -1,4 +1,4 @@
-/** What a constitution looks like on the ledger. */
+/** The schema of a constitution as ledger events carry it, and the limits on its size. */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { DEVICE_ID, EVENT_HASH, MAX_COUNT } from "../event/envelope.ts";
@@ -6,7 +6,10 @@ import type { ConstitutionDocument } from "./constitution.ts";
 
 const MAX_MEMBERS = 64;
 export const MAX_FORMER = 1024;
-/** An honest device has one; more where it ran from several states. */
+/**
+ * The maximum number of last events recorded for a removed member. An honest device has one, or
+ * several if it ran from restored copies.
+ */
 export const MAX_ENDS = 8;
 
 export const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(MAX_COUNT));
@@ -18,7 +21,7 @@ export const bytes32 = v.custom<Uint8Array>(
 );
 const votingKey = v.strictObject({ root: bytes32, from: count });
 
-/** The schema of {@link ConstitutionDocument}. Whether the lists are in order is for {@link faultOf} to say. */
+/** The schema of {@link ConstitutionDocument}. {@link faultOf} checks the order of the lists. */
 export const constitutionDocument: v.GenericSchema<unknown, ConstitutionDocument> = v.strictObject({
   height: count,
   previous: v.exactOptional(hexHash),
@@ -62,8 +65,10 @@ export const constitutionDocument: v.GenericSchema<unknown, ConstitutionDocument
   ),
 });
 
-/** What is wrong with the shape of a document; nothing where it is well. */
-export function misshapen(document: unknown): string | undefined {
+/**
+ * Returns the first schema violation of a constitution document, or `undefined` if there is none.
+ */
+export function schemaIssueOf(document: unknown): string | undefined {
   const parsed = v.safeParse(constitutionDocument, document, { abortEarly: true });
   if (parsed.success) return undefined;
   const [issue] = parsed.issues;

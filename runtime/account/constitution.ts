@@ -1,6 +1,6 @@
 /**
- * Who belongs to an account, and whose word counts: a plain document. Each names the one before it, and a quorum
- * of its devices decides on the next.
+ * The constitution: an account's membership configuration, as plain data. Each one names its
+ * predecessor by hash, and a quorum of its voters elects the next.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
@@ -9,9 +9,12 @@ import type { VotingKey } from "../crypto/voting-key.ts";
 import { detached } from "../event/detached.ts";
 import type { DeviceMember } from "../event/device.ts";
 import { encode } from "../value/cbor.ts";
-import { MAX_FORMER, misshapen } from "./constitution-schema.ts";
+import { MAX_FORMER, schemaIssueOf } from "./constitution-schema.ts";
 
-/** Whoever helps to get the account back when its devices are lost. It votes on nothing. @tier advanced */
+/**
+ * A member that helps to recover the account when its devices are lost. It has no vote.
+ * @tier advanced
+ */
 export interface GuardianMember {
   readonly id: string;
   readonly kind: "guardian";
@@ -24,34 +27,43 @@ export type Member = DeviceMember | GuardianMember;
 
 type Voter = DeviceMember & { readonly votingKey: VotingKey };
 
-/** Who belonged to the account once. @tier advanced */
+/**
+ * A member that was removed from the account.
+ * @tier advanced
+ */
 export interface FormerMember {
   readonly id: string;
   readonly kind: Member["kind"];
   readonly signingKey: Uint8Array;
-  /** Hex hashes of its last events that count, with all that it had written before them. */
+  /** Hex hashes of the member's last valid events. Only they and its earlier events count. */
   readonly last: readonly string[];
 }
 
-/** A key that devices of the account share. @tier advanced */
+/**
+ * The constitution's record of a threshold key that the account's devices share.
+ * @tier advanced
+ */
 export interface GroupKey {
-  /** What the key is for, for example `dkd`. */
+  /** The key's name, for example `dkd`. */
   readonly keyset: string;
-  /** 32 bytes. */
+  /** The public key, 32 bytes. */
   readonly groupKey: Uint8Array;
   /** Hash of the public package that the devices' shares belong to. */
   readonly packageHash: Uint8Array;
-  /** How many devices together use it. */
+  /** The number of shares needed to use the key. */
   readonly threshold: number;
-  /** Token of the operation lock under which it was made: another package takes a higher one. 0 for one without a lock. */
+  /**
+   * The fencing token of the lock under which the package was made, or 0 without a lock. A later
+   * package needs a higher token.
+   */
   readonly token: number;
 }
 
-/** A constitution as it stands on the ledger. Lists are in ascending order of id, or of key set. */
+/** A constitution as ledger events carry it. Members are sorted by id, and keys by name. */
 export interface ConstitutionDocument {
-  /** 0 for the account's first. */
+  /** The constitution's sequence number, 0 for the account's first. */
   readonly height: number;
-  /** Hex hash of the one before; absent in the first. */
+  /** Hex hash of the preceding constitution. Absent in the first. */
   readonly previous?: string;
   readonly members: readonly Member[];
   readonly former: readonly FormerMember[];
@@ -60,7 +72,7 @@ export interface ConstitutionDocument {
 
 /** An account's membership configuration: its members, their public keys and the group keys. @tier advanced */
 export interface Constitution extends ConstitutionDocument {
-  /** The hash that identifies it, in hex. */
+  /** The constitution's hash, in hex. */
   readonly hash: string;
   /** The members that are not guardians. */
   readonly devices: readonly DeviceMember[];
@@ -70,10 +82,10 @@ export interface Constitution extends ConstitutionDocument {
   readonly quorum: number;
 }
 
-/** Payloads are frozen, and many events carry the same one. */
+/** Caches constitutions by document. Payloads are frozen, and many events share one. */
 const constitutions = new WeakMap<ConstitutionDocument, Constitution>();
 
-/** The constitution that the document is. */
+/** Adds the derived fields to a constitution document: its hash, devices, voters and quorum. */
 export function constitutionOf(document: ConstitutionDocument): Constitution {
   const known = constitutions.get(document);
   if (known !== undefined) return known;
@@ -90,7 +102,7 @@ export function constitutionOf(document: ConstitutionDocument): Constitution {
   return made;
 }
 
-/** What stands on the ledger of a constitution. */
+/** Strips the derived fields from a constitution, leaving the document that events carry. */
 export function plainConstitution({
   height,
   previous,
@@ -106,14 +118,14 @@ function hashOf(document: ConstitutionDocument): string {
 }
 
 /**
- * How many of so many devices decide: enough that two quorums share one that is honest, though another is not. Of
- * 1 to 7: 1, 2, 3, 3, 4, 4, 5.
+ * Returns the quorum for a number of voters. Two quorums share an honest device even if one device
+ * is Byzantine. For 1 to 7 voters it is 1, 2, 3, 3, 4, 4, 5.
  */
 export function quorumOf(devices: number): number {
   return Math.min(devices, Math.floor((devices + 1) / 2) + 1);
 }
 
-/** Why nobody can live under this constitution; nothing for a good one. */
+/** Returns the reason why a constitution is invalid, or `undefined` if it is valid. */
 export function faultOf(document: ConstitutionDocument): string | undefined {
   const { height, members, former, keys } = document;
   const devices = members.filter((member) => member.kind === "device");
@@ -124,7 +136,7 @@ export function faultOf(document: ConstitutionDocument): string | undefined {
   if (!isAscending(former.map((member) => member.id))) return "its former members are out of order";
   if (!isAscending(keys.map(({ keyset }) => keyset))) return "its keys are out of order";
   const people = [...members, ...former];
-  // Counted on joining, so that a member can always be removed.
+  // Current members count towards the limit on former ones, so that a member can always be removed.
   if (people.length > MAX_FORMER)
     return `an account admits at most ${MAX_FORMER} members in its lifetime`;
   // One key under two names would let one device count twice.
@@ -151,24 +163,26 @@ export function isPublicKey(key: Uint8Array): boolean {
   }
 }
 
-/** What the next constitution is to say otherwise than this one. @tier advanced */
+/**
+ * The differences between a constitution and its proposed successor.
+ * @tier advanced
+ */
 export interface ConstitutionChange {
   /**
-   * New members, and devices that had no vote and get one. A device that lost its voting key comes back under another
-   * name, with new keys.
+   * New members, and existing devices that gain a vote. A device that lost its voting key must
+   * rejoin under another name, with new keys.
    */
   readonly add?: readonly Member[];
-  /** Ids of those who leave. */
+  /** Ids of the members to remove. */
   readonly remove?: readonly string[];
-  /** New keys, or other packages of those that there are. */
+  /** New group keys, or new packages of existing ones. */
   readonly keys?: readonly GroupKey[];
 }
 
 /**
- * The first constitution of an account.
- *
+ * Returns the first constitution of an account.
+ * @throws ProtocolError `InvalidInput` if the members do not form a valid constitution
  * @param members in any order
- * @throws ProtocolError `InvalidInput` where nobody could live under it
  */
 export function firstConstitution(members: readonly Member[]): Constitution {
   const document = { height: 0, members: byId(members), former: [], keys: [] };
@@ -180,7 +194,7 @@ export function checkedConstitution(
   document: ConstitutionDocument,
   fault: string | undefined,
 ): Constitution {
-  const issue = misshapen(document) ?? fault;
+  const issue = schemaIssueOf(document) ?? fault;
   if (issue === undefined) return constitutionOf(detached(document));
   throw new ProtocolError({
     code: "InvalidInput",

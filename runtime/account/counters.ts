@@ -1,27 +1,27 @@
 /**
- * A relationship's counter: each value is given out once. Where the votes for one are split it is left out, and the
- * devices go on with the next.
+ * Folds the decided votes on one counter into its state. Each value is issued at most once, and a
+ * value whose vote was split is skipped.
  */
 import type { AccountFact } from "./events.ts";
 import { OrderedFold } from "./ordered-fold.ts";
 import type { Ordered } from "./ordered-fold.ts";
 
-/** Values that one device may use, each once. */
+/** Consecutive counter values that are reserved for one device. */
 interface Reservation {
   readonly device: string;
-  /** Hex id of the session that it asked in. */
+  /** Hex id of the session in which the device requested the values. */
   readonly session: string;
   readonly first: number;
   readonly size: number;
-  /** The first epoch in which they may no longer be used; never where absent. */
+  /** The epoch from which the values may no longer be used. Absent if they do not expire. */
   readonly expires?: number;
-  /** Hex hash of the ballot that gave them. */
+  /** Hex hash of the ballot that granted the values. */
   readonly event: string;
 }
 
 /** @tier advanced */
 export interface Counter {
-  /** The highest value that is given out; 0 at first. */
+  /** The highest value issued so far; 0 at first. */
   readonly value: number;
   /** The latest reservations, oldest first. */
   readonly latest: readonly Reservation[];
@@ -40,26 +40,29 @@ export const REMEMBERED = 64;
 const START: Counter = Object.freeze({ value: 0, latest: Object.freeze([]) });
 
 export class CounterBook {
-  readonly #claims = new OrderedFold<Claim, Counter>(START, give);
+  readonly #claims = new OrderedFold<Claim, Counter>(START, applyReservation);
 
   get counter(): Counter {
     return this.#claims.state;
   }
 
-  /** How many facts it rests on. */
+  /** The number of decided reservations in the fold. */
   get size(): number {
     return this.#claims.size;
   }
 
-  change(by: { readonly hash: string }, fact: CounterFact, isHere: boolean): void {
+  change(by: { readonly hash: string }, fact: CounterFact, isAdded: boolean): void {
     const claim = claimOf(by.hash, fact);
-    if (isHere) this.#claims.add(claim);
+    if (isAdded) this.#claims.add(claim);
     else this.#claims.remove(claim);
   }
 }
 
-/** Of two that a quorum voted for, and that have a value in common, the one that begins first has it. */
-function give(counter: Counter, { reservation }: Claim): Counter {
+/**
+ * Applies a reservation to the counter. Of two overlapping reservations, the one that starts lower
+ * wins and the other is void.
+ */
+function applyReservation(counter: Counter, { reservation }: Claim): Counter {
   if (reservation.first <= counter.value) return counter;
   return Object.freeze({
     value: reservation.first + reservation.size - 1,
@@ -67,7 +70,11 @@ function give(counter: Counter, { reservation }: Claim): Counter {
   });
 }
 
-/** Whether the device may use the value in the epoch. Of the latest reservations only. @tier advanced */
+/**
+ * Whether a counter value is reserved for the device and unexpired at `epoch`. Only the latest 64
+ * reservations are checked.
+ * @tier advanced
+ */
 export function isReserved(
   { latest }: Counter,
   { device, value }: { readonly device: string; readonly value: number },

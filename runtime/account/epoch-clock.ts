@@ -1,14 +1,20 @@
-/** The account's epoch, from the epochs that its devices write into their events. */
+/**
+ * Derives the account's epoch, a clock that no single device controls, from the epochs in its
+ * devices' events.
+ */
 import type { SignedEvent } from "../event/envelope.ts";
 import { quorumOf } from "./constitution.ts";
 import type { Constitution } from "./constitution.ts";
 
 export class EpochClock {
-  /** Author → epoch → how many events it wrote at it. */
+  /** Author → epoch → the number of its events with that epoch. */
   readonly #written = new Map<string, Map<number, number>>();
   readonly #latest = new Map<string, number>();
-  /** Until an author's latest epoch changes. Each query of a session's state asks for it. */
-  #found: { readonly constitution: Constitution; readonly epoch: number } | undefined;
+  /**
+   * The last result, cached until an author's latest epoch changes. Every query of a session's
+   * state needs it.
+   */
+  #cached: { readonly constitution: Constitution; readonly epoch: number } | undefined;
 
   add({ author, epoch, authorization }: SignedEvent): void {
     if (authorization.kind !== "device") return;
@@ -29,20 +35,20 @@ export class EpochClock {
   }
 
   /**
-   * The highest epoch that a quorum of the devices have reached: fewer than that, malicious or with
-   * a wrong clock, cannot move it.
+   * Returns the highest epoch that a quorum of the devices has reached. Fewer devices cannot
+   * advance it, whether they are malicious or have a wrong clock.
    */
   epoch(constitution: Constitution): number {
-    if (this.#found?.constitution === constitution) return this.#found.epoch;
+    if (this.#cached?.constitution === constitution) return this.#cached.epoch;
     const { devices } = constitution;
     const latest = devices.map(({ id }) => this.#latest.get(id) ?? 0);
     const epoch = latest.sort((a, b) => b - a)[quorumOf(devices.length) - 1] ?? 0;
-    this.#found = { constitution, epoch };
+    this.#cached = { constitution, epoch };
     return epoch;
   }
 
   #setLatest(author: string, epoch: number): void {
     this.#latest.set(author, epoch);
-    this.#found = undefined;
+    this.#cached = undefined;
   }
 }

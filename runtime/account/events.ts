@@ -1,8 +1,8 @@
 /**
- * The events of the account itself: who may author each, and the slot that each fills. They stand in
- * the session whose id is the account's. What changes the account for others is voted on, and is so once a
- * quorum of devices said the same. A type that is not listed here is a protocol's: devices and guardians
- * author it, in any other session.
+ * The account events: their payloads, who may write each, and the slot that each fills. They belong
+ * to the session whose id is the account id. Changes that affect other devices are votes, and take
+ * effect once a quorum agrees. Any type not listed here is a protocol event, which devices and
+ * guardians write in other sessions.
  */
 import * as v from "valibot";
 import { accountEvents } from "../../dsl/model/event.ts";
@@ -13,10 +13,10 @@ import { bytes32, constitutionDocument, count, hexHash, memberId } from "./const
 import { sealingOffer } from "./sealing-offer.ts";
 import { MAX_LISTED_FORMER, type SuccessorPayload } from "./successor.ts";
 
-/** Most epochs that a lock or a reservation is given for. */
+/** The longest lease of a lock, in epochs. */
 const MAX_LEASE = 2 ** 20;
 const MAX_RANGE = 2 ** 20;
-/** Most sessions that one snapshot closes; the next one closes the rest. */
+/** The maximum number of sessions that one snapshot closes. The next snapshot closes the rest. */
 export const MAX_CLOSED = 512;
 
 const positive = v.pipe(count, v.minValue(1));
@@ -32,24 +32,24 @@ const successor = v.strictObject({
 });
 
 export interface ConstitutionSupport {
-  /** Hex hash of the constitution that holds. */
+  /** Hex hash of the current constitution, whose successor is being chosen. */
   readonly on: string;
   readonly round: number;
   /**
-   * `wanted`: the device's holder wants it, in round 0; `approved`: it may be this one; `ready`: a quorum has approved
-   * of it, as this device saw.
+   * The consensus stage. `wanted`: the device's user supports the proposal (round 0). `approved`:
+   * the device accepts it in this round. `ready`: the device has seen a quorum approve it.
    */
   readonly stage: "wanted" | "approved" | "ready";
-  /** Hex hash of the proposal; absent for none in this round. */
+  /** Hex hash of the proposal. Absent if the device supports none in this round. */
   readonly choice?: string;
 }
 
 interface AccountPayloads {
   /** Puts a constitution up for approval. */
   readonly ProposeConstitution: SuccessorPayload;
-  /** What a device holds of the proposals for what comes after a constitution, before it votes. */
+  /** A consensus message on the successor of a constitution, exchanged before the devices vote. */
   readonly SupportConstitution: ConstitutionSupport;
-  /** Votes for what comes next. */
+  /** A vote for the next constitution. */
   readonly AdoptConstitution: SuccessorPayload;
   readonly BumpSessionEpoch: { readonly to: number };
   readonly CachePresenceTicket: {
@@ -58,27 +58,30 @@ interface AccountPayloads {
     readonly digest: Uint8Array;
     readonly expires: number;
   };
-  /** A device can be sealed to from now on, by sessions that name the key. */
+  /** Publishes a key to which sessions can encrypt messages for this device. */
   readonly OfferSealingKey: { readonly serial: number; readonly key: Uint8Array };
-  /** `token` is one above the last grant's: whoever guards a resource refuses a lower one (fencing). */
+  /** A vote to grant a lock. `token` is its fencing token, higher than that of the last grant. */
   readonly GrantOperationLock: {
     readonly operation: string;
     readonly holder: string;
     readonly session: string;
     readonly token: number;
-    /** The first epoch in which it is held. */
+    /** The first epoch of the lease. */
     readonly from: number;
     readonly lease: number;
   };
   readonly ReleaseOperationLock: { readonly operation: string; readonly token: number };
-  /** `session` is where the device asked for the value: it may count on in two at once. */
+  /**
+   * A vote to issue the counter value after `previous`. `session` distinguishes concurrent requests
+   * of one device.
+   */
   readonly IncrementCounter: {
     readonly relationship: string;
     readonly session: string;
     readonly previous: number;
     readonly device: string;
   };
-  /** Takes the values `start` to `start + size - 1`, to be used until epoch `expires`. */
+  /** A vote to reserve the values `start` to `start + size - 1`, for use until epoch `expires`. */
   readonly ReserveCounterRange: {
     readonly relationship: string;
     readonly session: string;
@@ -87,7 +90,10 @@ interface AccountPayloads {
     readonly device: string;
     readonly expires: number;
   };
-  /** The state, and the sessions before an epoch that are over: their events may be dropped. */
+  /**
+   * A vote for a state hash, and to close the sessions that finished before an epoch, so that their
+   * events may be dropped.
+   */
   readonly CommitSnapshot: {
     readonly before: number;
     readonly stateHash: Uint8Array;
@@ -99,7 +105,10 @@ export type AccountEventName = keyof AccountPayloads;
 /** @tier advanced */
 export type AccountPayload<Name extends AccountEventName> = AccountPayloads[Name];
 
-/** Its own type: the declarations of this module name no schema of a library. */
+/**
+ * The payload schemas. Their type is written out, so that this module's declarations do not depend
+ * on the schema library.
+ */
 const accountPayloads: {
   readonly [Name in AccountEventName]: v.GenericSchema<unknown, AccountPayloads[Name]>;
 } = {
@@ -163,7 +172,7 @@ export type AccountFact = {
   };
 }[AccountEventName];
 
-/** Who may author each type. */
+/** The kind of authorization that each account event needs. */
 const authorizations: Readonly<Record<AccountEventName, EventAuthorization["kind"]>> = {
   ProposeConstitution: "device",
   SupportConstitution: "device",
@@ -182,22 +191,25 @@ export function isAccountEvent(type: string): type is AccountEventName {
   return accountEvents.has(type);
 }
 
-/** Who may author events of this type. */
+/** Returns the kind of authorization that an account event needs. */
 export function authorizationOf(type: AccountEventName): EventAuthorization["kind"] {
   return authorizations[type];
 }
 
-/** Reads the payload; a sentence where it is not one of the type. */
+/**
+ * Validates an account event's payload. Returns the typed fact, or a description of the first
+ * violation.
+ */
 export function readFact(type: AccountEventName, payload: unknown): AccountFact | string {
   const fact = { type, payload };
-  // The payload itself, and not what parsing makes of it: that of an event is frozen.
+  // Keep the original payload, which is frozen, instead of the parser's copy.
   if (isFact(fact)) return fact;
   const { issues } = v.safeParse(accountPayloads[type], payload, { abortEarly: true });
   const [issue] = issues ?? [];
   return issue === undefined ? "payload" : `${v.getDotPath(issue) ?? "payload"}: ${issue.message}`;
 }
 
-/** Whether the payload is one of the type. */
+/** Whether a payload fits the schema of this account event. */
 export function isPayloadOf<Name extends AccountEventName>(
   type: Name,
   payload: unknown,
@@ -212,7 +224,10 @@ function isFact(fact: {
   return isPayloadOf(fact.type, fact.payload);
 }
 
-/** The step and turn under which the fact stands: one slot for what may be said once. */
+/**
+ * Returns the step and iteration that an account event must use. Conflicting statements map to one
+ * slot, which makes them an equivocation.
+ */
 export function slotOf({ type, payload }: AccountFact): readonly [step: string, iteration: number] {
   switch (type) {
     case "ProposeConstitution": {
@@ -220,7 +235,7 @@ export function slotOf({ type, payload }: AccountFact): readonly [step: string, 
       return [`${type}.${hash}`, height];
     }
     case "SupportConstitution":
-      // A device wants several, and says one thing a round of the rest.
+      // A device may want several proposals, but approves or is ready for only one per round.
       return payload.stage === "wanted"
         ? [`${type}.wanted.${payload.choice ?? payload.on}`, 0]
         : [`${type}.${payload.stage}.${payload.on}`, payload.round];
@@ -234,7 +249,8 @@ export function slotOf({ type, payload }: AccountFact): readonly [step: string, 
     case "GrantOperationLock":
     case "ReleaseOperationLock":
       return [`${type}.${payload.operation}`, payload.token];
-    // By the last value: whoever votes goes on from there.
+    // Counter votes use their last value as the iteration, so that a voter can continue from its
+    // highest slot.
     case "IncrementCounter":
       return [`Counter.${payload.relationship}`, payload.previous + 1];
     case "ReserveCounterRange":

@@ -19,7 +19,7 @@ export class FixedState implements AccountView {
   readonly #clock = new EpochClock();
   readonly #sessions = new Map<string, SessionBook>();
 
-  /** @param roster of a first constitution */
+  /** @param roster a roster whose constitution is the account's first */
   constructor(roster: AccountRoster) {
     this.roster = roster;
     this.constitution = roster.constitution;
@@ -69,13 +69,13 @@ export class FixedState implements AccountView {
     ]);
   }
 
-  /** Adds an event, or takes it back. */
-  change(event: SignedEvent, isHere: boolean): void {
+  /** Adds an event, or retracts it. */
+  change(event: SignedEvent, isAdded: boolean): void {
     const { session } = event;
     const book = getOrMake(this.#sessions, session, () => new SessionBook(session));
-    book.change(event, isHere);
+    book.change(event, isAdded);
     if (book.size === 0) this.#sessions.delete(session);
-    if (isHere) this.#clock.add(event);
+    if (isAdded) this.#clock.add(event);
     else this.#clock.remove(event);
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The operation lock: held by one device at a time, for a lease, under a token that only rises. A
- * grant counts if the one before it was released, has run out when it begins, or belongs to a removed device.
+ * Folds the decided grants and the releases of one lock into its state. One device at a time holds
+ * the lock, for a lease and under an increasing fencing token. A grant takes effect if the previous
+ * one was released, has expired by its start, or belongs to a removed device.
  */
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { AccountFact, AccountPayload } from "./events.ts";
@@ -9,16 +10,19 @@ import type { Ordered } from "./ordered-fold.ts";
 
 /** @tier advanced */
 export interface OperationLock {
-  /** Fencing token: whoever guards a resource refuses a lower one than it has seen (Kleppmann, 2016). */
+  /**
+   * The fencing token. A protected resource rejects a token lower than one it has seen (Kleppmann,
+   * 2016).
+   */
   readonly token: number;
   readonly holder: string;
-  /** Hex id of the session that the lock was asked for in. */
+  /** Hex id of the session in which the lock was requested. */
   readonly session: string;
   readonly from: number;
-  /** The first epoch in which it is no longer held. */
+  /** The first epoch in which the lock is no longer held. */
   readonly until: number;
   readonly isReleased: boolean;
-  /** Hex hash of the ballot that granted it. */
+  /** Hex hash of the ballot that granted the lock. */
   readonly event: string;
 }
 
@@ -36,16 +40,16 @@ interface LockStep extends Ordered {
 
 interface LockState {
   readonly lock?: OperationLock;
-  /** The lock before this one, should two grants of one token void each other. */
+  /** The previous lock, which is restored if two grants of one token void each other. */
   readonly before?: OperationLock;
   /** The highest token of any grant. */
   readonly token: number;
-  /** The content of the grant that was last looked at. */
+  /** The content of the last grant, to tell a repeated grant from a conflicting one. */
   readonly content?: string;
 }
 
 export class LockBook {
-  readonly #steps = new OrderedFold<LockStep, LockState>({ token: 0 }, follow);
+  readonly #steps = new OrderedFold<LockStep, LockState>({ token: 0 }, applyStep);
 
   /** The latest lock that was granted, held or not. */
   get latest(): OperationLock | undefined {
@@ -57,7 +61,7 @@ export class LockBook {
     return this.#steps.state.token + 1;
   }
 
-  /** How many facts it rests on. */
+  /** The number of grants and releases in the fold. */
   get size(): number {
     return this.#steps.size;
   }
@@ -65,22 +69,22 @@ export class LockBook {
   change(
     by: { readonly author: string; readonly hash: string; readonly removed?: readonly string[] },
     fact: LockFact,
-    isHere: boolean,
+    isAdded: boolean,
   ): void {
     const isGrant = fact.type === "GrantOperationLock";
     const position = 2 * fact.payload.token + (isGrant ? 0 : 1);
     const step = { position, hash: by.hash, author: by.author, removed: by.removed ?? [], fact };
-    if (isHere) this.#steps.add(step);
+    if (isAdded) this.#steps.add(step);
     else this.#steps.remove(step);
   }
 }
 
-/** Whether the lock is held in the epoch. @tier advanced */
+/** @tier advanced */
 export function isHeld(lock: OperationLock | undefined, epoch: number): boolean {
   return lock !== undefined && !lock.isReleased && lock.from <= epoch && epoch < lock.until;
 }
 
-function follow(state: LockState, step: LockStep): LockState {
+function applyStep(state: LockState, step: LockStep): LockState {
   const { author, fact } = step;
   return fact.type === "GrantOperationLock"
     ? grant(state, step, fact.payload)
@@ -95,7 +99,7 @@ function grant(
   const { token, holder, session, from, lease } = payload;
   const content = [holder, session, from, lease].join(" ");
   if (token === state.token) {
-    // Said twice, it is one grant; two grants of one token are none.
+    // Identical grants of one token count once. Conflicting grants are both void.
     return content === state.content
       ? state
       : withLock({ token, content: "" }, state.before, state.before);

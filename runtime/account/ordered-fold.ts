@@ -1,18 +1,18 @@
 /**
- * A fold over facts in an order of their own, whatever the order they arrive in. A fact that comes
- * last in that order costs one step; one that belongs further back, the steps after it.
+ * An incremental fold over items in a fixed order, independent of their order of arrival. Appending
+ * an item costs one step. Inserting or removing an earlier one recomputes the steps after it.
  */
 
-/** Where a fact stands: by position, then by the hash of its event. */
+/** An item's sort key: its position, with ties broken by hash. */
 export interface Ordered {
   readonly position: number;
-  /** Hex. */
+  /** The hash of the item's event or ballot, in hex. */
   readonly hash: string;
 }
 
 export class OrderedFold<Item extends Ordered, State> {
   readonly #items: Item[] = [];
-  /** The state after each item, as far as it is known. */
+  /** The state after each item, for the prefix that has been computed. */
   readonly #states: State[] = [];
   readonly #start: State;
   readonly #step: (state: State, item: Item) => State;
@@ -47,11 +47,11 @@ export class OrderedFold<Item extends Ordered, State> {
     this.#states.length = Math.min(this.#states.length, at);
   }
 
-  /** The first place whose item does not come before this one. */
+  /** Finds by binary search the first index whose item does not sort before the given key. */
   #indexOf({ position, hash }: Ordered): number {
     let low = 0;
     let high = this.#items.length;
-    // Facts mostly come in order: the end is looked at first.
+    // Items mostly arrive in order, so check the end first.
     const last = this.#items.at(-1);
     if (last !== undefined && isBefore(last, position, hash)) return high;
     while (low < high) {

@@ -1,15 +1,16 @@
 /**
- * How a session ended, as anyone can tell from the ledger: a valid completion beats an abort. Both
- * can be written, for one device can wait no longer for what another has already done; whoever reads
- * both later says that the session is completed. The status rises, from open to aborted to
- * completed, as more events are known; it falls only where a record is taken back, and does not depend
- * on their order. So an abort stands until the whole session is completed, even where its author has
- * come to its end after all.
+ * Derives a session's outcome from the completion and abort records on the ledger, independently of
+ * their order.
  *
- * Whoever plays a role of one device decides for all, as it does when it gives up: the session is
- * completed when each of these has completed its role. Where all roles are families, it is when more
- * than half of each family have. A completion is valid where the monitor finds no fault: its author
- * had seen everything that its role waits for, so that nobody can say "completed" too early.
+ * The single-device roles decide: the session is completed once each of them has completed, and
+ * aborted once any has aborted. If all roles are families, completion takes more than half of each
+ * family, and an abort takes half of one.
+ *
+ * Completion overrides an abort. Both can be recorded, because one device may time out on something
+ * that another has already done. The status therefore moves only from open to aborted to completed,
+ * unless a record is retracted, and an abort stands until the whole session is completed. A
+ * completion is valid if the monitor finds that its author had seen everything that its role waits
+ * for.
  */
 import * as v from "valibot";
 import type { Blame } from "../../dsl/errors/errors.ts";
@@ -20,7 +21,7 @@ import type { Participants } from "../../dsl/model/role.ts";
 
 /** @tier advanced */
 export type SessionOutcome =
-  /** `by` are the devices whose records say so; `blamed`, whom they blame. */
+  /** `by` lists the devices whose records decide the outcome, and `blamed` their accusations. */
   | {
       readonly status: "completed";
       readonly by: readonly string[];
@@ -29,17 +30,16 @@ export type SessionOutcome =
   | {
       readonly status: "aborted";
       readonly by: readonly string[];
-      /** What the earliest of them says, by its epoch and then its hash. */
+      /** The reason in the earliest abort record, ordered by epoch and then by hash. */
       readonly reason: string;
       readonly blamed: readonly Blame[];
     }
   | { readonly status: "open" };
 
-const given = v.object({ reason: v.string() });
+const withReason = v.object({ reason: v.string() });
 
 /**
- * The outcome of a session, from its events in any order.
- *
+ * Returns a session's outcome, given its events in any order.
  * @param isValid whether a record counts
  * @tier advanced
  */
@@ -50,9 +50,9 @@ export function sessionOutcome(
 ): SessionOutcome {
   const records = events.filter(isValid).sort(byEpoch);
   const roles = Object.keys(participants);
-  const ones = roles.filter((role) => typeof participants[role] === "string");
-  const deciding = ones.length > 0 ? ones : roles;
-  /** The first record of each device that ended this role so. */
+  const singleRoles = roles.filter((role) => typeof participants[role] === "string");
+  const deciding = singleRoles.length > 0 ? singleRoles : roles;
+  /** Returns each member's first record under this step of the role. */
   const endsOf = (role: string, step: string): readonly SignedEvent[] =>
     membersOf(participants, role).flatMap(
       (device) => records.find((event) => event.author === device && event.step === step) ?? [],
@@ -70,7 +70,9 @@ export function sessionOutcome(
   );
   if (!isOver) return Object.freeze({ status: "open" });
   const said = aborted.flat().sort(byEpoch);
-  const [first] = said.flatMap(({ payload }) => (v.is(given, payload) ? [payload.reason] : []));
+  const [first] = said.flatMap(({ payload }) =>
+    v.is(withReason, payload) ? [payload.reason] : [],
+  );
   return Object.freeze({ status: "aborted", reason: first ?? "", ...saidBy(said) });
 }
 

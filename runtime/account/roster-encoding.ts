@@ -1,4 +1,4 @@
-/** An account's roster as bytes. */
+/** Encodes and decodes an account's roster, for transfer to another device. */
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { encode, readCbor } from "../value/cbor.ts";
@@ -12,7 +12,10 @@ const plain = v.strictObject({
   earlier: v.array(constitutionDocument),
 });
 
-/** As bytes, for a file, a code to scan, or a message. Nothing of it is secret. @tier advanced */
+/**
+ * Encodes a roster for a file, a QR code or a message. It contains no secret.
+ * @tier advanced
+ */
 export function encodeRoster({ constitution, earlier }: AccountRoster): Uint8Array {
   return encode({
     constitution: plainConstitution(constitution),
@@ -21,9 +24,9 @@ export function encodeRoster({ constitution, earlier }: AccountRoster): Uint8Arr
 }
 
 /**
- * What {@link encodeRoster} gave. Whoever takes it over trusts whom it came from: let people compare the `codeOf`.
- *
- * @throws ProtocolError `NotAdmitted` for other bytes
+ * Decodes the result of {@link encodeRoster}. A roster is trusted as it is, so have the users
+ * compare its `codeOf`.
+ * @throws ProtocolError `NotAdmitted` if the bytes are not a valid roster
  * @tier advanced
  */
 export function readRoster(bytes: Uint8Array): AccountRoster {

@@ -1,4 +1,7 @@
-/** The payload of `OfferSealingKey`. It is apart from the other account events, which a web client does not load. */
+/**
+ * The payload schema of `OfferSealingKey`. It has its own module because a web client needs it, but
+ * none of the other account events.
+ */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { SEALING_KEY_BYTES } from "../crypto/hpke.ts";

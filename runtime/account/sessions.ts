@@ -1,7 +1,7 @@
 /**
- * Where each session stands, from the records that its devices write: who opened it, who is done, who
- * gave it up. Whether a record is one that its author could write at that point is for those to judge
- * who have the session's scripts; here, it is taken at its word.
+ * Tracks each session's status from its opening, completion and abort records. The records are
+ * taken at face value here: only a device with the session's scripts can check that their authors
+ * were entitled to write them.
  */
 import type { Blame } from "../../dsl/errors/errors.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -13,33 +13,33 @@ import { sessionOutcome } from "./outcome.ts";
 import type { SessionOutcome } from "./outcome.ts";
 
 export type SessionStatus =
-  /** Opened, and nobody has taken a step. */
+  /** The session is open, but no step has been taken. */
   | "Pending"
   | "Active"
-  /** Everyone waits for an epoch. */
+  /** The session waits for a cooldown to end. */
   | "Cooldown"
   | "Completed"
   | "Aborted"
-  /** Neither completed nor aborted when its time ran out. */
+  /** The session expired before it was completed or aborted. */
   | "TimedOut";
 
-/** Whether the session has ended, however that was. */
+/** Whether the session has completed, aborted or timed out. */
 export function isOver({ status }: Pick<SessionState, "status">): boolean {
   return status === "Completed" || status === "Aborted" || status === "TimedOut";
 }
 
 /** @tier advanced */
 export interface SessionState {
-  /** Hex id. */
+  /** The session id, in hex. */
   readonly id: string;
   readonly status: SessionStatus;
   readonly protocol: string;
   readonly participants: Participants;
-  /** The first epoch in which it has run out of time; never where absent. */
+  /** The first epoch in which the session has expired. Absent if it never expires. */
   readonly expires?: number;
-  /** Devices whose records say how it ended. */
+  /** The devices whose records decided the outcome. */
   readonly endedBy: readonly string[];
-  /** Why it was given up, where it was. */
+  /** The reason for the abort, if the session was aborted. */
   readonly reason?: string;
   readonly blamed: readonly Blame[];
 }
@@ -52,45 +52,47 @@ interface Recorded {
 /** The records of one session. The state is a function of the set of events. */
 export class SessionBook {
   readonly #id: string;
-  /** By hash: those that say something of the session as a whole. */
+  /** The session's records other than protocol steps, by event hash. */
   readonly #records = new Map<string, Recorded>();
   #steps = 0;
-  /** What it was found to be, as long as nothing else is known: an account has many that are over. */
-  #found: { readonly epoch: number; readonly state: SessionState | undefined } | undefined;
+  /**
+   * The last computed state, cached until the events change, because an account has many finished
+   * sessions.
+   */
+  #cached: { readonly epoch: number; readonly state: SessionState | undefined } | undefined;
 
   constructor(id: string) {
     this.#id = id;
   }
 
-  /** How many events it rests on. */
+  /** The number of the session's events. */
   get size(): number {
     return this.#records.size + this.#steps;
   }
 
   /**
-   * Takes in an event of the session, or takes it back.
-   *
-   * @returns whether the state may be another now
+   * Adds an event of the session, or retracts it.
+   * @returns whether the session's state may have changed
    */
-  change(event: SignedEvent, isHere: boolean): boolean {
+  change(event: SignedEvent, isAdded: boolean): boolean {
     const record = readRecord(event);
     if (record.kind === "step") {
       const before = this.#steps;
-      this.#steps += isHere ? 1 : -1;
+      this.#steps += isAdded ? 1 : -1;
       if (before > 0 && this.#steps > 0) return false;
-    } else if (isHere) this.#records.set(event.hash, { event, record });
+    } else if (isAdded) this.#records.set(event.hash, { event, record });
     else this.#records.delete(event.hash);
-    this.#found = undefined;
+    this.#cached = undefined;
     return true;
   }
 
-  /** Nothing as long as nobody has said what the session is. */
+  /** Returns the session's state at an epoch, or `undefined` if no opening record is known. */
   at(epoch: number): SessionState | undefined {
-    const { state } = this.#found ?? {};
+    const { state } = this.#cached ?? {};
     const hasEnded = state?.status === "Completed" || state?.status === "Aborted";
-    if (!hasEnded && this.#found?.epoch !== epoch)
-      this.#found = { epoch, state: this.#findAt(epoch) };
-    return this.#found?.state;
+    if (!hasEnded && this.#cached?.epoch !== epoch)
+      this.#cached = { epoch, state: this.#findAt(epoch) };
+    return this.#cached?.state;
   }
 
   #findAt(epoch: number): SessionState | undefined {

@@ -1,6 +1,7 @@
 /**
- * The account's state: a function of the set of admitted events, the same on every replica whatever the
- * order of arrival. An event changes the part that it is about, and nothing else is looked at.
+ * The account's state, as a function of the set of admitted events, so replicas agree whatever the
+ * order of arrival. It is maintained incrementally: an event updates only the part that it
+ * concerns.
  */
 import { equalBytes } from "../crypto/hash.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -23,13 +24,15 @@ import { successorIn } from "./successor.ts";
 
 /** The ledger's record of a presence ticket: a short-lived bearer token of one device. @tier advanced */
 export interface PresenceTicket {
-  /** Id of the device that issued it. */
+  /** Id of the device that issued the ticket. */
   readonly device: string;
-  /** The account's session epoch when it was issued. Revoking tickets increases that number. */
+  /**
+   * The account's session epoch when the ticket was issued. Revoking tickets increases that number.
+   */
   readonly sessionEpoch: number;
   /** The hash of the ticket's bytes and its issuer. */
   readonly digest: Uint8Array;
-  /** The epoch from which it is no longer valid. */
+  /** The epoch from which the ticket is no longer valid. */
   readonly expires: number;
 }
 
@@ -41,34 +44,43 @@ interface Ticket extends Ordered {
   readonly ticket: PresenceTicket;
 }
 
-/** The state as its readers see it. @tier advanced */
+/**
+ * A read-only view of the account's state: members, keys, locks, counters and sessions.
+ * @tier advanced
+ */
 export interface AccountView {
-  /** Who belongs to the account now, and which keys its devices share. */
+  /** The current membership configuration: the account's members and group keys. */
   readonly constitution: Constitution;
-  /** What a device has to be told that is to follow the account from here on. */
+  /** The roster with which another device can follow the account from the current constitution. */
   readonly roster: AccountRoster;
-  /** The constitution of this hex hash, if it holds or did before. */
+  /** Looks up the current constitution or one of its ancestors by hex hash. */
   past(hash: string): Constitution | undefined;
-  /** A bump of it invalidates the presence tickets of those before. */
+  /** The generation of presence tickets. Increasing it invalidates all earlier tickets. */
   readonly sessionEpoch: number;
-  /** The epoch that a quorum of devices has reached: one device cannot push it. */
+  /** The highest epoch that a quorum of devices has reached. One device alone cannot advance it. */
   readonly epoch: number;
-  /** Whoever belongs to the account now. */
+  /** Looks up a current member by id. */
   member(id: string): Member | undefined;
-  /** Good tickets only. */
+  /** Returns the device's latest presence ticket, unless it has expired or been revoked. */
   ticket(device: string): PresenceTicket | undefined;
   lock(operation: string): OperationLock | undefined;
   /** The fencing token of the operation's next grant. */
   nextToken(operation: string): number;
   counter(relationship: string): Counter;
   session(id: string): SessionState | undefined;
-  /** Those that somebody has opened, in ascending order of id. */
+  /** Returns all sessions that have an opening record, sorted by id. */
   sessions(): readonly SessionState[];
-  /** The latest state that the devices agreed on, and what may be forgotten with it. */
+  /**
+   * The latest snapshot that a quorum voted for: a state hash, and the sessions whose events may be
+   * dropped.
+   */
   readonly snapshot: AccountPayload<"CommitSnapshot"> | undefined;
-  /** What the account's snapshots say of a session: the root over its events; nothing while it is open. */
+  /**
+   * Returns the Merkle root of a session's events if a snapshot has closed the session, otherwise
+   * `undefined`.
+   */
   closedRoot(session: string): Uint8Array | undefined;
-  /** Hash of all of this: equal on two replicas that hold the same events. */
+  /** Returns a hash of the whole state. It is equal on replicas that hold the same events. */
   hash(): Uint8Array;
 }
 
@@ -92,7 +104,7 @@ export class AccountState implements AccountView {
   readonly #locks = new Map<string, LockBook>();
   readonly #counters = new Map<string, CounterBook>();
   readonly #sessions = new Map<string, SessionBook>();
-  /** Hex hash of each part that was not changed since. */
+  /** Caches the hex hash of each part of the state until that part changes. */
   readonly #hashes = new Map<string, string>();
 
   readonly #archived: ArchivedSessions | undefined;
@@ -180,7 +192,10 @@ export class AccountState implements AccountView {
     return book;
   }
 
-  /** Of two snapshots that close one session differently, neither does. */
+  /**
+   * Returns a closed session's Merkle root. A session that two snapshots close with different roots
+   * counts as not closed.
+   */
   closedRoot(session: string): Uint8Array | undefined {
     const roots = [...(this.#closed.get(session)?.values() ?? [])];
     const [first] = roots;
@@ -189,7 +204,7 @@ export class AccountState implements AccountView {
       : undefined;
   }
 
-  /** Takes in an event of a protocol's session, or takes it back. */
+  /** Adds an event of a protocol session, or retracts it. */
   changeSession(event: SignedEvent, isHere: boolean): void {
     const { session } = event;
     const book = getOrMake(this.#sessions, session, () => new SessionBook(session));
@@ -198,7 +213,7 @@ export class AccountState implements AccountView {
     this.#count(event, isHere);
   }
 
-  /** Takes in an event of the account, or takes it back. */
+  /** Adds an account event, or retracts it. */
   change(event: SignedEvent, fact: AccountFact, isHere: boolean): AccountChange {
     if (event.authorization.kind !== "vote") {
       this.#count(event, isHere);
@@ -217,7 +232,7 @@ export class AccountState implements AccountView {
     return vouchers === undefined ? { vouchers: [], closed: [] } : this.#recount(vouchers);
   }
 
-  /** Starts from another roster. */
+  /** Restarts from another roster. */
   adopt(roster: AccountRoster): AccountChange {
     return this.#recount(this.authority.adopt(roster));
   }
@@ -240,7 +255,8 @@ export class AccountState implements AccountView {
       ),
       ...[...this.#locks].map(([id, book]) => [`lock ${id}`, () => book.latest ?? null] as const),
       ...[...this.#counters].map(([id, book]) => [`counter ${id}`, () => book.counter] as const),
-      // A session's status depends on the epoch, which has a part of its own.
+      // Hash sessions at epoch 0, so that the cached hash does not depend on the epoch, which is
+      // hashed separately.
       ...this.#sessionIds().map(
         (id) => [`session ${id}`, () => this.#bookOf(id)?.at(0) ?? null] as const,
       ),
@@ -257,13 +273,13 @@ export class AccountState implements AccountView {
     }
   }
 
-  readonly #decided = ({ fact, hash, constitution, isDecided }: Ballot): Said => {
+  readonly #decided = ({ fact, hash, constitution, isDecided }: Ballot): FactChange => {
     const removed = this.past(constitution)?.former.map(({ id }) => id) ?? [];
     return { fact, by: { author: "", hash, removed }, isHere: isDecided };
   };
 
-  /** Each fact changes the part that it is about. */
-  #record(changes: readonly Said[]): AccountChange {
+  /** Applies each added or retracted fact to its part of the state. */
+  #record(changes: readonly FactChange[]): AccountChange {
     for (const { fact, by, isHere } of changes) this.#recordOne(fact, by, isHere);
     const facts = changes.map(({ fact }) => fact);
     const closed = facts.flatMap((fact) =>
@@ -272,7 +288,7 @@ export class AccountState implements AccountView {
     return { vouchers: [], closed };
   }
 
-  #recordOne(fact: AccountFact, by: Author, isHere: boolean): void {
+  #recordOne(fact: AccountFact, by: FactOrigin, isHere: boolean): void {
     const { hash } = by;
     switch (fact.type) {
       case "BumpSessionEpoch": {
@@ -308,11 +324,12 @@ export class AccountState implements AccountView {
         getOrMake(this.#counters, relationship, () => new CounterBook()).change(by, fact, isHere);
         return dropIfEmpty(this.#counters, relationship);
       }
-      // These decide on the constitution; what devices say of it before they vote changes nothing.
+      // `Authority` counts the votes on constitutions. Proposals and consensus messages change no
+      // state.
       case "ProposeConstitution":
       case "SupportConstitution":
       case "AdoptConstitution":
-      // Sessions name the keys, and whoever seals looks for the events.
+      // Sealing keys are not part of the state: a sender looks up the offer that its session names.
       case "OfferSealingKey":
         return undefined;
     }
@@ -324,26 +341,31 @@ export class AccountState implements AccountView {
   }
 }
 
-/** Who said a fact; of what a quorum decided, nobody alone. */
-interface Author {
+/** The origin of a fact: one event, or a decided ballot, whose `author` is empty. */
+interface FactOrigin {
   readonly author: string;
   /** Hex hash of the event, or of the ballot. */
   readonly hash: string;
-  /** Of a ballot: the members that had been removed when it was voted on. */
+  /** For a ballot, the members that had been removed when it was voted on. */
   readonly removed?: readonly string[];
 }
 
-interface Said {
+interface FactChange {
   readonly fact: AccountFact;
-  readonly by: Author;
+  readonly by: FactOrigin;
   readonly isHere: boolean;
 }
 
-/** What else is to be looked at anew. */
+/**
+ * The effects of a state change on admission, which tell the ledger which events to check again.
+ */
 export interface AccountChange {
-  /** Whose word counts otherwise than before: ids of members, hashes of constitutions. */
+  /**
+   * The ids of members whose status changed, and the hashes of constitutions that became known or
+   * unknown.
+   */
   readonly vouchers: readonly string[];
-  /** Sessions of which the account says something else than before. */
+  /** The sessions that a snapshot has closed, or no longer closes. */
   readonly closed: readonly string[];
   /** Whether the lineage of constitutions may have changed, and with it which ballots are decided. */
   readonly isRecounted?: true;
@@ -362,7 +384,9 @@ function addOrRemove<Item extends Ordered>(
   else fold.remove(item);
 }
 
-/** A part of which everything was taken back is as if it had never been. */
+/**
+ * Deletes an entry whose facts were all retracted, so that it leaves no trace in the state hash.
+ */
 function dropIfEmpty<Book extends { readonly size: number }>(
   books: Map<string, Book>,
   key: string,

@@ -1,4 +1,4 @@
-/** The account as an author's actions see it. */
+/** Builds the read-only view of the account that a choreography's actions receive as `account`. */
 import type { Account } from "../../dsl/model/action.ts";
 import { isHeld } from "./locks.ts";
 import type { AccountView } from "./state.ts";

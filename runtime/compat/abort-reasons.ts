@@ -6,7 +6,10 @@ import type { ProtocolErrorReason } from "../../dsl/errors/errors.ts";
 
 type Sentences = readonly (readonly [RegExp, ProtocolErrorReason])[];
 
-/** The first match wins. A pattern's group is the text that a user gave. */
+/**
+ * Maps the sentence of an abort record to its reason. The first match wins, and a pattern's capture
+ * group is text that a user supplied.
+ */
 const RECORDS: Sentences = [
   [/^Aborted: this device cancelled its part: it declined the invitation$/, "Declined"],
   [/^Aborted: this device cancelled its part: (its handler failed)$/, "Declined"],
@@ -28,7 +31,10 @@ const RECORDS: Sentences = [
 const PASSED_ON =
   /^Aborted: the session was (?:aborted|given up) by [^"]*"((?:[^"\\\p{Cc}]|\\["\\bfnrt]|\\u[\da-f]{4})*)/u;
 
-/** Released devices match a record's code and these words, so they must stay at its start. */
+/**
+ * Matches the start of an abort record's sentence: its code, and the words that released devices
+ * look for. They must stay at the start.
+ */
 const OPENING =
   /^\w+:(?: this device cancelled its part| the session was aborted by| it does not have this version of the protocol)?/;
 
@@ -52,7 +58,10 @@ function translate(sentence: string, sentences: Sentences): Translation {
   return { reason, detail: pattern?.exec(sentence)?.[1] };
 }
 
-/** The reason that an abort record's sentence stands for, if it says more than its code. */
+/**
+ * Returns the reason that an abort record's sentence expresses, if that is more specific than its
+ * error code.
+ */
 export function translateRecord(sentence: string): Translation {
   return translate(sentence, RECORDS);
 }
@@ -62,7 +71,7 @@ export function openingOf(sentence: string): string {
   return OPENING.exec(sentence)?.[0] ?? "";
 }
 
-/** The sentence of the record that this one passes on. */
+/** Returns the sentence of another device's abort that this record quotes, if there is one. */
 export function quotedRecord(sentence: string): string | undefined {
   const quoted = PASSED_ON.exec(sentence)?.[1];
   return quoted === undefined ? undefined : String(JSON.parse(`"${quoted}"`));

@@ -16,7 +16,7 @@ export interface CalleeForms {
 }
 
 export interface FormatRules {
-  /** The params that a new session is opened with, given valid ones. */
+  /** Converts validated params to the form in which a new session is opened with them. */
   readonly openingParams: (params: unknown, schema: PayloadSchema<unknown> | undefined) => unknown;
   readonly encodeParams: (params: unknown, sending: Sending, protocol: string) => Outgoing;
   /** Whether actions get the output of the params schema, and not the decoded value. */

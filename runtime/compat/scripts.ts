@@ -12,7 +12,10 @@ interface WithScripts {
   readonly scripts: ScriptsByRole;
 }
 
-/** The version with this legacy digest. Several can share one: the oldest, listed last, is the best match. */
+/**
+ * Finds the protocol version with this legacy digest. Several can share one, and the oldest, listed
+ * last, is the best match.
+ */
 export function versionWithLegacyDigest<Version extends WithScripts>(
   versions: readonly Version[],
   digest: string,
@@ -20,7 +23,7 @@ export function versionWithLegacyDigest<Version extends WithScripts>(
   return versions.findLast(({ scripts }) => Object.values(scripts)[0]?.legacyDigest === digest);
 }
 
-/** That version as format 1 would have generated it. */
+/** Returns the protocol version with this legacy digest, as format 1 would have generated it. */
 export function legacyVersionOf<Version extends WithScripts>(
   versions: readonly Version[],
   digest: string,
@@ -44,7 +47,10 @@ export function scriptUnder<S extends Script>(script: S, digest: string): S {
   return script.legacyDigest === digest ? legacyScript(script) : fromFormat0(script);
 }
 
-/** Called scripts change too, because the id of a nested session depends on its digest. */
+/**
+ * Returns a script under its format 1 digest. Called scripts are converted too, because the id of a
+ * nested session depends on its digest.
+ */
 function legacyScript<S extends Script>(script: S): S {
   const steps = changedBody(script.steps, (body) =>
     body.map((node) =>

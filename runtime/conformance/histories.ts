@@ -1,4 +1,7 @@
-/** What may happen to a ledger: events that are right, wrong, in conflict, and no events at all. */
+/**
+ * Generates random inputs for the conformance suite: valid, invalid and conflicting events, and
+ * garbage bytes.
+ */
 import { type SignedEvent } from "../event/envelope.ts";
 import { abortedStep, completedStep } from "../event/record.ts";
 import {
@@ -7,7 +10,7 @@ import {
   OTHER_SESSION,
   RELATIONSHIP,
   SESSION,
-  STORY,
+  OPENED_SESSION,
   VOTERS,
   type Adoption,
   accountEvent,
@@ -16,12 +19,12 @@ import {
   guardianMember,
   memberKeys,
   stepBy,
-} from "./cast.ts";
+} from "./fixtures.ts";
 import type { Random } from "./random.ts";
 
 /**
- * A causal graph like a protocol's: devices write, naming events that they saw. All are admitted; some
- * fill a slot twice, or use a nonce twice.
+ * Generates a causal graph like a protocol's, in which devices name earlier events as parents. All
+ * are admissible, but some fill a slot twice or reuse a nonce.
  */
 export function causalHistory(random: Random, length: number): readonly SignedEvent[] {
   const events: SignedEvent[] = [];
@@ -48,24 +51,29 @@ export function causalHistory(random: Random, length: number): readonly SignedEv
   return events;
 }
 
-/** The whole account: members, locks, counters, tickets, sessions, and noise. */
+/**
+ * Generates a shuffled mix of membership changes, locks, counters, tickets, session records and
+ * garbage.
+ */
 export function accountHistory(random: Random, length: number): readonly Uint8Array[] {
   const made = Array.from({ length }, () => oneOf(random, makers)(random));
-  // One rival stays short of a quorum: of two that are elected, a replica keeps the one that it adopted first.
-  const withheld = new Set(ways[random.of(1, 4)]?.votes.slice(1).map(({ bytes }) => bytes));
-  // Without some of these the account stays as it is, and little else happens.
-  return random.shuffled([...begun, ...made.filter((bytes) => !withheld.has(bytes))]);
+  // Keep one of two rival successors short of a quorum. If both were elected, the state would
+  // depend on the order of arrival.
+  const withheld = new Set(rivalChains[random.of(1, 4)]?.votes.slice(1).map(({ bytes }) => bytes));
+  // Always include the votes for the first successor, because most other events have no effect
+  // without it.
+  return random.shuffled([...firstVotes, ...made.filter((bytes) => !withheld.has(bytes))]);
 }
 
-/** Rival ways for the account to go on, three constitutions long; half of what is voted for has a quorum. */
-const ways: readonly Adoption[] = [0, 1].flatMap((way) => {
+/** Two rival chains of three constitutions each, with the votes that adopt them. */
+const rivalChains: readonly Adoption[] = [0, 1].flatMap((way) => {
   const last = { frank: stepBy("frank", { payload: way, epoch: 3 }).hash };
   const first = adopted({ add: [deviceMember("frank"), guardianMember("gran")] });
   const second = adopted({ add: [deviceMember("heidi")], remove: ["frank"] }, first.next, last);
   const other = adopted({ remove: way === 0 ? ["carol", "gran"] : ["heidi"] }, second.next);
   return [first, second, other];
 });
-const begun = ways.slice(0, 1).flatMap(({ votes }) => votes.map(({ bytes }) => bytes));
+const firstVotes = rivalChains.slice(0, 1).flatMap(({ votes }) => votes.map(({ bytes }) => bytes));
 
 const name = (random: Random): string => random.of("bob", "carol", "frank", "gran", "heidi");
 function oneOf<T>(random: Random, items: readonly T[]): T {
@@ -74,11 +82,13 @@ function oneOf<T>(random: Random, items: readonly T[]): T {
   return item;
 }
 
-/** A vote, now and then under a constitution that comes later or never. */
+/**
+ * Returns random fields for a vote, sometimes under a constitution that is adopted later or never.
+ */
 const asVote = (random: Random) => ({
   author: random.of(...VOTERS),
   epoch: random.below(3),
-  ...(random.below(4) === 0 ? { on: oneOf(random, ways).next } : {}),
+  ...(random.below(4) === 0 ? { on: oneOf(random, rivalChains).next } : {}),
 });
 const byDevice = (random: Random) => ({
   author: random.of("alice", name(random)),
@@ -87,8 +97,8 @@ const byDevice = (random: Random) => ({
 });
 
 const makers: readonly ((random: Random) => Uint8Array)[] = [
-  (random) => oneOf(random, oneOf(random, ways).votes).bytes,
-  (random) => oneOf(random, oneOf(random, ways).votes).bytes,
+  (random) => oneOf(random, oneOf(random, rivalChains).votes).bytes,
+  (random) => oneOf(random, oneOf(random, rivalChains).votes).bytes,
   (random) => accountEvent("BumpSessionEpoch", { to: 1 + random.below(3) }, asVote(random)).bytes,
   (random) => {
     const about = { relationship: RELATIONSHIP, session: "07", device: name(random) };
@@ -121,8 +131,8 @@ const makers: readonly ((random: Random) => Uint8Array)[] = [
     return stepBy(fields.author, { ...fields, payload: random.below(2) }).bytes;
   },
   (random) => {
-    const fields = { ...byDevice(random), session: STORY.id };
-    const opened = { step: "opened", type: "SessionOpened", payload: STORY.origin };
+    const fields = { ...byDevice(random), session: OPENED_SESSION.id };
+    const opened = { step: "opened", type: "SessionOpened", payload: OPENED_SESSION.origin };
     return stepBy(fields.author, { ...fields, ...opened }).bytes;
   },
   (random) => {
@@ -135,7 +145,7 @@ const makers: readonly ((random: Random) => Uint8Array)[] = [
       },
       { step: abortedStep(role), type: "GaveUp", payload: { reason: "tired", blamed: [] } },
     );
-    const fields = { ...byDevice(random), session: STORY.id };
+    const fields = { ...byDevice(random), session: OPENED_SESSION.id };
     return stepBy(fields.author, { ...fields, ...end }).bytes;
   },
   (random) => Uint8Array.from({ length: 1 + random.below(60) }, () => random.below(256)),

@@ -1,5 +1,5 @@
 /**
- * What every ledger does, for whoever writes another one: run it with any test runner, or none.
+ * A conformance suite for custom `Ledger` implementations. It works with any test runner, or none.
  */
 import { admissionLaws } from "./laws/admission.ts";
 import { compactionLaws } from "./laws/compaction.ts";
@@ -12,17 +12,22 @@ import { type LedgerConformanceOptions, LawTrial } from "./trial.ts";
 
 export type { LedgerConformanceOptions };
 
-/** A law of ledgers, put to one implementation. @tier advanced */
+/**
+ * One conformance test, bound to the ledger implementation under test.
+ * @tier advanced
+ */
 export interface ConformanceCase {
   readonly name: string;
-  /** @throws ProtocolError `InvalidInput` where the ledger breaks the law: what was asked, and the seed */
+  /**
+   * @throws ProtocolError `InvalidInput` if the ledger fails the test; the message has the failed
+   * query and the seed
+   */
   readonly run: () => Promise<void>;
 }
 
 /**
- * The laws of ledgers, each a case to run alone. A case opens ledgers of its own, and signs with keys
- * of its own.
- *
+ * Returns the conformance tests for a `Ledger` implementation. Each is independent: it opens its
+ * own ledgers and signs with the suite's keys.
  * @tier advanced
  * @example
  * ```ts run

@@ -1,12 +1,12 @@
-/** Choices of a run that its seed decides, so that a failure can be seen again. */
+/** Seeded random choices for the conformance suite, so that a failure can be reproduced. */
 import { seededEntropy } from "../crypto/entropy.ts";
 
 export interface Random {
-  /** A whole number from 0 to below the limit. */
+  /** Returns an integer from 0 to `limit - 1`. */
   below(limit: number): number;
-  /** One of these, of which there is at least one. */
+  /** Returns one of the arguments. */
   of<T>(first: T, ...rest: readonly T[]): T;
-  /** The same items in another order. */
+  /** Returns a shuffled copy. */
   shuffled<T>(items: readonly T[]): readonly T[];
 }
 
@@ -14,7 +14,7 @@ const DRAW_BYTES = 4;
 
 export function randomOf(seed: string | number, ...path: readonly string[]): Random {
   const draw = seededEntropy(seed, "ledger conformance", ...path);
-  // The bias of a remainder does not matter here: limits are small.
+  // Modulo bias does not matter here, because the limits are small.
   const below = (limit: number): number => {
     return new DataView(draw(DRAW_BYTES).slice().buffer).getUint32(0) % limit;
   };

@@ -1,31 +1,34 @@
-/** One law put to one implementation: ledgers to try it on, and words for what went wrong. */
+/**
+ * Runs one conformance test against one `Ledger` implementation: opens the ledgers, compares their
+ * answers and reports failures.
+ */
 import { isBytes, errorMessage } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { show } from "../event/show.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import type { AccountRoster } from "../account/authority.ts";
-import { ROSTER } from "./cast.ts";
+import { ROSTER } from "./fixtures.ts";
 import { type Random, randomOf } from "./random.ts";
 
 /** @tier advanced */
 export interface LedgerConformanceOptions {
-  /** A new and empty ledger of the account of this roster. */
+  /** Creates an empty ledger for the account of this roster. */
   readonly open: (roster: AccountRoster) => Ledger | Promise<Ledger>;
-  /** Decides all that is random. */
+  /** The seed of all random choices. */
   readonly seed: string | number;
 }
 
-/** What every ledger does. */
+/** A named property that every ledger must have, with the test for it. */
 export interface Law {
   readonly name: string;
   readonly run: (trial: LawTrial) => Promise<void>;
 }
 
-/** Tells the suite's own verdict from an error of the ledger. */
+/** A failed assertion of the suite, as opposed to an error that the ledger threw. */
 class NonConformance extends ProtocolError {}
 
-const MOST_SHOWN = 300;
+const MAX_SHOWN = 300;
 const SHOWN_BEFORE = 80;
 
 export class LawTrial {
@@ -38,14 +41,14 @@ export class LawTrial {
     this.#law = law;
   }
 
-  /** A ledger that was offered these, in this order. */
+  /** Opens a ledger and appends these events in order. */
   async ledger(events: readonly (SignedEvent | Uint8Array)[] = []): Promise<Ledger> {
     const ledger = await this.#options.open(ROSTER);
     for (const event of events) ledger.append(isBytes(event) ? event : event.bytes);
     return ledger;
   }
 
-  /** Tries something with different choices; those of later runs may be larger. */
+  /** Repeats a check `count` times with different random choices and growing input sizes. */
   async runs(
     count: number,
     one: (random: Random, size: { readonly of: (most: number) => number }) => Promise<void>,
@@ -58,7 +61,7 @@ export class LawTrial {
     this.#run = "";
   }
 
-  /** @throws ProtocolError `InvalidInput` where the answer to what was asked is another */
+  /** @throws ProtocolError `InvalidInput` if the query's result differs from the expected one */
   same(asked: string, got: unknown, expected: unknown): void {
     const ours = show(expected);
     const theirs = show(got);
@@ -69,7 +72,7 @@ export class LawTrial {
     throw this.broken(`${asked}: expected ${excerpt(ours, start)}, got ${excerpt(theirs, start)}`);
   }
 
-  /** Names the answers that differ, and shows the first. */
+  /** Compares the results of two sets of queries, and throws at the first difference. */
   sameView(what: string, got: Answers, expected: Answers): void {
     for (const [asked, answer] of Object.entries(expected)) {
       this.same(`${what}, ${asked}`, got[asked], answer);
@@ -85,7 +88,7 @@ export class LawTrial {
     });
   }
 
-  /** Puts the law; an error of the ledger is a breach too. */
+  /** Runs a test. An error thrown by the ledger also counts as a failure. */
   async put(law: Law): Promise<void> {
     try {
       await law.run(this);
@@ -97,10 +100,10 @@ export class LawTrial {
   }
 }
 
-/** Questions and their answers. */
+/** The results of ledger queries, by a description of each query. */
 export type Answers = Readonly<Record<string, unknown>>;
 
 function excerpt(text: string, start: number): string {
-  const part = text.slice(start, start + MOST_SHOWN);
-  return `${start > 0 ? "…" : ""}${part}${start + MOST_SHOWN < text.length ? "…" : ""}`;
+  const part = text.slice(start, start + MAX_SHOWN);
+  return `${start > 0 ? "…" : ""}${part}${start + MAX_SHOWN < text.length ? "…" : ""}`;
 }

@@ -1,6 +1,6 @@
-/** Everything that a reader can ask of a ledger, with the answers. */
+/** Collects the results of all read queries of a ledger, so that two ledgers can be compared. */
 import type { Ledger } from "../ledger/ledger.ts";
-import { DEVICES, OPERATION, RELATIONSHIP, SESSIONS } from "./cast.ts";
+import { DEVICES, OPERATION, RELATIONSHIP, SESSIONS } from "./fixtures.ts";
 import type { Answers } from "./trial.ts";
 
 const AUTHORS = [...DEVICES, "frank", "gran", "heidi"];

@@ -7,17 +7,18 @@ import { toHex } from "./hash.ts";
 const { Point } = ed25519;
 
 /**
- * The Edwards point of a ristretto255 element, in the subgroup of prime order. The scalars of the
- * two groups are the same, so a key over the one is a key over the other. An element stands for
- * points that differ by torsion: times 8 and divided by 8 takes that away.
- *
- * @throws ProtocolError `InvalidInput` for bytes that are no element, or the identity
+ * Converts a ristretto255 element to an Edwards point in the prime-order subgroup. Both groups have
+ * the same scalars, so the secret key stays the same. An element represents several points that
+ * differ by torsion, which multiplying and then dividing by 8 removes.
+ * @throws ProtocolError `InvalidInput` for an invalid element, or the identity
  */
 export function edwardsOf(element: Uint8Array): Uint8Array {
   return converted.getOrMake(toHex(Uint8Array.from(element)), () => convert(element)).slice();
 }
 
-/** A conversion costs a scalar multiplication, and each session asks for the same keys. */
+/**
+ * Caches conversions. Each costs a scalar multiplication, and every session needs the same keys.
+ */
 const converted = boundedCache<Uint8Array>(256);
 
 function convert(element: Uint8Array): Uint8Array {
@@ -27,7 +28,7 @@ function convert(element: Uint8Array): Uint8Array {
     const point = cleared.multiplyUnsafe(Point.Fn.inv(8n));
     if (!point.is0()) return point.toBytes();
   } catch {
-    // Refused below, with the identity.
+    // An invalid encoding falls through to the same error as the identity.
   }
   throw new ProtocolError({
     code: "InvalidInput",

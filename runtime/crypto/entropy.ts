@@ -1,6 +1,6 @@
 /**
- * Random streams made from a secret or a seed and a name. A stream that can be made again lets a
- * device write the same bytes after a restart, and lets a simulation be replayed.
+ * Deterministic random streams, derived from a secret or seed and a name. They let a device write
+ * the same bytes after a restart, and let a simulation be replayed.
  */
 
 import { blake3 } from "@noble/hashes/blake3.js";
@@ -11,21 +11,20 @@ import { lengthPrefixed, utf8ToBytes } from "./hash.ts";
 
 export type { RandomBytes };
 
-/** Seeds the derivation and so must be unguessable: as long as a key. */
+/** The secret seeds every derived stream, so it must be as long as a key. */
 const MIN_SECRET_BYTES = 32;
 const MAX_DRAW_BYTES = 1 << 20;
 
 const DERIVED = utf8ToBytes("aura-choreography 2025-11 entropy derived from a secret v1");
 const SEEDED = "aura-choreography 2025-11 entropy seeded for simulation v1";
 
-/** The streams of one secret. */
+/** Returns the random stream that a path names, derived from one fixed secret. */
 export type SecretStreams = (...path: readonly (string | Uint8Array)[]) => RandomBytes;
 
 /**
- * A secret stream that its path names: same secret and path, same stream from its beginning;
- * streams of different paths are independent. BLAKE3 in its key derivation mode, read as an
- * extendable output (BLAKE3, 2020, section 2.3 and 2.6).
- *
+ * Derives a random stream from a secret and a path. The same inputs always give the same stream,
+ * and different paths give independent streams. Uses BLAKE3 in key derivation mode with extendable
+ * output (BLAKE3, 2020, sections 2.3 and 2.6).
  * @param secret at least 32 bytes, for example a device's secret
  * @param path what the stream is for; every part is length-prefixed
  * @throws ProtocolError `InvalidInput` for a shorter secret
@@ -45,8 +44,8 @@ export function deriveEntropy(
 }
 
 /**
- * A stream for simulations: predictable to anyone who knows the seed, so never for real keys.
- *
+ * Returns a random stream for simulations. Anyone who knows the seed can predict it, so never use
+ * it for real keys.
  * @param seed the run's seed; a number and its decimal string are the same seed, as on a
  * command line
  * @param path names one stream of the run: device, session, purpose. Draws from one stream do not

@@ -1,6 +1,7 @@
 /**
- * Proofs of a factor: their author knows the scalar that takes one element to another (Schnorr, 1989; in the
- * form that holds the challenge, so that whoever does not know the whole statement can check nothing).
+ * Schnorr proofs of knowledge of a discrete logarithm, here called a factor (Schnorr, 1989). A
+ * proof holds the challenge instead of the commitment, so it can be checked only by someone who
+ * knows the whole statement.
  */
 import { sha512 } from "@noble/hashes/sha2.js";
 import type { RandomBytes } from "../../dsl/model/action.ts";
@@ -8,18 +9,20 @@ import { deriveEntropy } from "./entropy.ts";
 import { concatBytes, lengthPrefixed } from "./hash.ts";
 import { isElement, isScalar, scalarFrom, scalars, sumOfProducts, times } from "./ristretto.ts";
 
-/** That `product` is a factor times `base`, said for one occasion. */
+/** The claim that the prover knows a scalar that takes `base` to `product`. */
 export interface FactorStatement {
   readonly base: Uint8Array;
   readonly product: Uint8Array;
-  /** What the proof is for: its author, its session. One that is shown elsewhere does not hold. */
+  /**
+   * Binds the proof to its context, such as its author and session, so that it cannot be replayed
+   * elsewhere.
+   */
   readonly occasion: Uint8Array;
 }
 
 /**
- * Proves a factor. One nonce under two challenges would give the factor away: so it is hashed from all that the
- * challenge depends on, and the randomness is beside that.
- *
+ * Proves knowledge of `factor`. Reusing a nonce with another challenge would reveal the factor, so
+ * the nonce is hashed from the whole statement as well as from `random`.
  * @returns challenge and response, 64 bytes
  */
 export function proveFactor(
@@ -37,7 +40,7 @@ export function proveFactor(
   return concatBytes(scalars.toBytes(challenge), scalars.toBytes(response));
 }
 
-/** Whether a proof holds. Malformed bytes and the identity do not. */
+/** Verifies a Schnorr proof. Returns `false` for malformed bytes and the identity. */
 export function provesFactor(statement: FactorStatement, proof: Uint8Array): boolean {
   const { base, product } = statement;
   const challenge = proof.slice(0, 32);

@@ -1,8 +1,11 @@
-/** FROST's keys. Public declarations import this file, so it names no type of a library. */
+/**
+ * The key types of FROST. Public declarations import this file, so it must not use a library's
+ * types.
+ */
 
-/** What everyone may know of a shared Ed25519 key. */
+/** The public side of a shared Ed25519 key. */
 export interface FrostPublic {
-  /** How many signers a signature takes: 2 to all. */
+  /** The number of signers needed for a signature, from 2 to `size`. */
   readonly threshold: number;
   readonly size: number;
   /** The Ed25519 public key. */

@@ -21,7 +21,9 @@ export interface FrostSuite {
   readonly isElement: (bytes: Uint8Array) => boolean;
 }
 
-/** Each suite has its own cache, which holds only public points. */
+/**
+ * Creates a FROST instance with its own cache of validated points. The cache holds nothing secret.
+ */
 export function frostSuite(): FrostSuite {
   const points = boundedCache<EdwardsPoint | false>(CACHED_POINTS);
   const decode = (bytes: Uint8Array): EdwardsPoint | false =>
@@ -30,7 +32,10 @@ export function frostSuite(): FrostSuite {
       return point !== undefined && new CheckedPoint(point.X, point.Y, point.Z, point.T);
     });
 
-  /** Only `decode` makes instances. Their arithmetic returns the library's own points. */
+  /**
+   * A point whose order has been checked, so the library can skip that check. Only `decode` creates
+   * instances; arithmetic on them returns the library's own points.
+   */
   class CheckedPoint extends ed25519.Point {
     static override fromBytes(bytes: Uint8Array): EdwardsPoint {
       const point = decode(bytes);

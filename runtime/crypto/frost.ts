@@ -1,10 +1,11 @@
 /**
- * FROST(Ed25519, SHA-512), RFC 9591: `threshold` holders of key shares make one Ed25519 signature.
- * Two rounds: each shows commitments to two nonces, then its share of the signature. A nonce that
- * signs two different things gives the key share away, so whoever calls {@link frostShare} makes
- * sure that it never sees the same nonces again.
+ * FROST(Ed25519, SHA-512), RFC 9591: `threshold` holders of key shares produce one Ed25519
+ * signature. In round one each signer publishes commitments to two nonces, and in round two its
+ * signature share. Reusing a nonce reveals the key share, so the caller of {@link frostShare} must
+ * never pass the same nonces twice.
  *
- * The implementation is that of `@noble/curves`. This module converts plain bytes and numbers to its types, and caches verdicts.
+ * The implementation is that of `@noble/curves`. This module converts plain bytes and numbers to
+ * its types, and caches verdicts.
  */
 
 import type {
@@ -28,22 +29,22 @@ const { Point } = ed25519;
 const ELEMENT_BYTES = 32;
 const COMMITMENT_BYTES = 2 * ELEMENT_BYTES;
 
-/** What one signer shows in the first round. */
+/** One signer's nonce commitment, published in round one. */
 export interface FrostCommitment {
   readonly identifier: number;
   /** Two points, hiding and binding: 64 bytes. */
   readonly commitment: Uint8Array;
 }
 
-/** What one signer shows in the second round. */
+/** One signer's signature share, published in round two. */
 export interface FrostShare {
   readonly identifier: number;
   readonly share: Uint8Array;
 }
 
-/** Nonces, to be kept and used once, and the commitment to show. */
+/** A signer's secret single-use nonces, and their public commitment. */
 export interface DrawnNonces {
-  /** Two scalars, 64 bytes: as secret as the share. */
+  /** Two scalars, 64 bytes. They are as secret as the key share. */
   readonly nonces: Uint8Array;
   readonly commitment: Uint8Array;
 }
@@ -60,12 +61,15 @@ export function frostCommit({ identifier, secret }: FrostSecret, random: RandomB
   return { nonces: drawn, commitment: concatBytes(commitments.hiding, commitments.binding) };
 }
 
-/** One device's checks of the points and shares of one session. Each takes milliseconds, and is needed several times. */
+/**
+ * Caches one device's checks of the points and shares of one session. Each takes milliseconds, and
+ * is needed several times.
+ */
 export interface FrostMemo extends FrostSuite {
   readonly verdicts: BoundedCache<boolean>;
 }
 
-/** Holds the verdicts of two attempts among 64 signers. */
+/** Creates a cache that is large enough for two attempts among 64 signers. */
 export function frostMemo(): FrostMemo {
   return { ...frostSuite(), verdicts: boundedCache(256) };
 }
@@ -116,7 +120,7 @@ export function frostShare(
   }
 }
 
-/** Whether a share is that of its signer: RFC 9591, section 5.4. Malformed bytes are not. */
+/** Verifies a signature share (RFC 9591, section 5.4). Returns `false` for malformed bytes. */
 export function verifyFrostShare(
   shared: FrostPublic,
   commitments: readonly FrostCommitment[],
@@ -142,10 +146,9 @@ export function verifyFrostShare(
 }
 
 /**
- * The signature, 64 bytes: RFC 9591, section 5.3.
- *
- * @param shares of all who committed, each verified before
- * @throws ProtocolError `InvalidInput` where they do not join
+ * Aggregates signature shares into a 64-byte signature (RFC 9591, section 5.3).
+ * @param shares one verified share for each commitment
+ * @throws ProtocolError `InvalidInput` if they do not aggregate to a valid signature
  */
 export function frostAggregate(
   shared: FrostPublic,
@@ -172,11 +175,10 @@ export function frostAggregate(
 }
 
 /**
- * The signature of a key that a single device can use. FROST takes two signers or more, so the device signs as
- * two, whose shares are the same, as on a polynomial that is constant.
- *
- * @param secret the key, which is what each of its members holds
- * @throws ProtocolError `InvalidInput` where it is not that of `groupKey`
+ * Signs with a key of threshold 1. FROST needs at least two signers, so the device acts as two that
+ * hold the same share, as on a constant polynomial.
+ * @param secret the secret key, which each member of such a key holds in full
+ * @throws ProtocolError `InvalidInput` if it does not match `groupKey`
  */
 export function signAlone(
   secret: Uint8Array,
@@ -197,7 +199,10 @@ export function signAlone(
   return frostAggregate(both, drawn, message, shares, memo);
 }
 
-/** The key in a memo of a share's verdict: a hash of all that the verdict depends on. */
+/**
+ * Returns the cache key for the verdict on a signature share: a hash of everything that the verdict
+ * depends on.
+ */
 function shareKey(
   { threshold, size, groupKey, verifyingShares }: FrostPublic,
   commitments: readonly FrostCommitment[],
@@ -221,7 +226,10 @@ function isKeyShare(
   return equalBytes(Point.BASE.multiply(scalar).toBytes(), expected);
 }
 
-/** The library checks the points. It accepts signers that have no share of the key, and verifies a share among too few. */
+/**
+ * Checks that the commitments come from at least `threshold` distinct holders of the key. The
+ * library checks only the points.
+ */
 function requireSigners(shared: FrostPublic, commitments: readonly FrostCommitment[]): void {
   const numbers = new Set(commitments.map(({ identifier }) => identifier));
   const isOne = (n: number): boolean => Number.isInteger(n) && n >= 1 && n <= shared.size;

@@ -1,8 +1,8 @@
 /**
- * Hashes, and the byte helpers that go with them. SHA-256 throughout.
+ * SHA-256, domain-separated hashing and byte helpers.
  *
- * The libraries' functions stand under plain signatures: their own types are conditional and mapped ones over each
- * byte array, of which the compiler works out all, and a program that uses the built package is not to meet them.
+ * Library functions are re-exported with plain signatures, because their own conditional and mapped
+ * types are slow to check and should not appear in this package's declarations.
  */
 import { equalBytes as nobleEqual } from "@noble/curves/utils.js";
 import { sha256 as nobleSha256 } from "@noble/hashes/sha2.js";
@@ -17,7 +17,7 @@ import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { nodeModule } from "../platform/node-module.ts";
 import { isAscii, writeAscii } from "../ascii.ts";
 
-/** In constant time. */
+/** Compares two byte arrays in constant time. */
 export const equalBytes: (a: Uint8Array, b: Uint8Array) => boolean = nobleEqual;
 
 /** @tier advanced */
@@ -25,7 +25,10 @@ export const toHex: (bytes: Uint8Array) => string = bytesToHex;
 
 export const concatBytes: (...parts: Uint8Array[]) => Uint8Array = nobleConcat;
 
-/** The same of a list, however long: a call has no space for 130,000 arguments. */
+/**
+ * Concatenates a list of any length. Spreading about 130,000 arguments into `concatBytes` would
+ * overflow the stack.
+ */
 export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
   const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
@@ -38,19 +41,20 @@ export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
 
 export const utf8ToBytes: (text: string) => Uint8Array = nobleUtf8;
 
-/** In JavaScript, the same everywhere. */
+/** SHA-256 in pure JavaScript, for every host. */
 export const portableSha256: (message: Uint8Array) => Uint8Array = nobleSha256;
 
-/** Node has had it since 20.12. */
+/** Node's one-shot `crypto.hash`, available since 20.12. */
 const nativeHash = nodeModule("node:crypto")?.hash;
 
 /**
- * By Node's OpenSSL where there is one: each event is hashed before it is admitted. In one call, since
- * a hash object an event is garbage that costs more than the hash.
+ * SHA-256, by Node's OpenSSL if available, because every event is hashed on admission. The one-shot
+ * call avoids a hash object, which costs more than the hash itself.
  */
 export const sha256: (message: Uint8Array) => Uint8Array = nativeHash
   ? (message) => {
-      // Text with a character for each byte: a `Buffer` would be allocated outside the heap.
+      // Request the digest as a binary string, because a `Buffer` would be allocated outside the
+      // heap.
       const hash = new Uint8Array(32);
       writeAscii(nativeHash("sha256", message, "binary"), hash, 0);
       return hash;
@@ -80,9 +84,8 @@ export function fromHex(hex: string): Uint8Array {
 }
 
 /**
- * One byte string for a list of parts: each part after its length, four bytes big endian. Two
- * lists of the same number of parts give the same bytes only if they are equal part by part.
- *
+ * Concatenates the parts, each prefixed by its length as four big-endian bytes, so that different
+ * lists never give the same bytes.
  * @throws ProtocolError `InvalidInput` for a string with a lone surrogate: UTF-8 would map it to
  * the replacement character and two different strings to one
  */
@@ -109,8 +112,9 @@ function prefixed(
 }
 
 /**
- * Holds the input of a hash, which costs less to compute than a buffer does to allocate. With new buffers for the input, its
- * text and the digest, a message costs about 8% more (`npm run bench -- message`).
+ * A reusable buffer for hash inputs, because allocating one costs more than the hash. With new
+ * buffers for the input, its text and the digest, a message costs about 8% more
+ * (`npm run bench -- message`).
  */
 const scratch = new Uint8Array(2048);
 
@@ -119,9 +123,8 @@ function borrow(length: number): Uint8Array {
 }
 
 /**
- * SHA-256 of the parts under a label, every one length-prefixed: hashes made for different
- * purposes, or of the same bytes cut differently, never meet.
- *
+ * Returns a domain-separated SHA-256 of the parts. The label and each part are length-prefixed, so
+ * different purposes or splits never collide.
  * @param label the purpose, for example `aura/dkd/commit/v1`
  */
 export function labelled(label: string, ...parts: readonly (string | Uint8Array)[]): Uint8Array {

@@ -1,4 +1,7 @@
-/** Provides the HPKE suite without real time passing, which virtual clocks rely on. */
+/**
+ * Provides the HPKE suite from a static import. Loading then takes no real time, which simulations
+ * with virtual clocks rely on.
+ */
 import * as hpke from "./hpke-suite.ts";
 
 export async function loadSuite(): Promise<typeof hpke> {

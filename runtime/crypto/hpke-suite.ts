@@ -1,7 +1,7 @@
 /**
- * The HPKE suite with X-Wing, HKDF-SHA256 and ChaCha20-Poly1305: the library's, but for HKDF. The library's own asks
- * WebCrypto, which answers from a thread pool, in an order that no seed fixes; this one settles in microtasks, so that
- * a simulator can tell a busy device from an idle one.
+ * The HPKE suite with X-Wing, HKDF-SHA256 and ChaCha20-Poly1305. It replaces the library's HKDF,
+ * which uses WebCrypto and so completes on a thread pool in nondeterministic order. This one
+ * settles in microtasks, so a simulator can tell a busy device from an idle one.
  */
 
 import { toArrayBuffer, toUint8Array } from "@hpke/common";
@@ -32,7 +32,7 @@ class Hkdf extends HkdfSha256 {
   }
 }
 
-/** `@hpke/core` has only AES, through WebCrypto. */
+/** ChaCha20-Poly1305 as an HPKE AEAD. `@hpke/core` has only AES, through WebCrypto. */
 const aead: AeadInterface = {
   id: AeadId.Chacha20Poly1305,
   keySize: 32,
@@ -61,15 +61,15 @@ const MAX_PLAINTEXT_BYTES = 1 << 20;
 export interface Sealing {
   /** The receiver's public key, 1,216 bytes. */
   readonly recipient: Uint8Array;
-  /** What the message is for, the same for every message of its kind. */
+  /** HPKE's `info`: a label for the purpose, the same for every message of one kind. */
   readonly info: string;
-  /** Everything that the message means where it stands: session, parties, hashes. */
+  /** Associated data that binds the message to its context, such as the session and the parties. */
   readonly aad: Uint8Array;
   /** At most 1 MiB. */
   readonly plaintext: Uint8Array;
   /**
-   * 64 fresh secret bytes. The same bytes give the same key and nonce again, so never pass them with another
-   * message. Who is shown them later can seal again and compare.
+   * 64 fresh secret bytes. The same bytes give the same key and nonce, so never reuse them for
+   * another message. Anyone who learns them can repeat the encryption and compare.
    */
   readonly entropy: Uint8Array;
 }
@@ -77,7 +77,7 @@ export interface Sealing {
 export interface Sealed {
   readonly info: string;
   readonly aad: Uint8Array;
-  /** What sealing gave. */
+  /** The output of `seal`. */
   readonly sealed: Uint8Array;
 }
 

@@ -1,23 +1,25 @@
 /**
- * Merkle trees over lists of hashes (RFC 9162, section 2.1): leaves and nodes are hashed apart, so that
- * no node can pass for a leaf, and a list has one tree.
+ * Merkle trees and inclusion proofs (RFC 9162, section 2.1). Leaves and inner nodes are hashed with
+ * different prefixes, so a node cannot pass for a leaf.
  */
 import { concatBytes, equalBytes, sha256 } from "./hash.ts";
 
-/** Where a leaf stands in a tree, and the hashes beside its way up, lowest first. */
+/**
+ * A leaf's position in a Merkle tree, and the sibling hashes on its path to the root, lowest first.
+ */
 export interface InclusionProof {
-  /** From 0. */
+  /** The leaf's index, from 0. */
   readonly index: number;
-  /** Leaves of the tree. */
+  /** The number of leaves in the tree. */
   readonly size: number;
-  /** 32 bytes each. */
+  /** The sibling hashes, 32 bytes each. */
   readonly path: readonly Uint8Array[];
 }
 
 const LEAF = Uint8Array.of(0);
 const NODE = Uint8Array.of(1);
 
-/** The root of the tree over these leaves; the hash of nothing for none. */
+/** Returns the Merkle root of the leaves, or the hash of the empty string if there are none. */
 export function merkleRoot(leaves: readonly Uint8Array[]): Uint8Array {
   const [only] = leaves;
   if (only === undefined) return sha256(new Uint8Array());
@@ -26,12 +28,12 @@ export function merkleRoot(leaves: readonly Uint8Array[]): Uint8Array {
   return nodeOf(merkleRoot(leaves.slice(0, split)), merkleRoot(leaves.slice(split)));
 }
 
-/** Proves that the leaf at the index is one of these (section 2.1.3.1). */
+/** Returns the inclusion proof for the leaf at `index` (RFC 9162, section 2.1.3.1). */
 export function inclusionProof(leaves: readonly Uint8Array[], index: number): InclusionProof {
   return { index, size: leaves.length, path: pathOf(leaves, index) };
 }
 
-/** Whether the leaf is in the tree of this root, where the proof says (section 2.1.3.2). */
+/** Verifies an inclusion proof against a root (RFC 9162, section 2.1.3.2). */
 export function isIncluded(leaf: Uint8Array, proof: InclusionProof, root: Uint8Array): boolean {
   const { index, size, path } = proof;
   if (!Number.isSafeInteger(index) || index < 0 || index >= size) return false;

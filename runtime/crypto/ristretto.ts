@@ -1,5 +1,6 @@
 /**
- * The group ristretto255 (RFC 9496), elements as their bytes: under plain signatures as in `hash.ts`.
+ * The group ristretto255 (RFC 9496), with elements represented as bytes. As in `hash.ts`, the
+ * library's types stay out of the signatures.
  */
 import { mulAddUnsafe } from "@noble/curves/abstract/curve.js";
 import { ristretto255, ristretto255_hasher } from "@noble/curves/ed25519.js";
@@ -12,7 +13,7 @@ export interface ScalarField {
   readonly BYTES: number;
   readonly ZERO: bigint;
   readonly ONE: bigint;
-  /** Modulo the order. */
+  /** Reduces an integer modulo the group order. */
   create(value: bigint): bigint;
   isValid(value: bigint): boolean;
   add(a: bigint, b: bigint): bigint;
@@ -20,7 +21,7 @@ export interface ScalarField {
   mul(a: bigint, b: bigint): bigint;
   div(a: bigint, b: bigint): bigint;
   toBytes(value: bigint): Uint8Array;
-  /** @throws for what is not canonical, unless `unchecked` */
+  /** @throws if the encoding is not canonical, unless `unchecked` is set */
   fromBytes(bytes: Uint8Array, unchecked?: boolean): bigint;
 }
 
@@ -29,7 +30,10 @@ export const scalars: ScalarField = Point.Fn;
 /** The generator of the group. */
 export const baseElement: Uint8Array = Point.BASE.toBytes();
 
-/** A scalar out of bytes that are uniform: 48 of them and more leave no bias (RFC 9380, section 5). */
+/**
+ * Reduces uniformly random bytes to a scalar. With 48 bytes or more the bias is negligible (RFC
+ * 9380, section 5).
+ */
 export function scalarFrom(uniform: Uint8Array): bigint {
   return scalars.create(bytesToNumberLE(uniform));
 }
@@ -44,7 +48,7 @@ export function isScalar(bytes: Uint8Array): boolean {
   }
 }
 
-/** The element that the input is hashed to under the tag `domain`. */
+/** Hashes an input to a group element, with `domain` as the domain separation tag. */
 export function hashToElement(input: Uint8Array, domain: Uint8Array): Uint8Array {
   return ristretto255_hasher.hashToCurve(input, { DST: domain }).toBytes();
 }
@@ -58,7 +62,7 @@ export function isElement(bytes: Uint8Array): boolean {
   }
 }
 
-/** `scalar`, which can be secret and is not zero, times the element. */
+/** Multiplies an element by a nonzero scalar, which may be secret. */
 export function times(element: Uint8Array, scalar: bigint): Uint8Array {
   const point = element === baseElement ? Point.BASE : Point.fromBytes(element);
   return point.multiply(scalar).toBytes();

@@ -1,8 +1,8 @@
 /**
- * Secrets shared by a polynomial (Shamir: "How to share a secret", 1979) with commitments by which everybody can
- * check a share (Feldman, 1987), over ristretto255. Shares are numbered from 1; the secret is the value at 0. What
- * several dealers shared can be added up, each part with a weight: key generation adds them as they are, resharing
- * weighs the parts of a quorum.
+ * Shamir secret sharing ("How to share a secret", 1979) with Feldman commitments (1987), over
+ * ristretto255. Shares are numbered from 1, and the secret is the polynomial's value at 0. Several
+ * dealers' sharings can be added: unweighted in key generation, and with Lagrange coefficients in
+ * resharing.
  */
 import type { RandomBytes } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -20,14 +20,17 @@ import {
 /** Coefficients, the secret first. */
 export type Polynomial = readonly bigint[];
 
-/** What a share or a dealer's commitments count for in a sum. */
+/** A share or a dealer's commitments, with its weight in a sum. */
 export interface Weighted<T> {
   readonly part: T;
-  /** One where not given. */
+  /** Defaults to 1. */
   readonly weight?: bigint;
 }
 
-/** A random polynomial, of which `threshold` shares give the secret: `secret`, or a random one. */
+/**
+ * Returns a random polynomial of degree `threshold - 1`. Its constant term is `secret`, or random
+ * if that is omitted.
+ */
 export function drawPolynomial(
   threshold: number,
   random: RandomBytes,
@@ -37,15 +40,15 @@ export function drawPolynomial(
   return secret === undefined ? drawn : [secret, ...drawn.slice(1)];
 }
 
-/** What everybody may know of a polynomial: each coefficient times the base element. */
+/** Returns a polynomial's Feldman commitments: each coefficient times the base element. */
 export function commitmentsTo(polynomial: Polynomial): readonly Uint8Array[] {
   return polynomial.map((coefficient) => times(baseElement, coefficient));
 }
 
 /**
- * The share of a number: a scalar, 32 bytes little endian.
- *
- * @throws ProtocolError `InvalidInput` for a number below 1: at 0 lies the secret itself
+ * Evaluates the polynomial for share `number`. The result is a scalar, 32 bytes little endian.
+ * @throws ProtocolError `InvalidInput` for a number below 1, because the value at 0 is the secret
+ * itself
  */
 export function shareAt(polynomial: Polynomial, number: number): Uint8Array {
   if (number < 1) {
@@ -60,7 +63,7 @@ export function shareAt(polynomial: Polynomial, number: number): Uint8Array {
   return scalars.toBytes(polynomial.reduceRight(add, scalars.ZERO));
 }
 
-/** What the share of a number is times the base element, by the commitments alone. */
+/** Computes share `number` times the base element, from the commitments alone. */
 export function verifyingShareAt(commitments: readonly Uint8Array[], number: number): Uint8Array {
   const powers = commitments.reduce<readonly bigint[]>(
     (all, _, k) => [...all, k === 0 ? scalars.ONE : scalars.mul(all[k - 1] ?? 0n, BigInt(number))],
@@ -69,7 +72,7 @@ export function verifyingShareAt(commitments: readonly Uint8Array[], number: num
   return sumOfProducts(commitments, powers);
 }
 
-/** Whether bytes are the share of a number. A share of zero is none. */
+/** Verifies share `number` against the Feldman commitments. A zero share is invalid. */
 export function isShareAt(
   commitments: readonly Uint8Array[],
   number: number,
@@ -80,7 +83,7 @@ export function isShareAt(
   return equalBytes(own, verifyingShareAt(commitments, number));
 }
 
-/** Adds up the shares of one number that several dealers gave. */
+/** Returns the weighted sum of the shares that one member received from several dealers. */
 export function sumOfShares(shares: readonly Weighted<Uint8Array>[]): Uint8Array {
   const sum = shares.reduce(
     (total, { part, weight = scalars.ONE }) =>
@@ -90,7 +93,10 @@ export function sumOfShares(shares: readonly Weighted<Uint8Array>[]): Uint8Array
   return scalars.toBytes(sum);
 }
 
-/** Adds up the dealers' commitments: those to the polynomial on which the summed shares lie. */
+/**
+ * Returns the weighted sum of the dealers' commitments, which commits to the polynomial of the
+ * summed shares.
+ */
 export function sumOfCommitments(
   all: readonly Weighted<readonly Uint8Array[]>[],
 ): readonly Uint8Array[] {
@@ -105,9 +111,9 @@ export function sumOfCommitments(
 }
 
 /**
- * Refuses a sum that fewer shares would give than its commitments say. A dealer who cancels out what others have dealt
- * cannot deal shares of that: so look for who did that before.
- *
+ * Checks that no summed commitment is the identity, which could lower the threshold. Call it after
+ * judging complaints: a dealer that cancels the others' coefficients cannot deal valid shares, and
+ * is identified there.
  * @throws ProtocolError `InvalidState`, which blames nobody
  */
 export function requireDegree(commitments: readonly Uint8Array[]): void {
@@ -120,11 +126,10 @@ export function requireDegree(commitments: readonly Uint8Array[]): void {
 }
 
 /**
- * What the share of `number` counts for when a quorum gives the secret (Lagrange).
- *
+ * Returns the Lagrange coefficient at 0 of share `number` within a quorum.
  * @throws ProtocolError `InvalidInput` for a quorum with a number twice or out of range, or without `number`
  */
-export function weightIn(quorum: readonly number[], number: number): bigint {
+export function lagrangeCoefficient(quorum: readonly number[], number: number): bigint {
   const isNumber = (n: number): boolean => Number.isInteger(n) && n >= 1 && n <= 0xffff;
   const isWell = new Set(quorum).size === quorum.length && quorum.every(isNumber);
   if (!isWell || !quorum.includes(number)) {

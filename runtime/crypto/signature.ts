@@ -1,4 +1,7 @@
-/** Signatures of the ledger: Ed25519 with one verdict on every replica. */
+/**
+ * Ed25519 signatures for the ledger, with verification rules that give the same verdict on every
+ * replica and runtime.
+ */
 import { ED25519_TORSION_SUBGROUP, ed25519 } from "@noble/curves/ed25519.js";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { bytesToNumberLE, numberToBytesLE } from "@noble/curves/utils.js";
@@ -18,10 +21,10 @@ const { Point } = ed25519;
 export const portableSignatures: SignatureScheme = checked({
   keyPair: (seed) => ({ publicKey: ed25519.getPublicKey(seed), secretKey: Uint8Array.from(seed) }),
   sign: (secretKey, message) => ed25519.sign(message, secretKey),
-  verify: holds,
+  verify: verifyCofactorless,
 });
 
-/** Adds the checks of the input that all implementations share. */
+/** Wraps an Ed25519 implementation with the input checks that all implementations share. */
 function checked({ keyPair, sign, verify }: SignatureScheme): SignatureScheme {
   return Object.freeze<SignatureScheme>({
     keyPair: (seed) => {
@@ -43,12 +46,16 @@ function checked({ keyPair, sign, verify }: SignatureScheme): SignatureScheme {
   });
 }
 
-function holds(publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean {
+function verifyCofactorless(
+  publicKey: Uint8Array,
+  message: Uint8Array,
+  signature: Uint8Array,
+): boolean {
   const nonce = signature.subarray(0, 32);
   const s = bytesToNumberLE(signature.subarray(32));
   const digest = sha512.create().update(nonce).update(publicKey).update(message).digest();
   const k = Point.Fn.create(bytesToNumberLE(digest));
-  // Minus goes to the point, not the scalar: −k mod ℓ differs from −k on keys with torsion.
+  // Negate the point, not the scalar: −k mod ℓ differs from −k on keys with torsion.
   const minusKey = Point.fromBytes(publicKey).negate();
   return equalBytes(mulAddUnsafe(Point, [Point.BASE, minusKey], [s, k]).toBytes(), nonce);
 }
@@ -66,7 +73,7 @@ export function nativeSignatures(): SignatureScheme | undefined {
     // may hold such a signature, so the equation decides on every runtime.
     verify: (publicKey, message, signature) =>
       hasSmallOrder(signature.slice(0, POINT_BYTES))
-        ? holds(publicKey, message, signature)
+        ? verifyCofactorless(publicKey, message, signature)
         : native.verify(publicKey, message, signature),
   });
 }
@@ -78,8 +85,8 @@ export interface SignatureKeyPair {
   /** The 32-byte seed. */
   readonly secretKey: Uint8Array;
   /**
-   * In a simulation: what stands for a signature of the message, 64 bytes that cost less. Only who meets the
-   * very event that was made takes it for signed.
+   * For simulations: computes a cheap 64-byte stand-in for a signature. It passes as valid only on
+   * the very event object that this process created.
    */
   readonly tag?: (message: Uint8Array) => Uint8Array;
 }
@@ -100,10 +107,10 @@ export interface SignatureScheme {
    */
   readonly sign: (secretKey: Uint8Array, message: Uint8Array) => Uint8Array;
   /**
-   * Whether S is below the group order and S·B − k·A encodes to the very bytes of R: the equation
-   * without the cofactor. Replicas that mixed the two equations of RFC 8032, section 5.1.7, would
-   * disagree about signatures made to divide them (Chalkias, Garillot, Nikolaenko: "Taming the
-   * many EdDSAs", 2020). Never throws: what is malformed does not verify.
+   * Verifies a signature with the cofactorless equation: S must be below the group order, and S·B −
+   * k·A must encode to exactly R. Replicas that mixed the two equations of RFC 8032, section 5.1.7,
+   * would disagree on crafted signatures (Chalkias, Garillot, Nikolaenko: "Taming the many EdDSAs",
+   * 2020). Never throws: malformed input gives `false`.
    */
   readonly verify: (publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array) => boolean;
 }
@@ -120,8 +127,8 @@ const GROUP_ORDER = numberToBytesLE(ed25519.Point.Fn.ORDER, POINT_BYTES);
 const SMALL_ORDER = ED25519_TORSION_SUBGROUP.map((encoding) => withoutSign(fromHex(encoding)));
 
 /**
- * Whether lengths are right, the key is an encoding in lowest terms of a point of large order, and
- * S is in range. Libraries differ about each of these, so they are settled before any is asked.
+ * Whether the lengths are right, the key is canonically encoded and not of small order, and S is in
+ * range. Libraries differ on each of these, so they are checked before any library is called.
  */
 export function wellFormed(publicKey: Uint8Array, signature: Uint8Array): boolean {
   return (
@@ -164,7 +171,7 @@ function compare(bytes: Uint8Array, bound: Uint8Array): number {
   return 0;
 }
 
-/** Native where there is one, else JavaScript. */
+/** The Ed25519 implementation in use: the native one if the host has it, otherwise JavaScript. */
 export const signatures: SignatureScheme = nativeSignatures() ?? portableSignatures;
 
 /**
@@ -183,7 +190,10 @@ export function checkPublicKey(publicKey: Uint8Array): void {
   }
 }
 
-/** Each constitution of an account names the same keys again. */
+/**
+ * Caches the order checks of public keys, because each constitution of an account repeats the same
+ * keys.
+ */
 const primeOrder = boundedCache<boolean>(1024);
 
 function isPrimeOrderPoint(publicKey: Uint8Array): boolean {

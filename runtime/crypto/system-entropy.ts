@@ -1,8 +1,13 @@
-/** The one place that reads the platform's random number generator. Everything else is given it. */
+/**
+ * The only module that reads the platform's random number generator. All other code receives its
+ * randomness as an argument.
+ */
 
 import type { RandomBytes } from "../../dsl/model/action.ts";
 
-/** `getRandomValues` refuses more at once (W3C Web Cryptography API, section 10.1.1). */
+/**
+ * The largest request that `getRandomValues` accepts (W3C Web Cryptography API, section 10.1.1).
+ */
 const MAX_REQUEST_BYTES = 65_536;
 
 /** Random bytes of the operating system. @tier advanced */

@@ -1,4 +1,7 @@
-/** Keys at rest: authenticated encryption under a key, and a key from a passphrase. */
+/**
+ * Encryption of stored secrets: authenticated encryption under a key, and key derivation from a
+ * passphrase.
+ */
 
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { scrypt } from "@noble/hashes/scrypt.js";
@@ -22,15 +25,14 @@ const HEADER = concatBytes(utf8ToBytes("AURV"), Uint8Array.of(1));
  * Sheet. In JavaScript it takes two to three times as long as native.
  */
 const COST = { N: 1 << 17, r: 8, p: 1 };
-/** OpenSSL refuses by default what needs over 32 MiB. */
+/** The memory limit for scrypt. OpenSSL's default of 32 MiB is too low for these parameters. */
 const COST_MEMORY_BYTES = 2 * 128 * COST.N * COST.r;
 
 /**
- * Encrypts with XChaCha20-Poly1305 under a random nonce of 24 bytes, long enough that nonces
- * drawn at random do not meet (draft-irtf-cfrg-xchacha).
- *
+ * Encrypts with XChaCha20-Poly1305, whose 24-byte nonce is long enough to be chosen at random
+ * (draft-irtf-cfrg-xchacha).
  * @param key 32 bytes
- * @param aad what the plaintext is; opening needs the same bytes
+ * @param aad associated data that identifies the plaintext; decryption needs the same bytes
  * @returns header, nonce and ciphertext in one byte string
  * @throws ProtocolError `InvalidInput` for a key of another length
  */
@@ -80,8 +82,8 @@ export function refuseNewerSealed(subject: string, sealed: Uint8Array): void {
 }
 
 /**
- * The vault key of a passphrase, by scrypt. Slow on purpose, and blocks.
- *
+ * Derives an encryption key from a passphrase with scrypt. It is deliberately slow, and blocks the
+ * thread.
  * @param passphrase any Unicode text; normalised to NFKC, so that keyboards that compose accents
  * differently give one key (NIST SP 800-63B, section 5.1.1.2)
  * @param salt at least 16 random bytes, stored beside what is sealed

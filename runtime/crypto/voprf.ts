@@ -8,7 +8,7 @@ import { scalars } from "./ristretto.ts";
 
 const { voprf } = ristretto255_oprf;
 
-/** What one share makes of several elements, and the proof that it was that share. */
+/** Several elements multiplied by one key share, with a proof that this share was used. */
 export interface Evaluation {
   /** Each element times the share. */
   readonly elements: readonly Uint8Array[];
@@ -28,14 +28,17 @@ export function blindEvaluate(
   return { elements: evaluated, proof };
 }
 
-/** Whether the proof holds. It does not for a malformed key or element, or for the identity. */
+/**
+ * Verifies an evaluation's proof. Returns `false` for a malformed key or element, or the identity.
+ */
 export function verifyProof(
   publicKey: Uint8Array,
   blinded: readonly Uint8Array[],
   { elements, proof }: Evaluation,
 ): boolean {
   if (blinded.length !== elements.length) return false;
-  // The library verifies only on the way to an output. That is discarded, so any input and blind will do.
+  // The library verifies a proof only while computing the PRF output. That output is discarded, so
+  // any input and blind will do.
   const items = elements.map((evaluated, at) => ({
     input: new Uint8Array(),
     blind: scalars.toBytes(scalars.ONE),

@@ -1,9 +1,11 @@
 /**
- * A signing key that forgets: one Ed25519 key for each height, all public keys under one Merkle root. The only
- * secret is a seed that is hashed forward, so whoever gets it later cannot sign for a height that is over.
+ * The forward-secure voting key: one Ed25519 key per constitution height, with all public keys
+ * under one Merkle root. The only secret is a seed that is hashed forward, so stealing it does not
+ * allow signing for earlier heights.
  *
- * A tree covers 1,024 heights. Before its last key is erased, that key certifies the root of the next tree, which
- * continues the same seed. The certificates travel at the start of a key's path, so the account's root never changes.
+ * A tree covers 1,024 heights. Before its last key is erased, that key certifies the root of the
+ * next tree, which continues the same seed. The certificates travel at the start of a key's path,
+ * so the root in the constitution never changes.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { joinBytes, labelled } from "./hash.ts";
@@ -11,28 +13,37 @@ import { inclusionProof, isIncluded, merkleRoot } from "./merkle.ts";
 import { signatures } from "./signature.ts";
 import { CERTIFICATE, DEPTH, MAX_RENEWALS, MAX_TREE_PATH } from "./voting-path.ts";
 
-/** What the account says of a device's voting key. @tier advanced */
+/**
+ * A device's public voting key, as the constitution lists it.
+ * @tier advanced
+ */
 export interface VotingKey {
-  /** 32 bytes. */
+  /** The Merkle root of the per-height public keys, 32 bytes. */
   readonly root: Uint8Array;
-  /** The first height that it signs for. */
+  /** The first constitution height that the key signs for. */
   readonly from: number;
 }
 
-/** The public key of one height, and the hashes beside its way up to the root. */
+/** The public voting key for one height, with its Merkle path to the root. */
 export interface HeightKey {
   readonly key: Uint8Array;
   readonly path: readonly Uint8Array[];
 }
 
-/** What a device stores. The seed is that of `height`; those before it are gone. */
+/**
+ * A device's stored voting secret. `seed` belongs to `height`, and the seeds of earlier heights are
+ * erased.
+ */
 export interface VotingSecret {
   readonly from: number;
   readonly height: number;
   readonly seed: Uint8Array;
   /** The public keys of the current tree, concatenated. */
   readonly keys: Uint8Array;
-  /** After the first tree: its root, then the certificates of the later trees. */
+  /**
+   * Present after the first tree is used up: that tree's root, followed by the certificates of the
+   * later trees.
+   */
   readonly renewals?: Uint8Array;
 }
 
@@ -40,27 +51,29 @@ const HEIGHTS = 2 ** DEPTH;
 const KEY_BYTES = 32;
 
 /**
- * A new voting key.
- *
- * @param seed 32 secret random bytes, which the caller forgets
+ * Generates a voting secret.
+ * @param seed 32 secret random bytes, of which the caller must keep no copy
  * @param from the height of the constitution that names the key
- * @param heights for how many heights it signs, a power of two
+ * @param heights the number of heights in the tree, a power of two
  */
 export function makeVotingSecret(seed: Uint8Array, from: number, heights = HEIGHTS): VotingSecret {
   const keys: Uint8Array[] = [];
-  for (let next = seed; keys.length < heights; next = onward(next)) {
+  for (let next = seed; keys.length < heights; next = nextSeed(next)) {
     keys.push(signatures.keyPair(signingSeed(next)).publicKey);
   }
   return Object.freeze({ from, height: from, seed, keys: joinBytes(keys) });
 }
 
-/** What the account is told of it. */
+/** Returns the public voting key of a secret, for the constitution. */
 export function votingKeyOf(secret: VotingSecret): VotingKey {
   const root = secret.renewals?.slice(0, KEY_BYTES) ?? merkleRoot(wordsOf(secret.keys));
   return Object.freeze({ root, from: secret.from });
 }
 
-/** The same without the keys of the heights before; what was stored before is to be overwritten with it. */
+/**
+ * Advances a voting secret to `height`, dropping the keys of earlier heights. The caller must
+ * overwrite the stored secret with the result.
+ */
 export function forgetBelow(secret: VotingSecret, height: number): VotingSecret {
   const last = firstHeightOf(secret) + HEIGHTS - 1;
   const isRenewable =
@@ -69,14 +82,14 @@ export function forgetBelow(secret: VotingSecret, height: number): VotingSecret 
     last - secret.from < MAX_RENEWALS * HEIGHTS;
   if (height > last && isRenewable) return forgetBelow(renewed(secret, last), height);
   let { seed } = secret;
-  for (let at = secret.height; at < height; at += 1) seed = onward(seed);
+  for (let at = secret.height; at < height; at += 1) seed = nextSeed(seed);
   return Object.freeze({ ...secret, seed, height: Math.max(height, secret.height) });
 }
 
-/** The secret at the first height of the next tree. */
+/** Generates and certifies the next tree of keys, and returns the secret for its first height. */
 function renewed(secret: VotingSecret, last: number): VotingSecret {
   const { seed } = forgetBelow(secret, last);
-  const next = makeVotingSecret(onward(seed), last + 1);
+  const next = makeVotingSecret(nextSeed(seed), last + 1);
   const { root } = votingKeyOf(next);
   const renewals = joinBytes([
     secret.renewals ?? votingKeyOf(secret).root,
@@ -101,9 +114,8 @@ function renewalOf(root: Uint8Array): Uint8Array {
 }
 
 /**
- * The key of one height.
- *
- * @throws ProtocolError `InvalidState` for a height that is forgotten, or beyond the last
+ * Returns the key pair and Merkle path for one height.
+ * @throws ProtocolError `InvalidState` if the height's key is erased, or beyond the last
  */
 export function heightKey(secret: VotingSecret, height: number) {
   const current = forgetBelow(secret, height);
@@ -125,7 +137,10 @@ export function heightKey(secret: VotingSecret, height: number) {
   return { key, path, secretKey };
 }
 
-/** Whether the key is that of the height. */
+/**
+ * Verifies that a public key belongs to this voting key at this height, following any renewal
+ * certificates in its path.
+ */
 export function isHeightKey({ root, from }: VotingKey, height: number, one: HeightKey): boolean {
   const { key, path } = one;
   if (path.length <= MAX_TREE_PATH)
@@ -143,7 +158,7 @@ export function isHeightKey({ root, from }: VotingKey, height: number, one: Heig
   );
 }
 
-function onward(seed: Uint8Array): Uint8Array {
+function nextSeed(seed: Uint8Array): Uint8Array {
   return labelled("aura/vote/next/v1", seed);
 }
 

@@ -1,9 +1,12 @@
-/** The size of a voting key's path, which every reader of events checks. */
+/** Size limits on the Merkle path of a voting key, which every reader of events checks. */
 
 export const DEPTH = 10;
-/** The longest path without a certificate. */
+/** The maximum length of a path that has no renewal certificate. */
 export const MAX_TREE_PATH = 16;
-/** In 32-byte words: the next root, the signature (two words), the certifying key and its path. */
+/**
+ * The length of a renewal certificate in 32-byte words: the next root, the signature (two words),
+ * the certifying key and its path.
+ */
 export const CERTIFICATE = 4 + DEPTH;
 export const MAX_RENEWALS = 31;
 export const MAX_PATH = MAX_RENEWALS * CERTIFICATE + DEPTH;

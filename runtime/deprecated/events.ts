@@ -1,4 +1,4 @@
-/** The format 0 functions that made events by hand. */
+/** Deprecated format 0 functions that build and sign events manually. */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { isAccountEvent } from "../account/events.ts";
 import type { AccountEventName, AccountPayload } from "../account/events.ts";

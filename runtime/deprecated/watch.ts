@@ -6,23 +6,23 @@ import type { Ledger } from "../ledger/ledger.ts";
 
 /** @deprecated Use `ledger.events` and `ledger.subscribe`. @tier internal */
 export interface Watcher {
-  /** Distinct authors with a matching event and no equivocation in its slot. */
+  /** The number of distinct authors with a matching event and no equivocation in its slot. */
   readonly count: number;
-  /** One event an author, the first in causal order, then by hash; ordered the same way. */
+  /** Returns each author's first matching event. Events are ordered causally, then by hash. */
   events(): readonly SignedEvent[];
-  /** The one of them that this author wrote. */
+  /** Returns this author's first matching event. */
   eventOf(author: string): SignedEvent | undefined;
   /**
-   * Author to the hashes of two events that fill one slot differently, where one of them matches.
-   * Neither counts.
+   * Maps each equivocating author to the hashes of two events that fill one slot differently, at
+   * least one of which matches the filter. Neither counts.
    */
   equivocations(): ReadonlyMap<string, readonly string[]>;
   /**
-   * Calls back after each event that changed one of the above, with the event and whether it has come
-   * or gone. Returns how to stop.
+   * Calls back after each event that changes the query's results, with the event and whether it was
+   * added or retracted. Returns a function that unsubscribes.
    */
   onChange(callback: (event: SignedEvent, isHere: boolean) => void): () => void;
-  /** Stops following the ledger. What was collected stays readable. */
+  /** Stops following the ledger. The results collected so far stay readable. */
   close(): void;
 }
 
@@ -40,9 +40,9 @@ export function watch(ledger: Ledger, filter: EventFilter): Watcher {
 class LedgerWatcher implements Watcher {
   readonly #ledger: Ledger;
   readonly #filter: EventFilter;
-  /** Author, slot, hash: the matching events of the slots without equivocation. */
+  /** Author → slot → hash → matching event, for the slots without equivocation. */
   readonly #honest = new Map<string, Map<string, Map<string, SignedEvent>>>();
-  /** Author, slot: an event of each slot with one. */
+  /** Author → slot → one of its events, for the slots with an equivocation. */
   readonly #equivocal = new Map<string, Map<string, SignedEvent>>();
   readonly #callbacks = new Set<{
     readonly call: (event: SignedEvent, isHere: boolean) => void;
@@ -100,17 +100,17 @@ class LedgerWatcher implements Watcher {
   }
 
   /**
-   * An event that does not match can still spoil one that does: it may fill the same slot with other
-   * content, or be the better evidence.
+   * Handles an admitted event, and returns whether the results changed. Even an event that does not
+   * match can reveal an equivocation in a matching slot, or be better evidence of one.
    */
   #take(event: SignedEvent): boolean {
     if (this.#equivocal.get(event.author)?.has(slotOf(event)) === true) return true;
-    if (!matches(this.#filter, event)) return this.#spoil(event);
+    if (!matches(this.#filter, event)) return this.#markIfEquivocal(event);
     this.#collect(event);
     return true;
   }
 
-  /** Without the event, its slot may be empty, or honest again. */
+  /** Handles a retracted event. Its slot may then be empty, or free of equivocation again. */
   #forget(event: SignedEvent): boolean {
     const { author, step, iteration } = event;
     const slot = slotOf(event);
@@ -127,11 +127,11 @@ class LedgerWatcher implements Watcher {
     const slot = slotOf(event);
     const events = slots.get(slot) ?? new Map<string, SignedEvent>();
     slots.set(slot, events.set(event.hash, event));
-    this.#spoil(event);
+    this.#markIfEquivocal(event);
   }
 
-  /** Moves the slot of the event to the equivocal ones, if it belongs there. */
-  #spoil(event: SignedEvent): boolean {
+  /** Marks the event's slot as equivocal if the ledger has conflicting events in it. */
+  #markIfEquivocal(event: SignedEvent): boolean {
     const { author } = event;
     const slot = slotOf(event);
     if (

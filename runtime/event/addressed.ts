@@ -1,14 +1,20 @@
-/** Slots for one device of a family: their steps end in its name. */
+/**
+ * Step names for events that are addressed to one member of a family: the label, a dot and the
+ * receiver's id.
+ */
 
-/** A label starts with a capital, which tells `Deal.alice` from the record `completed.alice`. */
+/**
+ * Matches an addressed step. A label starts with a capital, which distinguishes `Deal.alice` from
+ * the record `completed.alice`.
+ */
 const ADDRESSED = /(?:^|\/)[A-Z][A-Za-z0-9_]*\.([a-z0-9][a-z0-9-]{0,31})$/;
 
-/** The step under which an event for one device of a family stands on the ledger. */
+/** Returns the ledger step of an event that is addressed to one member of a family. */
 export function addressedStep(label: string, device: string): string {
   return `${label}.${device}`;
 }
 
-/** The device that an event of this step is for; nothing where it is for everyone. */
+/** Returns the receiver that a step names, or `undefined` if the step is not addressed. */
 export function addresseeOf(step: string): string | undefined {
   return ADDRESSED.exec(step)?.[1];
 }

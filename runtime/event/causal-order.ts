@@ -2,9 +2,10 @@
 import type { SignedEvent } from "./envelope.ts";
 
 /**
- * Keeps the order of `preferred`, but moves each event's predecessors in front of it. Receipts depend on the exact result.
- *
- * @param predecessorsOf gives hashes. Those of events that are not in the list are ignored
+ * Keeps the order of `preferred`, but moves each event's predecessors in front of it. Receipts
+ * depend on the exact result.
+ * @param predecessorsOf returns the hashes of an event's predecessors. Hashes of events outside the
+ * list are ignored
  */
 export function afterPredecessors(
   preferred: readonly SignedEvent[],

@@ -1,15 +1,20 @@
 /**
- * The records behind commit points. All are `SessionComputed` records, which the monitor allows at any point, and a protocol
+ * Step names of the records that implement commit points, after which side effects are no longer
+ * undone. All are `SessionComputed` records, which the monitor allows at any point. A protocol
  * without a commit point has none.
  */
 
 /**
- * `past` precedes a message, and has the clock of the side effects before it. `commit` takes its place at a commit point.
- * `seen` is a server's acknowledgement of a client's commit point.
+ * The kinds of clock record. `past` precedes a message, and carries the vector clock of the side
+ * effects before it. `commit` replaces `past` at a commit point. `seen` is a server's
+ * acknowledgement of a client's commit point.
  */
 type Kind = "past" | "commit" | "seen";
 
-/** Just before its abort, a server records the clock of all that is final. No later commit point counts. */
+/**
+ * The step of the record that a server writes just before it aborts. It holds the clock of all
+ * committed side effects, and no later commit point counts.
+ */
 export const FINAL_STEP = "computed.#final";
 
 export function clockStep(kind: Kind, step: string): string {

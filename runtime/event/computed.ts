@@ -1,18 +1,25 @@
 /**
- * The record in which a device commits to the values that it computed, just before an event that rests on them. It is
- * no step of the protocol, so the monitor allows it at any point of a role.
+ * The record in which a device commits to the hashes of values that it computed, just before an
+ * event that depends on them. It is not a step of the protocol, so the monitor allows it at any
+ * point of a role.
  */
 import * as v from "valibot";
 import { event } from "../../dsl/model/event.ts";
 import { byName } from "./by-name.ts";
 
-/** Hex digits of a hash that cover a value's text. The others cover its detail. */
+/**
+ * The number of leading hex digits of a value's hash that cover its text form. The remaining digits
+ * cover the detail that the text omits.
+ */
 export const TEXT_DIGITS = 32;
 
 /** The hashes of values, by their names. */
 export const hashesShape = byName(v.string());
 
-/** `sealed` has the hashes of values that may depend on a secret, sealed to each receiver. */
+/**
+ * The record's payload. `sealed` holds the hashes of values that may depend on a secret, encrypted
+ * to each receiver.
+ */
 const computedShape = v.strictObject({
   hashes: hashesShape,
   sealed: v.optional(byName(v.unknown())),

@@ -1,18 +1,18 @@
 /**
- * Values that go from one of the author's functions to another, or to the ledger: whatever a function
- * does with its own, nobody else sees it.
+ * Defensive copies of values that pass between a protocol author's functions, or to the ledger, so
+ * that a mutation in one place is not seen in another.
  */
 import { isBytes, isDate, isMap, isSet } from "../../dsl/support/built-ins.ts";
 import { MAX_COPIED_DEPTH, copyBytes, isPlainObject } from "../value/plain.ts";
 import { conceal, isSecret } from "../value/secret.ts";
 
-/** Copies that are frozen all the way down: everybody may have the same. */
+/** The deeply frozen copies made so far, which can be shared without copying them again. */
 const frozen = new WeakSet<object>();
 
 /**
- * `value` without anything in it that its holder could change for others: lists and plain objects
- * frozen, bytes and other things that cannot be frozen copied. An instance of an author's own class
- * stays as it is.
+ * Returns a copy of `value` that shares no mutable state with it. Arrays and plain objects are
+ * frozen; bytes, dates, sets and maps are copied. Instances of other classes are returned as they
+ * are.
  */
 export function detached<T>(value: T): T;
 export function detached(value: unknown): unknown {
@@ -21,17 +21,18 @@ export function detached(value: unknown): unknown {
 }
 
 class Copying {
-  /** How many things were copied that cannot be frozen. */
+  /** The number of values encountered that cannot be frozen. */
   #changeable = 0;
   #depth = 0;
-  /** What was copied before: a value may hold itself. */
+  /** Original → copy, which preserves cycles and shared references. */
   readonly #copies = new Map<object, object>();
 
   of(value: unknown): unknown {
     if (typeof value !== "object" || value === null || frozen.has(value)) return value;
     const known = this.#copies.get(value);
     if (known !== undefined || this.#depth >= MAX_COPIED_DEPTH) {
-      // What is in it may not be known yet.
+      // The value may be incomplete or unexamined, so its container must not be marked as deeply
+      // frozen.
       this.#changeable += 1;
       return known ?? value;
     }
@@ -55,14 +56,14 @@ class Copying {
     const copy: Record<string, unknown> = {};
     this.#copies.set(value, copy);
     for (const [name, part] of Object.entries(value)) {
-      // Data of others may have a field of this name, and an assignment would set the prototype.
+      // A peer's data may have a field named `__proto__`, and assigning it would set the prototype.
       if (name !== "__proto__") copy[name] = this.of(part);
       else Object.defineProperty(copy, name, { value: this.of(part), enumerable: true });
     }
     return Object.freeze(copy);
   }
 
-  /** What cannot be frozen. */
+  /** Copies a value that cannot be frozen, such as bytes or a `Map`. */
   #other(value: object): object {
     this.#changeable += 1;
     if (isBytes(value)) return copyBytes(value);

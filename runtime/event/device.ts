@@ -1,4 +1,4 @@
-/** A device as the runtime holds it: its name, its keys, and the secrets that it forgets. */
+/** The local device: its id, its signing key and its store of short-lived secrets. */
 import type { RandomBytes } from "../../dsl/model/action.ts";
 import { signatures } from "../crypto/signature.ts";
 import type { SignatureKeyPair } from "../crypto/signature.ts";
@@ -12,26 +12,35 @@ export interface Device {
   /** Device id, as in the roster. */
   readonly id: string;
   readonly signing: SignatureKeyPair;
-  /** What it draws for one session, until its part of it has ended. */
+  /**
+   * Stores the secrets that the device generates for a session, until its roles in that session
+   * have ended.
+   */
   readonly erasable: ErasableSecrets;
   readonly random: RandomBytes;
 }
 
-/** What a device keeps for good: 32 secret bytes. No interface: a key store takes them as they are. @tier advanced */
+/**
+ * A device's long-term secret, 32 bytes. It is a type alias because a key store's value type does
+ * not accept interfaces.
+ * @tier advanced
+ */
 export type DeviceSecrets = {
   readonly signing: Uint8Array;
 };
 
-/** Draws the secrets of a new device. @tier advanced */
+/**
+ * Generates the secrets of a new device.
+ * @tier advanced
+ */
 export function drawDeviceSecrets(random: RandomBytes): DeviceSecrets {
   return { signing: random(32) };
 }
 
 /**
- * The device `id` of these secrets.
- *
- * @param erasable where it keeps what it draws for a session, the `erasable` of a `KeyStore` for example. In memory
- *   where not given: a device that restarts then gives up the sessions that it was in
+ * Creates a `Device` from its id and long-term secrets.
+ * @param erasable stores per-session secrets, for example the `erasable` of a `KeyStore`. The
+ * default is in memory, so a device that restarts aborts the sessions that it was in
  * @tier advanced
  */
 export function deviceOf(
@@ -54,11 +63,14 @@ export interface DeviceMember {
   readonly kind: "device";
   /** Ed25519 public key, 32 bytes. */
   readonly signingKey: Uint8Array;
-  /** Without one, the device has no say in what becomes of the account. */
+  /** The device's public voting key. Without one, it has no vote on account changes. */
   readonly votingKey?: VotingKey;
 }
 
-/** What the account's roster says of a device. @tier advanced */
+/**
+ * Returns a device's entry for a roster: its id and public signing key.
+ * @tier advanced
+ */
 export function publicSide({ id, signing }: Device): DeviceMember {
   return { id, kind: "device", signingKey: signing.publicKey };
 }

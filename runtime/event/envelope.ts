@@ -1,4 +1,4 @@
-/** The signed event: the one thing that devices exchange. */
+/** Encodes, signs, decodes and verifies events, the only data that devices exchange. */
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { boundedCache } from "../bounded-cache.ts";
@@ -11,15 +11,18 @@ import { MAX_PATH } from "../crypto/voting-path.ts";
 import type { HeightKey } from "../crypto/voting-key.ts";
 
 /**
- * Who vouches for an event: a device or a guardian, with the key that the account binds to its id; or a device that
- * votes on something of the account, with its voting key.
+ * The kind of key that signs an event: a device's or guardian's signing key, or a device's voting
+ * key for a vote on the account.
  */
 export type EventAuthorization =
   | { readonly kind: "device" }
   | { readonly kind: "guardian" }
   | ({
       readonly kind: "vote";
-      /** Hex hash of the constitution under which it votes: the key is that of its height. */
+      /**
+       * Hex hash of the constitution under which the vote is cast. The vote is signed with the key
+       * for that constitution's height.
+       */
       readonly constitution: string;
     } & HeightKey);
 
@@ -32,21 +35,24 @@ export interface EventBody {
   readonly session: string;
   /** Path of the step, sub-protocols first: `Commit` or `Lock/Request`. */
   readonly step: string;
-  /** Which turn of a recursion wrote the step; 0 outside recursions. */
+  /** The loop iteration in which the step was written; 0 outside loops. */
   readonly iteration: number;
   /** Id of the device or guardian. */
   readonly author: string;
-  /** Counts the author's events in this session, from 0. */
+  /** The author's sequence number in this session, from 0. */
   readonly nonce: number;
-  /** Hex hash of the author's event before this one, in whatever session. Votes stand apart. */
+  /**
+   * Hex hash of the author's previous event in any session. Absent in its first event, and in
+   * votes.
+   */
   readonly previous?: string;
-  /** Hex hashes of the events that the author had seen and that nothing seen followed. */
+  /** Hex hashes of the latest events that the author had seen: the heads of its causal past. */
   readonly parents: readonly string[];
   /** The author's epoch when it wrote the event. */
   readonly epoch: number;
   /** Name of the event's declaration, for example `RecordDkdCommitment`. */
   readonly type: string;
-  /** Plain canonical value; the declaration of the type says which. */
+  /** The payload as a plain CBOR value. The event type's declaration has its schema. */
   readonly payload: unknown;
   readonly authorization: EventAuthorization;
 }
@@ -55,7 +61,9 @@ export interface EventBody {
 export interface SignedEvent extends EventBody {
   /** Hex SHA-256 of `bytes`: the event's identity. */
   readonly hash: string;
-  /** Canonical encoding of body and signature; {@link signatureOf} has the latter. */
+  /**
+   * The canonical encoding of the body and signature. {@link signatureOf} extracts the signature.
+   */
   readonly bytes: Uint8Array;
 }
 
@@ -63,26 +71,33 @@ export type EventReading =
   | { readonly ok: true; readonly event: SignedEvent }
   | { readonly ok: false; readonly fault: EnvelopeFault; readonly detail: string };
 
-/** Why bytes are no event of this version. */
+/** The reasons why bytes cannot be decoded as an event. */
 type EnvelopeFault = CborFault | "UnknownVersion";
 
 export const EVENT_LIMITS: CborLimits = Object.freeze({ maxBytes: 64 * 1024, maxDepth: 16 });
 
 const SIGNATURE_BYTES = 64;
 const SIGNATURE_LABEL = "aura/event/signature/v1";
-/** The key `signature` and the head of its value. */
-const SIGNATURE_HEAD = encode({ signature: new Uint8Array(SIGNATURE_BYTES) }).slice(
+/**
+ * The CBOR bytes that precede the signature in an event: the key `signature` and the byte string's
+ * header.
+ */
+const SIGNATURE_HEADER = encode({ signature: new Uint8Array(SIGNATURE_BYTES) }).slice(
   1,
   -SIGNATURE_BYTES,
 );
-const SIGNATURE_ENTRY_BYTES = SIGNATURE_HEAD.length + SIGNATURE_BYTES;
-/** By hash, which is that of all that the verdict depends on but the key; some 200 bytes each. */
+const SIGNATURE_ENTRY_BYTES = SIGNATURE_HEADER.length + SIGNATURE_BYTES;
+/**
+ * Caches signature verdicts by event hash, which covers everything but the public key. An entry
+ * takes about 200 bytes.
+ */
 const verdicts = boundedCache<Verdict>(1 << 14);
 /**
- * By their very bytes, not by a copy: the events that were made here, and the key by which they are known to
- * be signed. Whoever makes an event offers it to a ledger next, which need not read and verify it again.
+ * The events that this process created, keyed by the identity of their byte array, with the key
+ * known to have signed each. A ledger can then admit its own device's events without decoding and
+ * verifying them again.
  */
-const made = new WeakMap<
+const createdHere = new WeakMap<
   Uint8Array,
   { readonly event: SignedEvent; readonly signer: Uint8Array | undefined }
 >();
@@ -92,11 +107,11 @@ const MEMBER_BYTES = {
 } as const;
 
 /**
- * Signs an event: Ed25519 over a labelled hash of the canonical encoding of everything else.
- *
- * @param body parents in any order
+ * Signs an event with Ed25519, over a domain-separated hash of the canonical encoding of its body.
+ * @param body its parents may be in any order
  * @param secretKey the author's signing key
- * @param keys the pair of the secret key: where given, the author's ledger does not verify the event
+ * @param keys the key pair of `secretKey`. If given, a ledger in this process skips verifying the
+ * event
  * @throws ProtocolError `InvalidInput` for a body that no replica would read
  */
 export function signEvent(
@@ -106,19 +121,26 @@ export function signEvent(
 ): SignedEvent {
   const unsigned = encode(canonical(body));
   const message = messageOf(unsigned);
-  const event = seal(body, unsigned, keys?.tag?.(message) ?? signatures.sign(secretKey, message));
-  made.set(event.bytes, { event, signer: keys && new Uint8Array(keys.publicKey) });
+  const event = withSignature(
+    body,
+    unsigned,
+    keys?.tag?.(message) ?? signatures.sign(secretKey, message),
+  );
+  createdHere.set(event.bytes, { event, signer: keys && new Uint8Array(keys.publicKey) });
   return event;
 }
 
-/** Puts the signature where {@link unsignedBytes} cuts it out. */
-function seal(body: EventBody, unsigned: Uint8Array, signature: Uint8Array): SignedEvent {
+/**
+ * Inserts the signature into the encoded body, as the inverse of {@link unsignedBytes}, and
+ * validates the result.
+ */
+function withSignature(body: EventBody, unsigned: Uint8Array, signature: Uint8Array): SignedEvent {
   const at = unsigned.length - lengthOf(body.authorization);
   const bytes = new Uint8Array(unsigned.length + SIGNATURE_ENTRY_BYTES);
   bytes.set(unsigned);
   bytes.copyWithin(at + SIGNATURE_ENTRY_BYTES, at, unsigned.length);
-  bytes.set(SIGNATURE_HEAD, at);
-  bytes.set(signature, at + SIGNATURE_HEAD.length);
+  bytes.set(SIGNATURE_HEADER, at);
+  bytes.set(signature, at + SIGNATURE_HEADER.length);
   bytes[0] = (bytes[0] ?? 0) + 1;
   const decoded = readCbor(bytes, EVENT_LIMITS);
   const reading = decoded.ok ? eventOf(decoded.value, eventHash(bytes), bytes) : decoded;
@@ -132,16 +154,16 @@ function seal(body: EventBody, unsigned: Uint8Array, signature: Uint8Array): Sig
 }
 
 /**
- * Reads an event field by field. Says nothing about its signature: see {@link isSignedBy}.
- *
- * @param hash the {@link eventHash} of the bytes, where the caller has it
+ * Decodes an event and validates its fields. It does not verify the signature: see
+ * {@link isSignedBy}.
+ * @param hash the {@link eventHash} of the bytes, if the caller has it already
  */
 export function readEvent(
   bytes: Uint8Array,
   limits: CborLimits,
   hash: string = eventHash(bytes),
 ): EventReading {
-  const own = made.get(bytes)?.event;
+  const own = createdHere.get(bytes)?.event;
   if (own?.hash === hash) return { ok: true, event: own };
   const reading = readCbor(bytes, limits);
   return reading.ok ? eventOf(reading.value, hash, new Uint8Array(bytes)) : reading;
@@ -152,27 +174,30 @@ export function eventHash(bytes: Uint8Array): string {
   return sha256Hex(bytes);
 }
 
-/** What became of a signature, and under which key. */
+/** A cached result of verifying an event's signature, with the key that was used. */
 interface Verdict {
   readonly publicKey: Uint8Array;
   readonly isValid: boolean;
 }
 
 /**
- * Whether the event carries a valid signature of this public key. A process that plays many devices
- * meets every event many times, and verifies it once.
+ * Whether the event is validly signed by this public key. The verdict is cached, because a process
+ * that simulates many devices sees each event many times.
  */
 export function isSignedBy(event: SignedEvent, publicKey: Uint8Array): boolean {
-  const signer = made.get(event.bytes)?.signer;
+  const signer = createdHere.get(event.bytes)?.signer;
   if (signer !== undefined && equalBytes(signer, publicKey)) return true;
   const verdict = verdicts.getOrMake(event.hash, () => verdictOn(event, publicKey));
   const isOfKey = equalBytes(verdict.publicKey, publicKey);
   return isOfKey ? verdict.isValid : verdictOn(event, publicKey).isValid;
 }
 
-/** For an event that this host has verified or signed, and then read from storage that it authenticates. */
+/**
+ * Marks an event as signed without verifying it. Only for events that this host verified or signed
+ * earlier, and has read back from authenticated storage.
+ */
 export function assumeSigned(event: SignedEvent, signer: Uint8Array | undefined): void {
-  made.set(event.bytes, { event, signer });
+  createdHere.set(event.bytes, { event, signer });
 }
 
 function verdictOn(event: SignedEvent, publicKey: Uint8Array): Verdict {
@@ -183,7 +208,10 @@ function verdictOn(event: SignedEvent, publicKey: Uint8Array): Verdict {
   };
 }
 
-/** Each field is under the signature, so the account and session separate the domains. */
+/**
+ * Returns the hash that the author signs. It covers every field, so a signature is bound to its
+ * account and session.
+ */
 function messageOf(unsigned: Uint8Array): Uint8Array {
   return labelled(SIGNATURE_LABEL, unsigned);
 }
@@ -198,13 +226,17 @@ export function signatureOf(event: SignedEvent): Uint8Array {
   return event.bytes.slice(end - SIGNATURE_BYTES, end);
 }
 
-/** Keys stand in order of length, so that only the authorization comes after the signature. */
+/**
+ * Returns the offset at which the signature ends. Canonical CBOR sorts keys by length, so only
+ * `authorization` follows it.
+ */
 function signatureEnd({ bytes, authorization }: SignedEvent): number {
   return bytes.length - lengthOf(authorization);
 }
 
 /**
- * The canonical encoding of the body, cut out of that of the event: the same map with one entry less.
+ * Returns the canonical encoding of an event's body, by cutting the signature entry out of its
+ * bytes.
  */
 export function unsignedBytes(event: SignedEvent): Uint8Array {
   const { bytes } = event;
@@ -217,7 +249,7 @@ export function unsignedBytes(event: SignedEvent): Uint8Array {
   return unsigned;
 }
 
-/** Bytes of the entry of the authorization. */
+/** Returns the encoded length of an event's `authorization` entry. */
 function lengthOf(authorization: EventAuthorization): number {
   const { kind } = authorization;
   return kind === "vote" ? entryBytes(authorization) : MEMBER_BYTES[kind];
@@ -229,53 +261,58 @@ function entryBytes(authorization: EventAuthorization): number {
 
 type CborRecord = Readonly<Record<string, CborValue>>;
 
-/** With `previous`, which may be missing. */
+/** The number of fields in an event, including the optional `previous`. */
 const FIELDS = 14;
 
-/** Most parents of one event. A writer that sees more heads names any of them. */
+/** The maximum number of parents of an event. A writer that sees more heads picks any of them. */
 export const MAX_PARENTS = 64;
-/** Highest of any number in an event. */
+/** The maximum value of an event's iteration, nonce and epoch. */
 export const MAX_COUNT = 2 ** 48 - 1;
 
 export const DEVICE_ID = /^[a-z0-9][a-z0-9-]{0,31}$/;
 export const SESSION_ID = /^[0-9a-f]{1,64}$/;
 export const EVENT_HASH = /^[0-9a-f]{64}$/;
 const NAME = /^[A-Za-z][A-Za-z0-9_.#-]{0,63}$/;
-/** A segment has space for a label and, where each of a family has its own slot, a device id. */
+/**
+ * Matches a step path. Each segment has room for a label and, in an addressed step, a device id.
+ */
 const PATH = /^[A-Za-z][A-Za-z0-9_.#-]{0,127}(?:\/[A-Za-z][A-Za-z0-9_.#-]{0,127}){0,15}$/;
 
 const MAX_TEXTS = 4096;
-/** One copy for all events that have the text, with the pattern that it matched: of most fields there are few. */
+/**
+ * Interns the string fields of events, which have few distinct values, together with the pattern
+ * that each matched.
+ */
 const texts = new Map<unknown, { readonly text: string; readonly pattern: RegExp }>();
 
 const DEVICE: EventAuthorization = Object.freeze({ kind: "device" });
 const GUARDIAN: EventAuthorization = Object.freeze({ kind: "guardian" });
 
 /**
- * The event, where each field is there, is what it has to be, and there is no other.
- *
- * @param value what the bytes stand for
- * @param hash that of the bytes
+ * Validates a decoded CBOR value as an event. Every required field must be present and well formed,
+ * and no other field is allowed.
+ * @param value the decoded `bytes`
+ * @param hash the hash of `bytes`
  */
 function eventOf(value: CborValue, hash: string, bytes: Uint8Array): EventReading {
   if (!isRecord(value)) return refused("event", "not a map");
   const { version, iteration, nonce, previous, parents, epoch } = value;
   const { payload, authorization, signature } = value;
   if (version !== 1) return refused("version", "not 1", faultOf(version));
-  const account = shared(value["account"], SESSION_ID);
+  const account = interned(value["account"], SESSION_ID);
   if (account === undefined) return refused("account", NO_ID);
-  const session = shared(value["session"], SESSION_ID);
+  const session = interned(value["session"], SESSION_ID);
   if (session === undefined) return refused("session", NO_ID);
-  const step = shared(value["step"], PATH);
+  const step = interned(value["step"], PATH);
   if (step === undefined) return refused("step", "not a step path");
   if (!isCount(iteration)) return refused("iteration", NO_COUNT);
-  const author = shared(value["author"], DEVICE_ID);
+  const author = interned(value["author"], DEVICE_ID);
   if (author === undefined) return refused("author", "not a device id");
   if (!isCount(nonce)) return refused("nonce", NO_COUNT);
   if (previous !== undefined && !isText(previous, EVENT_HASH)) return refused("previous", NO_HASH);
   if (!areParents(parents)) return refused("parents", NO_PARENTS);
   if (!isCount(epoch)) return refused("epoch", NO_COUNT);
-  const type = shared(value["type"], NAME);
+  const type = interned(value["type"], NAME);
   if (type === undefined) return refused("type", "not an event name");
   if (payload === undefined) return refused("payload", "missing");
   const authorized = authorizationOf(authorization);
@@ -303,8 +340,8 @@ function eventOf(value: CborValue, hash: string, bytes: Uint8Array): EventReadin
   return { ok: true, event: Object.freeze(event) };
 }
 
-/** The shared copy of the value, if it is text that matches the pattern. */
-function shared(value: CborValue | undefined, pattern: RegExp): string | undefined {
+/** Returns the interned copy of a value if it is a string that matches the pattern. */
+function interned(value: CborValue | undefined, pattern: RegExp): string | undefined {
   const known = texts.get(value);
   if (known?.pattern === pattern) return known.text;
   if (!isText(value, pattern)) return undefined;
@@ -314,7 +351,10 @@ function shared(value: CborValue | undefined, pattern: RegExp): string | undefin
   return value;
 }
 
-/** Of a number that is not this version's. */
+/**
+ * Classifies an unsupported `version` field: an integer is an unknown version, and anything else is
+ * malformed.
+ */
 function faultOf(version: CborValue | undefined): EnvelopeFault {
   return Number.isSafeInteger(version) ? "UnknownVersion" : "Malformed";
 }

@@ -1,4 +1,7 @@
-/** Secrets that a device keeps only as long as it needs them: whoever takes the device later finds none of them. */
+/**
+ * Storage for secrets that a device keeps only while it needs them, so that a device stolen later
+ * does not reveal them.
+ */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { fits } from "../schema.ts";
@@ -6,39 +9,51 @@ import type { Schema } from "../schema.ts";
 import { readCbor } from "../value/cbor.ts";
 import { refuseNewer } from "../format.ts";
 
-/** Where they are kept. What was saved outlasts a crash; what was erased is gone for good. @tier advanced */
+/**
+ * A store of secrets. A saved secret must survive a crash, and an erased one must be unrecoverable.
+ * @tier advanced
+ */
 export interface ErasableSecrets {
   load(name: string): Awaitable<Uint8Array | undefined>;
   save(name: string, secret: Uint8Array): Awaitable<void>;
-  /** Does nothing where there is none of this name. */
+  /** Erases a secret. Does nothing if there is none of this name. */
   erase(name: string): Awaitable<void>;
-  /** @internal For a store that puts `erase` off: erases a secret that no later run can need. */
+  /** @internal For a store that defers `erase`: erases a secret that no later run can need. */
   discard?(name: string): Awaitable<void>;
 }
 
-/** What a store can offer for texts that only grow. `load` and `erase` apply to them too. */
+/**
+ * Optional operations of a secret store on append-only text. The store's `load` and `erase` apply
+ * to such text too.
+ */
 export interface TextLogs {
   /**
-   * As saving `before + added`, where `before` is the stored text or begins a new one.
-   *
+   * Appends text, with the same effect as saving `before + added`. `before` is the stored text, or
+   * the start of a new one.
    * @param isSynced if false, a power cut can lose `added` until the next call, which must pass true
    */
   append(name: string, before: string, added: string, isSynced: boolean): void;
   /** If present, an append is durable only once this resolves. */
   readonly written?: (() => Promise<void>) | undefined;
   has(name: string): boolean;
-  /** A process that was killed may have appended without a sync. */
+  /** Flushes a text to disk. A process that was killed may have appended to it without a sync. */
   sync(name: string): void;
 }
 
-/** By the store's `save`, so that a wrapper that replaces `save` still sees every write. */
+/**
+ * Maps a store's `save` function to its append operations. A wrapper that replaces `save` has no
+ * entry, and so still sees every write.
+ */
 export const textLogs: WeakMap<object, TextLogs> = new WeakMap();
 
 export function textLogsOf({ save }: { readonly save: object }): TextLogs | undefined {
   return textLogs.get(save);
 }
 
-/** In memory: they end with the process, and so do the device's parts of the sessions that it was in. */
+/**
+ * Returns an in-memory secret store. A device that uses it cannot resume its sessions after a
+ * restart.
+ */
 export function memorySecrets(): ErasableSecrets {
   const secrets = new Map<string, Uint8Array>();
   return Object.freeze({
@@ -48,14 +63,13 @@ export function memorySecrets(): ErasableSecrets {
   });
 }
 
-/** The most that is kept under one name. */
+/** The maximum size of one stored secret. */
 export const MAX_KEPT_BYTES = 1 << 20;
 
 /**
- * The values that were encoded and saved under `name`; nothing where there are none.
- *
- * @param damaged what to say where they are not such values
- * @throws ProtocolError `Storage`, which says that
+ * Loads and validates the CBOR value stored under `name`. Returns `undefined` if there is none.
+ * @param damaged the error text for a value that does not fit the schema
+ * @throws ProtocolError `Storage` with that text
  */
 export async function loadValues<Values>(
   secrets: Pick<ErasableSecrets, "load">,

@@ -1,6 +1,7 @@
 /**
- * Events that the account's group has signed. On the ledger stands what the author says, with the group's signature
- * over that and over where it stands: so it counts in no other place, and passes for nothing else.
+ * The payload format of `"threshold"` events, which the account's group key signs. The group
+ * signature covers the author's payload and the event's slot, so it cannot be replayed in another
+ * slot or as another kind of message.
  */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
@@ -14,13 +15,21 @@ import { validatePayload } from "./record.ts";
 import type { Validation } from "./record.ts";
 import type { Parser } from "../value/parse.ts";
 
-/** An event as the group signs it: `payload` is what its author says. @tier advanced */
+/**
+ * The fields of an event that the group signature covers. `payload` is the author's payload,
+ * without the signature.
+ * @tier advanced
+ */
 export type GroupEvent = Pick<
   SignedEvent,
   "account" | "session" | "step" | "iteration" | "author" | "type" | "payload"
 >;
 
-/** What stands on the ledger: what the author says, and the group's signature. @tier advanced */
+/**
+ * The ledger payload of a group-signed event: the author's payload (`says`) and the group signature
+ * (`group`).
+ * @tier advanced
+ */
 export interface GroupSigned {
   readonly says: unknown;
   readonly group: Uint8Array;
@@ -31,28 +40,34 @@ const wire: v.GenericSchema<unknown, GroupSigned> = v.strictObject({
   group: v.custom<Uint8Array>((value) => isBytes(value) && value.length === 64, "not 64 bytes"),
 });
 
-/** The author's part of a payload on the ledger, in wire form. */
+/** Returns the author's payload in wire form, without the group signature if it has one. */
 export function saidIn(payload: unknown): unknown {
   const parsed = v.safeParse(wire, payload);
   return parsed.success ? parsed.output.says : payload;
 }
 
-/** What the group signs. No statement of an application begins like this. */
+/**
+ * Returns the bytes that the group signs for an event. Their label separates them from application
+ * statements.
+ */
 export function groupEventBytes(event: GroupEvent): Uint8Array {
   const { account, session, step, iteration, author, type, payload } = event;
   const place = [account, session, step, String(iteration), author, type];
   return lengthPrefixed("aura/event/group/v1", ...place, encode(payload));
 }
 
-/** Stands for the signature while the group is asked for it: this very object, which no ledger gives. */
-const asked = new Uint8Array(64);
+/**
+ * A placeholder signature for a draft. It is recognised by identity, so no event from a ledger can
+ * pass for it.
+ */
+const DRAFT_SIGNATURE = new Uint8Array(64);
 
-/** The payload, to be judged before the group has signed it. */
+/** Wraps a payload as a draft, which signers can validate before the group has signed it. */
 export function draftOf(says: unknown): GroupSigned {
-  return { says, group: asked };
+  return { says, group: DRAFT_SIGNATURE };
 }
 
-/** What an event of this type says, whether or not the group has signed it where it should. */
+/** Parses an event's payload by its type's schema, without verifying any group signature. */
 export function readPayload(type: AnyEvent, payload: unknown, parser?: Parser): Validation {
   if (type.authorization === "device") return validatePayload(type, payload, parser);
   const parsed = v.safeParse(wire, payload);
@@ -62,9 +77,8 @@ export function readPayload(type: AnyEvent, payload: unknown, parser?: Parser): 
 }
 
 /**
- * The same, where it counts: an event that the group must sign is signed with its key.
- *
- * @param event as it stands on the ledger
+ * Parses an event's payload, and verifies the group signature if its type needs one.
+ * @param event the event with its ledger payload
  * @param groupKey the key that the session names
  */
 export function readSigned(
@@ -78,7 +92,8 @@ export function readSigned(
   const { says, group } = v.parse(wire, event.payload);
   const bytes = groupEventBytes({ ...event, payload: says });
   const isSigned =
-    group === asked || (groupKey !== undefined && signatures.verify(groupKey, bytes, group));
+    group === DRAFT_SIGNATURE ||
+    (groupKey !== undefined && signatures.verify(groupKey, bytes, group));
   if (isSigned) return reading;
   return { issue: "it has no valid group signature for this slot", code: "NotSigned" };
 }

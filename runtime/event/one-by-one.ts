@@ -1,4 +1,7 @@
-/** Runs tasks in the order in which they come, each once the one before it is over, however that ended. */
+/**
+ * Creates a queue that runs async tasks one at a time, in order. A failed task does not block the
+ * next.
+ */
 export function oneByOne(): <T>(task: () => Promise<T>) => Promise<T> {
   let last: Promise<unknown> = Promise.resolve();
   return (task) => {

@@ -5,10 +5,16 @@ import { labelOf } from "./addressed.ts";
 
 const rulingShape = v.strictObject({ block: v.string() });
 
-/** Names the block that has ended first. A race has one slot for it, so two winners are an equivocation. */
+/**
+ * The arbiter's record of the block that ended first. A race has one slot for it, so two winners
+ * are an equivocation.
+ */
 export const RaceWon = event("RaceWon", rulingShape, "device");
 
-/** The block has timed out, or a message of it did not count. It can no longer win. */
+/**
+ * The arbiter's record that a block can no longer win, because it timed out or one of its messages
+ * did not count.
+ */
 export const RaceLost = event("RaceLost", rulingShape, "device");
 
 /** @param race its label, such as `"Arrived || Cancel"` */
@@ -16,7 +22,10 @@ export function blocksOf(race: string): readonly string[] {
   return race.split(" || ");
 }
 
-/** Named after the second block, because a race that begins another race's first block has the same first label. */
+/**
+ * Returns the step of a race's `RaceWon` record. It is named after the second block, because a race
+ * nested at the start of another's first block has the same first label.
+ */
 export function wonStep(race: string): string {
   return `first.${blocksOf(race)[1]}`;
 }
@@ -25,7 +34,7 @@ export function lostStep(race: string, block: string): string {
   return `lost.${blocksOf(race)[1]}.${blocksOf(race).indexOf(block)}`;
 }
 
-/** Whether the step is that of either record. */
+/** Whether the step belongs to a `RaceWon` or `RaceLost` record. */
 export function isRuling(step: string): boolean {
   return step.startsWith("first.") || step.startsWith("lost.");
 }

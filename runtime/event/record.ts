@@ -1,4 +1,7 @@
-/** The session records that the context writes itself: how each role of each device ended. */
+/**
+ * The records that the runtime itself writes into a session: its opening, and how each role of each
+ * device ended.
+ */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { byName } from "./by-name.ts";
@@ -27,7 +30,10 @@ const originShape = v.strictObject({
   bytes: v.custom<Uint8Array<ArrayBuffer>>(isBytes, "not bytes"),
 });
 
-/** `result` is a commitment to the agreed values; `sealed` is the same, sealed to each participant. */
+/**
+ * The payload of a confirmation. `result` is a commitment to the agreed values, and `sealed` is
+ * that commitment encrypted to each participant.
+ */
 const confirmedShape = v.strictObject({
   role: text,
   result: v.optional(v.pipe(v.custom<Uint8Array>(isBytes), v.length(32))),
@@ -46,40 +52,52 @@ export function isConfirmation(
 }
 
 /**
- * A role has come to the end of its script and waits for the others to say the same. Like every event it
- * follows what its author had seen, and so names what it has counted.
+ * A role has reached the end of its script and waits for the other roles to confirm too. The
+ * event's causal past shows which events it counted.
  */
 export const SessionConfirmed = event("SessionConfirmed", confirmedShape, "device");
 
-/** What a session is: whoever has the record can check the session's id against it. */
+/**
+ * Opens a session. The payload is the session's origin, whose hash anyone can check against the
+ * session id.
+ */
 export const SessionOpened = event("SessionOpened", originShape, "device");
 
-/** All wait until an epoch; a choreography may write it at any of its steps. @tier advanced */
+/**
+ * Announces that the session waits until an epoch. A choreography may write it at any step.
+ * @tier advanced
+ */
 export const StartCooldown = event(
   "StartCooldown",
   v.strictObject({ until: v.pipe(v.number(), v.safeInteger(), v.minValue(0)) }),
   "device",
 );
 
-/** Step under which devices say what the session is. */
+/** The step of a session's opening records. */
 export const openedStep = "opened";
 
-/** Step under which a role says that it is done; labels of choreographies start with a capital. */
+/**
+ * Returns the step of a role's completion record. It cannot collide with a choreography's labels,
+ * which start with a capital.
+ */
 export function completedStep(role: string): string {
   return `completed.${role}`;
 }
 
-/** Step under which a role says that it has come to the end, and from what. */
+/** Returns the step of a role's `SessionConfirmed` record. */
 export function confirmedStep(role: string): string {
   return `confirmed.${role}`;
 }
 
-/** Step under which a role says that it gave up. */
+/** Returns the step of a role's abort record. */
 export function abortedStep(role: string): string {
   return `aborted.${role}`;
 }
 
-/** The record that stands under a step, and the role that it is of; `undefined` where none does. */
+/**
+ * Parses the step of a completion, confirmation or abort record into its kind and role. Returns
+ * `undefined` for any other step.
+ */
 export function recordStep(step: string) {
   // Most events are steps of the protocol, and labels have no dots.
   const dot = step.indexOf(".");
@@ -90,30 +108,30 @@ export function recordStep(step: string) {
 
 const blaming = v.object({ blamed: v.array(blame) });
 
-/** Whom a record blames; nobody where it is none. */
+/** Returns the accusations in a record's payload, or an empty list if it has none. */
 export function blamesOf(payload: unknown): readonly Blame[] {
   return v.is(blaming, payload) ? payload.blamed : [];
 }
 
-const longestReason = 200;
-const mostBlamed = 64;
+const MAX_REASON_LENGTH = 200;
+const MAX_BLAMED = 64;
 
 /** Cuts a text to the length that a record allows. Cutting may split a surrogate pair, which has no encoding. */
 export function shortened(reason: string): string {
-  return reason.slice(0, longestReason).replaceAll(/\p{Surrogate}/gu, "\uFFFD");
+  return reason.slice(0, MAX_REASON_LENGTH).replaceAll(/\p{Surrogate}/gu, "\uFFFD");
 }
 
-/** Each blame once, as plain data. */
+/** Deduplicates and truncates accusations so that they fit a record. */
 export function plainBlames(blamed: readonly Blame[]): Blame[] {
   const byKey = new Map(blamed.map((entry) => [`${entry.device} ${entry.reason}`, entry]));
-  return [...byKey.values()].slice(0, mostBlamed).map(({ device, reason, evidence }) => ({
+  return [...byKey.values()].slice(0, MAX_BLAMED).map(({ device, reason, evidence }) => ({
     device,
     reason: shortened(reason),
     evidence: [...evidence],
   }));
 }
 
-/** What an event says of its session as a whole. */
+/** An event, classified by its effect on the session's lifecycle. */
 export type SessionRecord =
   | { readonly kind: "opened"; readonly session: OpenedSession; readonly origin: SessionOrigin }
   | { readonly kind: "completed"; readonly role: string }
@@ -121,7 +139,7 @@ export type SessionRecord =
   | { readonly kind: "cooldown"; readonly until: number }
   /** A step of the protocol. */
   | { readonly kind: "step" }
-  /** Stands where a record does, and is none. */
+  /** An event that uses a record's step or type, but has an invalid payload. */
   | { readonly kind: "malformed" };
 
 const completedShape = v.strictObject({ role: text, blamed: v.array(blame) });
@@ -155,7 +173,10 @@ export function readRecord({ session, step, type, payload }: SignedEvent): Sessi
 const STEP = Object.freeze({ kind: "step" } as const);
 const MALFORMED = Object.freeze({ kind: "malformed" } as const);
 
-/** The payload, or what is wrong with it: that it is malformed, where no `code` says another rule. */
+/**
+ * A parsed payload, or the reason why it is invalid. Without a `code`, the payload does not fit its
+ * schema.
+ */
 export type Validation = { readonly value: unknown } | (Unparsed & { readonly code?: "NotSigned" });
 
 /** Reads a payload in wire form: decodes it and parses it once, by the event's schema. */

@@ -1,6 +1,6 @@
 /**
- * Payloads for one receiver: sealed with HPKE to its device, and bound to where they stand. On the
- * ledger everybody sees that something was sent, by whom and to whom, and how long it is.
+ * Encrypts a payload to one receiver with HPKE, bound to its session and slot. Ledger readers still
+ * see the sender, the receiver and the length.
  */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
@@ -24,10 +24,10 @@ const wire = v.strictObject({
   sealed: v.custom<Uint8Array>(isBytes, "not bytes"),
 });
 
-/** Where a sealed payload stands; all of it is authenticated with the payload. */
+/** The context of a sealed payload. All of it is authenticated as associated data. */
 export interface SealedPlace {
   readonly session: Session;
-  /** The slot's step on the ledger, and its turn. */
+  /** The step of the event's slot on the ledger. */
   readonly step: string;
   readonly iteration: number;
   readonly event: AnyEvent;
@@ -36,21 +36,20 @@ export interface SealedPlace {
   readonly to: string;
 }
 
-/** `event` as it stands on the ledger: its payload sealed. */
+/** Returns the declaration of `event` with the schema of its encrypted ledger payload. */
 export function sealedEvent(event: AnyEvent): AnyEvent {
   return { ...event, schema: wire };
 }
 
-/** Under which name a device keeps the secret of the key that sessions call so. */
+/** Returns the store name of the secret half of the sealing key that sessions call `name`. */
 export function secretOfKey(name: string): string {
   return `sealing-${name}`;
 }
 
 /**
- * Seals `payload` to the receiver's device. The same payload at the same place is always sealed to
- * the same bytes, so that a device which runs its script again does not write a second content.
- *
- * @param secret of the role that seals
+ * Encrypts `payload` to the receiver's device. The same payload in the same slot always gives the
+ * same bytes, so a device that replays its script does not equivocate.
+ * @param secret the sending role's secret random streams
  * @param recipient the key that the session names for the receiver
  */
 export async function sealPayload(
@@ -66,8 +65,8 @@ export async function sealPayload(
 }
 
 /**
- * What was sealed to this device, or why it cannot be read.
- *
+ * Decrypts and parses a payload that was sealed to this device, or returns the reason why it
+ * cannot.
  * @param onWire gets the decrypted payload before its schema does
  */
 export async function openPayload(

@@ -1,4 +1,7 @@
-/** One run of a protocol: who plays what, about what, under an id that binds it all. */
+/**
+ * Describes a session, one run of a protocol: its participants, its parameters, and the id that is
+ * a hash of them.
+ */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
@@ -23,7 +26,10 @@ export function rolesPlayedBy(participants: Participants, device: string): reado
 
 /** @tier advanced */
 export interface Session {
-  /** Hex. Equal on two devices only if everything below is. */
+  /**
+   * The session id, in hex. It is a hash of all the other fields, so devices with the same id agree
+   * on them.
+   */
   readonly id: string;
   readonly account: string;
   readonly protocol: string;
@@ -32,17 +38,25 @@ export interface Session {
   /** Public parameters, as their schema has parsed them. */
   readonly params: unknown;
   readonly participants: Participants;
-  /** The first epoch in which the session has run out of time; never where absent. */
+  /** The first epoch in which the session has expired. Absent if it never expires. */
   readonly expires?: number;
-  /** How many epochs pass for each one that the choreography counts; 1 where absent. */
+  /** The factor by which the choreography's deadlines are multiplied; 1 if absent. */
   readonly pace?: number;
   /** The epoch length that converts durations such as `"30s"`; 1000 if absent. */
   readonly epochMs?: number;
-  /** Device id → name of the key that the device is sealed to here; absent where no step is sealed. */
+  /**
+   * Device id → the name of the key to which this session encrypts messages for that device. Absent
+   * if no step is sealed.
+   */
   readonly sealingKeys?: Readonly<Record<string, string>>;
-  /** The Ed25519 key of the account's group, where a step is an event that the group signs. */
+  /**
+   * The account's Ed25519 group key. Present if the group must sign one of the session's events.
+   */
   readonly groupKey?: Uint8Array;
-  /** What the id is the hash of: by it a stranger can check all of the above but the account. */
+  /**
+   * The preimage of the session id. With it, a third party can verify every other field except
+   * `account`.
+   */
   readonly origin: SessionOrigin;
   /** @internal */
   readonly segment?: Segment;
@@ -54,11 +68,14 @@ interface Segment {
   readonly of: string;
   readonly loop: string;
   readonly index: number;
-  /** The roles whose records end it, and all that take part. */
+  /** Two lists of roles: those whose records end the segment, and all that take part in it. */
   readonly roles: readonly (readonly string[])[];
 }
 
-/** The participants whose records end the session, or with `1` all that write such records. @internal */
+/**
+ * Returns the participants whose records end the session, or with `list` 1 all that write such
+ * records. The two differ only in a stream's segment. @internal
+ */
 export function castOf(
   { participants, segment }: Pick<Session, "participants" | "segment">,
   list: 0 | 1 = 0,
@@ -68,13 +85,16 @@ export function castOf(
   );
 }
 
-/** Canonical bytes of what makes a session this one. @tier advanced */
+/**
+ * The canonical encoding of the values that define a session. Its hash is the session id.
+ * @tier advanced
+ */
 export interface SessionOrigin {
   readonly kind: "opened" | "called";
   readonly bytes: Uint8Array;
 }
 
-/** Stands on the ledger in place of a call's params if they derive from a sealed value. */
+/** Replaces a call's params on the ledger if they derive from a sealed value. */
 export const WITHHELD_PARAMS = "(withheld: derived from a sealed value)";
 
 export function idOf({ kind, bytes }: SessionOrigin): string {
@@ -82,11 +102,17 @@ export function idOf({ kind, bytes }: SessionOrigin): string {
   return toHex(labelled(label, bytes));
 }
 
-/** Where an epoch is a second, one of such a session is twelve days: no span is beyond all numbers. */
-export const MOST_PACE = 2 ** 20;
+/**
+ * The maximum pace, which stretches a one-second epoch to twelve days. It keeps scaled deadlines
+ * within the safe integers.
+ */
+export const MAX_PACE = 2 ** 20;
 
 const text = v.string();
-/** Who counts a family would else wait for more devices than there are. */
+/**
+ * A family's members must be distinct, or a step that counts them could wait for more devices than
+ * exist.
+ */
 const family = v.pipe(
   v.array(text),
   v.check((devices) => new Set(devices).size === devices.length),
@@ -104,7 +130,7 @@ const shapes = Object.freeze({
     account: text,
     nonce: v.custom<Uint8Array<ArrayBuffer>>(isBytes, "not bytes"),
     expires: v.optional(v.pipe(v.number(), v.safeInteger())),
-    pace: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(MOST_PACE))),
+    pace: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(MAX_PACE))),
     epochMs: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
     sealingKeys: v.optional(byName(text)),
   }),
@@ -121,10 +147,15 @@ const limits = Object.freeze({ maxBytes: 256 * 1024, maxDepth: 32 });
 /** A session as its origin has it, with its params decoded but not parsed. */
 export type OpenedSession = Omit<Session, "account" | "origin">;
 
-/** A ledger has one origin object for each opening event, and passes it on in every `Session` that it gives out. */
+/**
+ * Caches decoded origins. A ledger has one origin object per opening event, and reuses it in every
+ * `Session` that it returns.
+ */
 const decoded = new WeakMap<SessionOrigin, OpenedSession>();
 
-/** {@link readOrigin}, once for each origin. Each caller gets its own copy of the values that cannot be frozen. */
+/**
+ * A cached {@link readOrigin}. Each caller gets its own copy of the values that cannot be frozen.
+ */
 export function openedBy(origin: SessionOrigin): OpenedSession | undefined {
   const session = decoded.get(origin) ?? readOrigin(origin);
   if (session === undefined) return undefined;
@@ -175,7 +206,7 @@ export function readOrigin(origin: SessionOrigin): OpenedSession | undefined {
   return { id: idOf(origin), protocol, digest, params, participants, ...end };
 }
 
-/** Id of the session that called this one; nothing where none did. */
+/** Returns the id of the session that called this one, or `undefined` for a top-level session. */
 export function callerOf({ kind, bytes }: SessionOrigin): string | undefined {
   const reading = readCbor(bytes, limits);
   if (kind !== "called" || !reading.ok) return undefined;

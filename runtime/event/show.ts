@@ -1,9 +1,11 @@
-/** Values as text, to compare them and to name them in errors. */
+/** Formats values as text, for comparisons and error messages. */
 import { isBytes, isDate } from "../../dsl/support/built-ins.ts";
 import { toHex } from "../crypto/hash.ts";
 import { MAX_COPIED_DEPTH } from "../value/plain.ts";
 
-/** One text for equal values, whatever the order of their keys. */
+/**
+ * Formats a value canonically: equal values give the same text, whatever the order of their keys.
+ */
 export function show(value: unknown): string {
   return showAt(value, 0);
 }
@@ -23,7 +25,7 @@ function showAt(value: unknown, depth: number): string {
     .join(", ")}}`;
 }
 
-/** Whoever chose these words: no control character of theirs reaches a reader. */
+/** Replaces control and other unprintable characters in untrusted text with U+FFFD. */
 export function printable(text: string): string {
   return text.replaceAll(/[^\P{C}]/gu, "\u{fffd}");
 }

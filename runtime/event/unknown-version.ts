@@ -5,7 +5,10 @@ import { readRecord, recordStep } from "./record.ts";
 /** Part of the record format: devices of every release recognize the record by these words. */
 export const UNKNOWN_VERSION = "it does not have this version of the protocol";
 
-/** Such a record counts under any event name: its author cannot know the session's abort event. */
+/**
+ * Whether an event is the abort record of a device that lacks the protocol's version. It counts
+ * under any event name, because its author cannot know the protocol's abort event.
+ */
 export function isUnknownVersionRecord(event: SignedEvent): boolean {
   if (recordStep(event.step)?.kind !== "aborted") return false;
   const record = readRecord(event);

@@ -5,7 +5,7 @@
 import {
   requireDegree,
   sumOfCommitments,
-  weightIn,
+  lagrangeCoefficient,
 } from "../../../runtime/crypto/secret-sharing.ts";
 import { requireNoComplaint } from "../../dealing.ts";
 import { memberNumber, publicPackageOf } from "../../shared-key.ts";
@@ -18,7 +18,7 @@ export function weightOf(
   { Propose, PinDealers }: Pick<Packaged, "Propose" | "PinDealers">,
 ): bigint {
   const numbers = PinDealers.map(({ author }) => memberNumber(Propose, author));
-  return weightIn(numbers, memberNumber(Propose, dealer));
+  return lagrangeCoefficient(numbers, memberNumber(Propose, dealer));
 }
 
 /** Computes the key's new public package from the pinned dealings. */

@@ -23,7 +23,7 @@ export function withFormat0Events(
     };
   });
   const epoch = events.reduce((latest, event) => Math.max(latest, event.epoch), 0);
-  // The other refusals only say that the rules have changed.
+  // Other quarantine reasons only reflect that the admission rules have changed since format 0.
   const quarantine = inspection.quarantine.filter(({ reason }) => reason === "BadSignature");
   return { ...inspection, sessions, epoch, events: events.length, lost, quarantine };
 }

@@ -32,7 +32,7 @@ export interface Format0Ledger extends Format0Origin {
   readonly events: readonly Format0Event[];
   /** Compacted sessions, with the hashes of the events that they had. */
   readonly closed: readonly Format0Closed[];
-  /** How many events fewer there are than when the ledger was last open. */
+  /** The number of events that have disappeared since the ledger was last open. */
   readonly lost: number;
   readonly problems: readonly FileProblem[];
 }
@@ -41,8 +41,8 @@ export interface Format0Ledger extends Format0Origin {
 const ORIGIN_BYTES = 16 * 1024;
 
 /**
- * Everything in a ledger folder of format 0, including its threshold-signed account events. Changes nothing.
- *
+ * Reads everything in a ledger folder of format 0, including its threshold-signed account events.
+ * Does not modify the folder.
  * @throws ProtocolError `Storage` if the folder cannot be read or holds no such ledger
  * @tier advanced
  */
@@ -61,9 +61,9 @@ export function readFormat0Ledger(folder: string, files: Files = nodeFiles): For
   });
 }
 
-/** `undefined` if the folder is of another format. */
+/** Reads a format 0 ledger folder, or returns `undefined` if the folder has another format. */
 export function format0LedgerIn(folder: string, files: Files): Format0Ledger | undefined {
-  // The `document-*` files are copies of the logged events.
+  // Skip the `document-*` files, which are copies of the logged events.
   const names = files
     .list(folder)
     .filter((file) => kindOf(file) === "events" || kindOf(file) === "state")
@@ -102,7 +102,8 @@ function originOf(files: Files, path: string): Format0Origin | undefined {
     const [first] = readRecords(files.read(path).subarray(0, ORIGIN_BYTES)).records;
     return first && readFormat0Origin(first.payload);
   } catch {
-    // The reader of the folder's format reports the unreadable file.
+    // Treat an unreadable file as not being of format 0. The reader for the folder's actual format
+    // reports it.
     return undefined;
   }
 }
@@ -112,7 +113,10 @@ function eventOf(bytes: Uint8Array): Format0Event | undefined {
   return body && { ...body, hash: eventHash(bytes), bytes };
 }
 
-/** What `readLedger` returns for it: the events of the first devices are admitted, and the rest is quarantined. */
+/**
+ * Replays a format 0 ledger in memory, for `readLedger`. The events of the founding devices are
+ * admitted, and the rest are quarantined.
+ */
 export function replayFormat0({
   account,
   device,

@@ -1,12 +1,15 @@
 /**
- * Runs scripts that format 0 generated. Their calls have `cast` for `roles`, and they list no recursions: an iteration
- * ends at its `Again`.
+ * Converts scripts that format 0 generated to the current layout. Their calls have `cast` for
+ * `roles`, and they list no recursions: an iteration ends at its `Again`.
  */
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Recursion, Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { isStep } from "../../../dsl/projection/iterations.ts";
 
-/** The script in the current layout. A script of a later format is returned as it is. */
+/**
+ * Converts a format 0 script to the current layout. A script of a later format is returned
+ * unchanged.
+ */
 export function fromFormat0<S extends Script>(script: S): S {
   if (script.format !== undefined || script.recursions !== undefined) return script;
   const nodes = allNodes(script.steps);
@@ -17,7 +20,8 @@ export function fromFormat0<S extends Script>(script: S): S {
     const steps = allNodes<ScriptNode>([loop]).flatMap(labelsOf);
     return { label, atMost, steps, begins: steps, ends: [endOf(label)], again: endOf(label) };
   });
-  // A step both inside and outside a loop: roles would count iterations differently. The interpreter refuses the loop.
+  // If a step occurs both inside and outside a loop, roles would count iterations differently.
+  // Omitting `recursions` makes the interpreter refuse the loop.
   const isUnrolled = recursions.some(
     ({ steps }) =>
       nodes.flatMap(labelsOf).filter((label) => steps.includes(label)).length > steps.length,
@@ -26,7 +30,7 @@ export function fromFormat0<S extends Script>(script: S): S {
   return { ...script, steps, ...(!isUnrolled && { recursions }) };
 }
 
-/** Stands for a loop's `Again`. No step has such a label. */
+/** Returns a synthetic label for a loop's `Again`, which no real step can have. */
 function endOf(loop: string): string {
   return `again ${loop}`;
 }

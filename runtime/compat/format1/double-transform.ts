@@ -1,4 +1,7 @@
-/** A format 1 author sends its schema's output, which receivers transform a second time. */
+/**
+ * Detects a flaw of format 1: an author sends its schema's output, so receivers apply the schema's
+ * transform a second time.
+ */
 import type { Contribution } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AnyEvent } from "../../../dsl/model/event.ts";

@@ -5,7 +5,10 @@ import { requireFormat } from "../../ledger/format-support.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 
 const ACCOUNT_EVENTS = 65_536;
-/** Kept for membership changes, so that a device that cannot upgrade can still be removed. */
+/**
+ * The number of account events reserved for membership changes, so that a device that cannot
+ * upgrade can still be removed.
+ */
 const RESERVED = 1024;
 const ROUTINE: ReadonlySet<string> = new Set([
   "CachePresenceTicket",

@@ -1,4 +1,7 @@
-/** Format 1 publishes every call's params, and they are part of the nested session's id. */
+/**
+ * Lets a call with sealed params interoperate with format 1 devices, which publish every call's
+ * params and hash them into the nested session's id.
+ */
 import { openedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
 import { FORMAT_SESSION, supportsFormat } from "../../ledger/format-support.ts";

@@ -1,4 +1,7 @@
-/** What is refused, and for which reason. Hostile input is an outcome: the ledger never throws at it. */
+/**
+ * Conformance tests of admission: which events are quarantined, and for which reason. A ledger
+ * never throws on hostile input.
+ */
 import { encode } from "../../value/cbor.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import {
@@ -10,24 +13,24 @@ import {
   bodyOf,
   guardianMember,
   stepBy,
-} from "../cast.ts";
+} from "../fixtures.ts";
 import type { Law } from "../trial.ts";
 import { viewOf } from "../view.ts";
 
 const withGran = adopted({ add: [guardianMember("gran")] });
-/** Gran is a guardian, and dave has left. */
-const without = adopted({ remove: ["dave"] }, withGran.next);
-const setting: readonly SignedEvent[] = [...withGran.votes, ...without.votes];
+/** The account after the guardian `gran` has joined and `dave` has been removed. */
+const withoutDave = adopted({ remove: ["dave"] }, withGran.next);
+const setting: readonly SignedEvent[] = [...withGran.votes, ...withoutDave.votes];
 const bump = (fields: Parameters<typeof accountEvent>[2]) =>
   accountEvent("BumpSessionEpoch", { to: 1 }, fields);
 
-/** The bytes of a step with some field of its own, signed or not by somebody. */
-function unsealed(fields: object): Uint8Array {
+/** Encodes an event with the given fields and an all-zero signature. */
+function unsignedEvent(fields: object): Uint8Array {
   return encode({ ...bodyOf(), ...fields, signature: new Uint8Array(64) });
 }
 
-/** Says a number in more bytes than it needs. */
-function stretched({ bytes }: SignedEvent): Uint8Array {
+/** Re-encodes an event's nonce in more bytes than necessary, which is not canonical. */
+function nonCanonical({ bytes }: SignedEvent): Uint8Array {
   const text = new TextEncoder().encode("nonce");
   const at = bytes.findIndex((_, start) => text.every((byte, by) => bytes[start + by] === byte));
   const value = at + text.length;
@@ -37,24 +40,24 @@ function stretched({ bytes }: SignedEvent): Uint8Array {
 type Refusal = readonly [what: string, reason: string, bytes: Uint8Array];
 
 function refusals(): readonly Refusal[] {
-  return [...misshapen(), ...unfounded()];
+  return [...misshapen(), ...unauthenticated()];
 }
 
-/** Whoever signed them. */
+/** Returns events that are refused for their form, type or slot. */
 function misshapen(): readonly Refusal[] {
   return [
     ["more bytes than an event has", "TooLarge", new Uint8Array(64 * 1024 + 1)],
     ["no bytes", "Malformed", new Uint8Array()],
     ["a null", "Malformed", Uint8Array.of(0xf6)],
-    ["an unknown field", "Malformed", unsealed({ extra: 1 })],
-    ["a session that is no id", "Malformed", unsealed({ session: "Z" })],
+    ["an unknown field", "Malformed", unsignedEvent({ extra: 1 })],
+    ["a session that is no id", "Malformed", unsignedEvent({ session: "Z" })],
     [
       "parents out of order",
       "Malformed",
-      unsealed({ parents: ["2", "1"].map((d) => d.repeat(64)) }),
+      unsignedEvent({ parents: ["2", "1"].map((d) => d.repeat(64)) }),
     ],
-    ["a number in another encoding", "NotCanonical", stretched(stepBy("alice"))],
-    ["a newer version", "UnknownVersion", unsealed({ version: 2 })],
+    ["a number in another encoding", "NotCanonical", nonCanonical(stepBy("alice"))],
+    ["a newer version", "UnknownVersion", unsignedEvent({ version: 2 })],
     ["another account's", "WrongAccount", stepBy("alice", { account: "cd".repeat(32) }).bytes],
     ["a nonce too high", "TooManyEvents", stepBy("alice", { nonce: 1 << 16 }).bytes],
     [
@@ -84,9 +87,9 @@ function misshapen(): readonly Refusal[] {
   ];
 }
 
-/** Of those who have no say. */
-function unfounded(): readonly Refusal[] {
-  const later = adopted({ add: [guardianMember("heidi")] }, without.next);
+/** Returns events that are refused for their author, constitution or signature. */
+function unauthenticated(): readonly Refusal[] {
+  const later = adopted({ add: [guardianMember("heidi")] }, withoutDave.next);
   return [
     ["a step by nobody", "UnknownAuthor", stepBy("mallory").bytes],
     [
@@ -97,12 +100,14 @@ function unfounded(): readonly Refusal[] {
     ["a step after its author went", "NotAMember", stepBy("dave").bytes],
     ["a vote of another height", "BadSignature", voteAtAnotherHeight().bytes],
     ["a step signed by another", "BadSignature", stepBy("alice", { signer: "bob" }).bytes],
-    ["a step that nobody signed", "BadSignature", unsealed({})],
+    ["a step that nobody signed", "BadSignature", unsignedEvent({})],
     ["a vote with another's key", "BadSignature", bump({ author: "bob", signer: "alice" }).bytes],
   ];
 }
 
-/** With the key of the first constitution, under the second. */
+/**
+ * Returns a vote under the second constitution that is signed with the voting key for the first.
+ */
 function voteAtAnotherHeight(): SignedEvent {
   const { height } = ROSTER.constitution;
   return bump({ on: { ...withGran.next, height } });
@@ -136,7 +141,7 @@ export const admissionLaws: readonly Law[] = [
       const good = [
         stepBy("gran", { authorization: { kind: "guardian" } }),
         bump({}),
-        bump({ on: without.next, author: "bob" }),
+        bump({ on: withoutDave.next, author: "bob" }),
         accountEvent("ReleaseOperationLock", { operation: OPERATION, token: 1 }),
         stepBy("alice", { nonce: (1 << 16) - 1 }),
       ];

@@ -1,17 +1,17 @@
-/** What a closed session leaves behind. */
+/** Conformance tests of compaction: which data remains after a snapshot has closed a session. */
 import { closedProof, leafOf, snapshotOf, verifiesClosed } from "../../ledger/snapshot.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { completedStep } from "../../event/record.ts";
-import { ROSTER, STORY, accountEvent, decision, stepBy } from "../cast.ts";
+import { ROSTER, OPENED_SESSION, accountEvent, decision, stepBy } from "../fixtures.ts";
 import type { Law } from "../trial.ts";
 import { viewOf } from "../view.ts";
 
-const session = STORY.id;
+const session = OPENED_SESSION.id;
 const CLOSE = 100;
 
-/** A session that ran to its end. */
-function story(): readonly SignedEvent[] {
+/** Returns the events of a completed session. */
+function completedSession(): readonly SignedEvent[] {
   const by = (author: string, nonce: number, fields: object) =>
     stepBy(author, { session, nonce, epoch: 2 + nonce, ...fields });
   const steps = ["alice", "bob", "carol"].flatMap((author) =>
@@ -19,7 +19,7 @@ function story(): readonly SignedEvent[] {
   );
   const done = { role: "leader", blamed: [] };
   return [
-    by("alice", 0, { step: "opened", type: "SessionOpened", payload: STORY.origin }),
+    by("alice", 0, { step: "opened", type: "SessionOpened", payload: OPENED_SESSION.origin }),
     ...steps,
     by("alice", 4, { step: completedStep("leader"), type: "SessionCompleted", payload: done }),
   ];
@@ -27,12 +27,12 @@ function story(): readonly SignedEvent[] {
 
 const late = stepBy("bob", { session, step: "Late", nonce: 9, epoch: 9 });
 
-/** A quorum votes for what the ledger says. */
+/** Returns a quorum's votes for the ledger's current snapshot. */
 function snapshot(ledger: Ledger): readonly SignedEvent[] {
   return decision("CommitSnapshot", snapshotOf(ledger, CLOSE));
 }
 
-function take(ledger: Ledger, events: readonly SignedEvent[]): void {
+function appendAll(ledger: Ledger, events: readonly SignedEvent[]): void {
   for (const { bytes } of events) ledger.append(bytes);
 }
 
@@ -42,9 +42,9 @@ export const compactionLaws: readonly Law[] = [
   {
     name: "a closed session's events go; how it ended, and the state hash, stay",
     run: async (trial) => {
-      const ledger = await trial.ledger(story());
+      const ledger = await trial.ledger(completedSession());
       trial.same("compact() before a snapshot", ledger.compact(), []);
-      take(ledger, snapshot(ledger));
+      appendAll(ledger, snapshot(ledger));
       const gone: string[] = [];
       ledger.onRetract(({ hash }) => gone.push(hash));
       const before = ledger.state.hash();
@@ -56,20 +56,20 @@ export const compactionLaws: readonly Law[] = [
       const expected = ["alice opened", "alice completed.leader", "bob Step3", "carol Step3"];
       trial.same("events left: records and last words", left.toSorted(), expected.toSorted());
       trial.same("state.session(…).status", ledger.state.session(session)?.status, "Completed");
-      const leaves = story().map(leafOf).toSorted();
+      const leaves = completedSession().map(leafOf).toSorted();
       trial.same("closed(…)", ledger.closed(session), { session, leaves });
     },
   },
   {
     name: "what was dropped does not come back, and nothing new comes in",
     run: async (trial) => {
-      const ledger = await trial.ledger(story());
-      take(ledger, snapshot(ledger));
+      const ledger = await trial.ledger(completedSession());
+      appendAll(ledger, snapshot(ledger));
       ledger.compact();
-      for (const event of story()) {
+      for (const event of completedSession()) {
         trial.same(`append(${event.step})`, ledger.append(event.bytes).status, "known");
       }
-      const dropped = story().filter((event) => isStep(event));
+      const dropped = completedSession().filter((event) => isStep(event));
       const found = dropped.map(({ hash }) => ledger.get(hash));
       trial.same("get(…) of what was dropped", found, [undefined, undefined]);
       const refused = { status: "quarantined", reason: "Closed" };
@@ -79,13 +79,13 @@ export const compactionLaws: readonly Law[] = [
   {
     name: "a replica that lacks an event of the snapshot drops nothing; one with an event more refuses it",
     run: async (trial) => {
-      const signed = snapshot(await trial.ledger(story()));
-      const more = await trial.ledger([late, ...story(), ...signed]);
+      const signed = snapshot(await trial.ledger(completedSession()));
+      const more = await trial.ledger([late, ...completedSession(), ...signed]);
       trial.same("compact() with an event more", more.compact(), [session]);
       trial.same("get(…) of that event", more.get(late.hash), undefined);
       const refused = { status: "quarantined", reason: "Closed" };
       trial.same("append(…) of that event", more.append(late.bytes), refused);
-      const [first, ...rest] = story();
+      const [first, ...rest] = completedSession();
       const lacking = await trial.ledger([...rest, ...signed]);
       trial.same("compact() with an event less", lacking.compact(), []);
       const unclosed = lacking.unclosed().map((each) => each.session);
@@ -100,22 +100,22 @@ export const compactionLaws: readonly Law[] = [
   {
     name: "a snapshot says the same on every replica, and counts with the votes of a quorum only",
     run: async (trial) => {
-      const ledger = await trial.ledger(story());
-      const other = await trial.ledger(story().toReversed());
+      const ledger = await trial.ledger(completedSession());
+      const other = await trial.ledger(completedSession().toReversed());
       trial.same("snapshotOf(…)", snapshotOf(other, CLOSE), snapshotOf(ledger, CLOSE));
       const payload = snapshotOf(ledger, CLOSE);
       const forged = accountEvent("CommitSnapshot", payload, { author: "bob", signer: "alice" });
       const refused = { status: "quarantined", reason: "BadSignature" };
       trial.same("append(a forged vote)", ledger.append(forged.bytes), refused);
-      take(ledger, snapshot(ledger).slice(0, 1));
+      appendAll(ledger, snapshot(ledger).slice(0, 1));
       trial.same("compact() with one vote", ledger.compact(), []);
     },
   },
   {
     name: "from what is left, a replica starts again with the same state hash",
     run: async (trial) => {
-      const ledger = await trial.ledger(story());
-      take(ledger, snapshot(ledger));
+      const ledger = await trial.ledger(completedSession());
+      appendAll(ledger, snapshot(ledger));
       ledger.compact();
       const held = [ROSTER.account, session].flatMap((id) => ledger.events({ session: id }));
       const again = await trial.ledger(held.toReversed());
@@ -128,12 +128,12 @@ export const compactionLaws: readonly Law[] = [
   {
     name: "what closed(…) gives proves to a third party that an event was there",
     run: async (trial) => {
-      const ledger = await trial.ledger(story());
+      const ledger = await trial.ledger(completedSession());
       const signed = snapshot(ledger);
-      take(ledger, signed);
+      appendAll(ledger, signed);
       ledger.compact();
       const closed = ledger.closed(session);
-      const event = story().find((each) => isStep(each));
+      const event = completedSession().find((each) => isStep(each));
       const proof = closed && event && closedProof(closed, event);
       const holds = proof !== undefined && verifiesClosed(proof, signed, ROSTER.constitution);
       trial.same("whether the proof from closed(…) holds", holds, true);

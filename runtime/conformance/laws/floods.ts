@@ -1,5 +1,5 @@
-/** However much an author writes, nothing goes that was there before. */
-import { SESSION, stepBy } from "../cast.ts";
+/** Conformance test of flooding: an author cannot evict its earlier events by writing more. */
+import { SESSION, stepBy } from "../fixtures.ts";
 import type { Law } from "../trial.ts";
 
 export const floodLaws: readonly Law[] = [

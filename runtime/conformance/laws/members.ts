@@ -1,4 +1,7 @@
-/** Events follow what is known of their authors: they wait, come in, and are taken back. */
+/**
+ * Conformance tests of membership: events stay pending, are admitted and are retracted as their
+ * authors join and leave.
+ */
 import { plainConstitution } from "../../account/constitution.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import {
@@ -10,7 +13,7 @@ import {
   guardianMember,
   memberKeys,
   stepBy,
-} from "../cast.ts";
+} from "../fixtures.ts";
 import type { Law } from "../trial.ts";
 import { viewOf } from "../view.ts";
 

@@ -1,5 +1,8 @@
-/** One set of events, one answer: whatever the order, the duplicates and the way they came. */
-import { SESSION, SESSIONS, stepBy } from "../cast.ts";
+/**
+ * Conformance tests of convergence: the same set of events gives the same answers, whatever their
+ * order, duplication or route.
+ */
+import { SESSION, SESSIONS, stepBy } from "../fixtures.ts";
 import { accountHistory, causalHistory } from "../histories.ts";
 import type { Law } from "../trial.ts";
 import { viewOf } from "../view.ts";

@@ -1,8 +1,10 @@
-/** What readers are told. */
+/**
+ * Conformance tests of a ledger's queries: filters, nonces, evidence, epochs and the state hash.
+ */
 import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { DEVICES, OTHER_SESSION, ROSTER, SESSION, SESSIONS, stepBy } from "../cast.ts";
+import { DEVICES, OTHER_SESSION, ROSTER, SESSION, SESSIONS, stepBy } from "../fixtures.ts";
 import { accountHistory, causalHistory } from "../histories.ts";
 import type { Law } from "../trial.ts";
 import { viewOf } from "../view.ts";
@@ -114,7 +116,7 @@ export const readingLaws: readonly Law[] = [
         ledger.append(stepBy(id, { epoch: epochs[at] ?? 0 }).bytes);
       }
       trial.same("epoch after 9, 3, 7, 4, 5", ledger.epoch, 9);
-      // Four of the five have come so far.
+      // The quorum is four of the five devices, and four have reached epoch 4.
       trial.same("state.epoch after 9, 3, 7, 4, 5", ledger.state.epoch, 4);
     },
   },
@@ -160,13 +162,16 @@ function permutations<T>(items: readonly T[]): readonly (readonly T[])[] {
   );
 }
 
-/** A reader that spoils all that it is given, as far as it is let. Bytes are spared: none can be frozen. */
+/**
+ * Tries to overwrite and delete everything in a query result. Byte arrays are skipped, because they
+ * cannot be frozen.
+ */
 function vandalise(value: unknown): void {
   if (typeof value !== "object" || value === null || isBytes(value)) return;
   for (const key of Object.keys(value)) {
     const inner: unknown = Reflect.get(value, key);
     vandalise(inner);
-    // Says no instead of throwing where the object is frozen.
+    // `Reflect` returns `false` on a frozen object instead of throwing.
     Reflect.set(value, key, "spoilt");
     Reflect.deleteProperty(value, key);
   }

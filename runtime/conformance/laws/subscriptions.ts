@@ -1,5 +1,7 @@
-/** Who hears of what. */
-import { OTHER_SESSION, SESSION, adopted, deviceMember, stepBy } from "../cast.ts";
+/**
+ * Conformance tests of `subscribe` and `onRetract`: which listeners are called, and in which order.
+ */
+import { OTHER_SESSION, SESSION, adopted, deviceMember, stepBy } from "../fixtures.ts";
 import type { Law } from "../trial.ts";
 
 export const subscriptionLaws: readonly Law[] = [

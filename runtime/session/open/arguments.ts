@@ -4,7 +4,7 @@ import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
 import { rulesFor } from "../../compat/rules.ts";
-import { MOST_PACE } from "../../event/session.ts";
+import { MAX_PACE } from "../../event/session.ts";
 import { invalidParams, parseParams } from "../../origin/params.ts";
 
 /**
@@ -85,11 +85,11 @@ export function openingParams(
 
 /** @throws ProtocolError `InvalidInput` unless `pace` is an integer in range */
 export function requirePace(protocol: { readonly name: string }, pace = 1): void {
-  if (Number.isSafeInteger(pace) && pace >= 1 && pace <= MOST_PACE) return;
+  if (Number.isSafeInteger(pace) && pace >= 1 && pace <= MAX_PACE) return;
   throw new ProtocolError({
     code: "InvalidInput",
     what: `pace is ${pace}`,
-    todo: `Give a whole number from 1 to ${MOST_PACE}: it multiplies every wait and deadline`,
+    todo: `Give a whole number from 1 to ${MAX_PACE}: it multiplies every wait and deadline`,
     where: { protocol: protocol.name },
   });
 }

@@ -1,5 +1,5 @@
 /** Account events for the tests: those of the ledger's conformance suite, where alice and bob have a vote. */
-import { ROSTER, adopted, decision, deviceMember } from "../../../runtime/conformance/cast.ts";
+import { ROSTER, adopted, decision, deviceMember } from "../../../runtime/conformance/fixtures.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { snapshotOf } from "../../../runtime/ledger/snapshot.ts";
@@ -14,7 +14,7 @@ export {
   deviceMember,
   memberKeys,
   stepBy as stepEvent,
-} from "../../../runtime/conformance/cast.ts";
+} from "../../../runtime/conformance/fixtures.ts";
 
 /** Frank joins. */
 export const withFrank = adopted({ add: [deviceMember("frank")] });

@@ -1,6 +1,6 @@
 /** The conformance suite asks for one state whatever the order; here, that its histories get somewhere. */
 import { expect, test } from "vitest";
-import { OPERATION, RELATIONSHIP, ROSTER } from "../../../runtime/conformance/cast.ts";
+import { OPERATION, RELATIONSHIP, ROSTER } from "../../../runtime/conformance/fixtures.ts";
 import { accountHistory } from "../../../runtime/conformance/histories.ts";
 import { randomOf } from "../../../runtime/conformance/random.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";

@@ -3,7 +3,11 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { sha256 } from "../../../runtime/crypto/hash.ts";
-import { OTHER_SESSION, SESSION, bodyOf as plainStep } from "../../../runtime/conformance/cast.ts";
+import {
+  OTHER_SESSION,
+  SESSION,
+  bodyOf as plainStep,
+} from "../../../runtime/conformance/fixtures.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { type EventBody, type SignedEvent, signEvent } from "../../../runtime/event/envelope.ts";

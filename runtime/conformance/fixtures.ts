@@ -1,4 +1,7 @@
-/** The devices of the suite, with their keys, and what they sign. Two of them have a vote. */
+/**
+ * Fixtures of the ledger conformance suite: five devices with fixed keys, two of them voters, and
+ * helpers that sign their events.
+ */
 import { amended } from "../account/amendment.ts";
 import { plainConstitution } from "../account/constitution.ts";
 import type { Constitution, ConstitutionChange, Member } from "../account/constitution.ts";
@@ -47,12 +50,15 @@ export const ROSTER: AccountRoster = accountRoster(
   }),
 );
 
-/** A session that nobody opened: plain steps. */
+/** The id of a session without an opening record, for plain steps. */
 export const SESSION = "5e".repeat(32);
 export const OTHER_SESSION = "07".repeat(32);
 
-/** A session whose records count, since its id is the hash of what it is. */
-export const STORY = openSession({
+/**
+ * A properly opened session. Its id is the hash of its origin, so its opening and ending records
+ * count.
+ */
+export const OPENED_SESSION = openSession({
   roster: ROSTER,
   script: { protocol: "conformance", digest: "00" },
   params: {},
@@ -61,11 +67,11 @@ export const STORY = openSession({
   expires: 40,
 });
 
-export const SESSIONS = [ROSTER.account, SESSION, OTHER_SESSION, STORY.id] as const;
+export const SESSIONS = [ROSTER.account, SESSION, OTHER_SESSION, OPENED_SESSION.id] as const;
 
-/** EventFields that a law is about; the rest is filled in. */
+/** The event fields that a test sets. The others get defaults. */
 export interface EventFields extends Partial<EventBody> {
-  /** Who really signs. */
+  /** The member whose key signs the event, if that is not the author. */
   readonly signer?: string;
 }
 
@@ -87,7 +93,7 @@ export function bodyOf(fields: Partial<EventBody> = {}): EventBody {
   };
 }
 
-/** A step of a session, by a device. */
+/** Returns a signed protocol event of a device. */
 export function stepBy(
   author: string,
   { signer = author, ...fields }: EventFields = {},
@@ -95,7 +101,7 @@ export function stepBy(
   return signEvent(bodyOf({ author, ...fields }), pairOf(signer).secretKey);
 }
 
-/** An event of the account, in its own slot. */
+/** Returns a signed account event in its prescribed slot. */
 export function accountEvent<Name extends AccountEventName>(
   type: Name,
   payload: AccountPayload<Name>,
@@ -117,11 +123,11 @@ export function accountEvent<Name extends AccountEventName>(
 }
 
 interface VoteFields extends EventFields {
-  /** The constitution under which it is a vote. */
+  /** The constitution under which the vote is cast. */
   readonly on?: Constitution;
 }
 
-/** What a quorum says. */
+/** Returns the votes of a quorum for one account event. */
 export function decision<Name extends AccountEventName>(
   type: Name,
   payload: AccountPayload<Name>,
@@ -137,9 +143,8 @@ export interface Adoption {
 }
 
 /**
- * The account goes on to another constitution.
- *
- * @param last the last event that counts of somebody who leaves
+ * Returns the successor that results from a change, with the votes that adopt it.
+ * @param last the hashes of each removed member's last valid events, by member id
  */
 export function adopted(
   change: ConstitutionChange,
