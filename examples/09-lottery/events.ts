@@ -1,4 +1,7 @@
-/** What the servers of a lottery say: first a hash, then what it is the hash of. */
+/**
+ * The lottery's messages. Each server first sends a commitment to a number, and then reveals the
+ * number.
+ */
 import { event } from "aura-choreography/dsl";
 import { abortPayload, bytes, record } from "aura-choreography/runtime/schema";
 
@@ -12,7 +15,10 @@ export const CommitNumber = event(
   "device",
 );
 
-/** 32 random bytes: the number, and at once what hides it in the commitment. */
+/**
+ * A server's secret number. Its 32 random bytes are too many to guess, so the commitment needs no
+ * separate nonce.
+ */
 export interface RevealNumber {
   readonly number: Uint8Array;
 }

@@ -1,4 +1,4 @@
-/** A server of the lottery. */
+/** The actions of a lottery server: commit, reveal, verify the other reveals, and draw. */
 import { equalBytes } from "@noble/curves/utils.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
@@ -7,7 +7,7 @@ import type { ActionContext, Collected, Judged, PayloadOf, Verdict } from "aura-
 import type { CommitNumber, RevealNumber } from "./events.ts";
 
 export interface Lottery {
-  /** The players, each as often as it has tickets. */
+  /** The players' names, with one entry per ticket. */
   readonly tickets: readonly string[];
 }
 
@@ -22,7 +22,9 @@ export function commit(context: Drawing): PayloadOf<typeof CommitNumber> {
   return { commitment: commitmentTo(reveal(context).number, session, self) };
 }
 
-/** The hash names its author: nobody can commit to another's number by copying its commitment. */
+/**
+ * Hashes a number with the session and its author, so that no server can copy another's commitment.
+ */
 function commitmentTo(number: Uint8Array, session: string, author: string): Uint8Array {
   return hashOf("aura/example/lottery/v1", session, author, bytesToHex(number));
 }
@@ -47,7 +49,10 @@ export function matches(
   return isSame ? accepted : rejected("BadOpening", "it is not the number of its commitment");
 }
 
-/** The ticket that all numbers together draw: random if one of them is. */
+/**
+ * Draws the winning ticket from the hash of all numbers. The draw is random if at least one number
+ * is.
+ */
 export function draw({
   params,
   Reveal,
@@ -59,6 +64,6 @@ export function draw({
     "aura/example/lottery/draw/v1",
     ...Reveal.map(({ payload }) => bytesToHex(payload.number)),
   );
-  // 256 bits: the remainder favours no ticket noticeably.
+  // The modulo bias of a 256-bit number is negligible.
   return params.tickets[Number(BigInt(`0x${bytesToHex(all)}`) % BigInt(params.tickets.length))];
 }

@@ -1,9 +1,9 @@
-/** What is said when an account gets a new device. */
+/** The messages that request and admit a new device. */
 import { event } from "aura-choreography/dsl";
 import { abortPayload, record, text } from "aura-choreography/runtime/schema";
 
 export interface NameDevice {
-  /** What its holder calls the new device. */
+  /** The name that its user gives the new device. */
   readonly device: string;
 }
 

@@ -1,8 +1,8 @@
-/** The same request with no veto, one and two, in virtual time. */
+/** Runs the same request with no veto, one veto and two vetoes, in virtual time. */
 import { Simulation, trialOf } from "aura-choreography/simulator";
 import { cooldown } from "./generated/cooldown.protocol.ts";
 
-/** `vetoes` has the epoch at which an owner cancels. */
+/** Simulates one request. `vetoes` gives the epoch at which each vetoing owner cancels. */
 async function request(vetoes: Readonly<Record<string, number>>): Promise<string> {
   const trial = trialOf({
     scripts: cooldown.scripts,

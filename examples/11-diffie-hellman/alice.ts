@@ -1,4 +1,4 @@
-/** Alice's side: she offers, and confirms what Bob proved. */
+/** Alice's actions. She offers her public key, verifies Bob's proof and sends her own. */
 import { equalBytes } from "@noble/curves/utils.js";
 import { accepted, rejected } from "aura-choreography/dsl";
 import type { PayloadOf, Verdict } from "aura-choreography/dsl";
@@ -15,7 +15,7 @@ interface Answered extends Exchange {
   readonly Answer: PayloadOf<typeof AnswerKey>;
 }
 
-/** Bob's proof holds under the key that his public key gives. */
+/** Accepts Bob's answer if his proof verifies under the key derived from his public key. */
 export function provesBob(
   answer: PayloadOf<typeof AnswerKey>,
   context: Omit<Answered, "Answer">,

@@ -1,4 +1,4 @@
-/** Bob's side: he answers, and takes Alice's confirmation. */
+/** Bob's actions. He answers with his public key and a proof, and verifies Alice's proof. */
 import { equalBytes } from "@noble/curves/utils.js";
 import { accepted, rejected } from "aura-choreography/dsl";
 import type { PayloadOf, Verdict } from "aura-choreography/dsl";
@@ -22,7 +22,7 @@ export function answer(context: Keyed): PayloadOf<typeof AnswerKey> {
   return { publicKey, proof: proofOf(context.BobKey, "bob") };
 }
 
-/** Alice's proof holds under Bob's key. */
+/** Accepts Alice's proof if it verifies under the key that Bob derived. */
 export function provesAlice(
   { proof }: PayloadOf<typeof ConfirmKey>,
   { BobKey }: Pick<Keyed, "BobKey">,

@@ -1,4 +1,6 @@
-/** What the two say: a public key each, and proofs that they arrived at the same secret. */
+/**
+ * The exchange's messages: each side's public key, and its proof that it derived the same secret.
+ */
 import { event } from "aura-choreography/dsl";
 import { abortPayload, bytes, record } from "aura-choreography/runtime/schema";
 

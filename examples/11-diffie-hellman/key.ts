@@ -1,4 +1,4 @@
-/** X25519 (RFC 7748) and the two proofs of the key, one a direction. */
+/** X25519 key agreement (RFC 7748), and a key-confirmation proof for each direction. */
 import { x25519 } from "@noble/curves/ed25519.js";
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
@@ -8,13 +8,13 @@ import type { ActionContext, Verdict } from "aura-choreography/dsl";
 
 export type Exchange = ActionContext<object, unknown>;
 
-/** This device's key pair, the same whenever it is asked for in this session. */
+/** Returns this device's key pair. `entropy` makes it the same on every call within a session. */
 export function ownPair({ entropy }: Pick<Exchange, "entropy">) {
   const secretKey = entropy("key")(32);
   return { secretKey, publicKey: x25519.getPublicKey(secretKey) };
 }
 
-/** Refuses a public key of small order: with it, everybody knows the shared point. */
+/** Rejects a public key of small order, which would make the shared secret predictable. */
 export function usableKey(
   { publicKey }: { readonly publicKey: Uint8Array },
   context: Pick<Exchange, "entropy">,
@@ -27,7 +27,7 @@ export function usableKey(
   }
 }
 
-/** The shared key: a hash of the shared point, of the session and of both public keys. */
+/** Derives the shared key by hashing the session id, the shared point and both public keys. */
 export function sharedKey(
   { session, entropy }: Pick<Exchange, "session" | "entropy">,
   alice: Uint8Array,
@@ -38,7 +38,7 @@ export function sharedKey(
   return sha256(concatBytes(utf8ToBytes(`diffie-hellman ${session}`), point, alice, bob));
 }
 
-/** What only somebody with the key can say, for one of the two to say it. */
+/** Returns an HMAC of the sender's name, which proves that the sender knows the key. */
 export function proofOf(key: Uint8Array, by: "alice" | "bob"): Uint8Array {
   return hmac(sha256, key, utf8ToBytes(by));
 }

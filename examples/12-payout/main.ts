@@ -10,7 +10,7 @@ import type { Services } from "./services.ts";
 
 const root = mkdtempSync(join(tmpdir(), "aura-payout-"));
 const relay = await startRelay({ host: "127.0.0.1", port: 0, folder: join(root, "relay") });
-// This approves every change of the account. A real application asks its user.
+// This policy approves every change to the account. A real application asks its user.
 const policy = { change: () => true };
 const folderOf = (id: string) => ({ folder: join(root, id) });
 const open = (id: string) => Home.open({ ...folderOf(id), policy, onError: console.error });

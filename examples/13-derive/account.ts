@@ -1,4 +1,4 @@
-/** An account that lasts: its devices' secrets and key shares, encrypted in a folder. */
+/** A persistent account, with its devices' secrets and key shares encrypted in a folder. */
 import { join } from "node:path";
 import { ProtocolError } from "aura-choreography/dsl";
 import { genesisProtocol, keyShare } from "aura-choreography/protocols";
@@ -24,7 +24,7 @@ function loadShare(store: KeyStore): KeyShare {
 
 const namesOfDevices = ["phone", "laptop", "tablet", "desktop", "watch"];
 
-/** One account in its folder. Each device has files of its own, as it would on its own disk. */
+/** One account in its folder. Each device has its own files, as it would on its own disk. */
 export class Account {
   readonly #options: DeriveOptions;
   readonly #stores: readonly KeyStore[];
@@ -42,7 +42,7 @@ export class Account {
     );
   }
 
-  /** Its devices: those that are stored, or new ones. */
+  /** Loads the account's devices, creating them on first use. */
   devices(): readonly Device[] {
     const made = this.#stores.find((store) => store.has(shareName));
     if (made !== undefined) this.#checkPackage(loadShare(made).publicPackage);
@@ -51,7 +51,10 @@ export class Account {
     );
   }
 
-  /** The devices' shares of the account's PRF key: those that are stored, or of a new genesis. */
+  /**
+   * Loads the devices' shares of the account's PRF key, running distributed key generation on first
+   * use.
+   */
   async keyShares(fleet: Fleet): Promise<readonly KeyShare[]> {
     const isNew = this.#stores.every((store) => !store.has(shareName));
     if (isNew) await this.#genesis(fleet);

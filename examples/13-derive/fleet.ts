@@ -11,10 +11,13 @@ import {
 import type { Device, Observer, Participants, TimeSource } from "aura-choreography/runtime";
 
 export interface Fleet {
-  /** Hex id of the account. */
+  /** The account's id, in hex. */
   readonly account: string;
   readonly devices: readonly Device[];
-  /** Runs a session on all devices: the first starts it, the others join. What each ends with, in their order. */
+  /**
+   * Runs a session that the first device starts and the others join. Returns their results in
+   * device order.
+   */
   readonly run: <Params extends object, Who extends Participants, Brought extends object, Result>(
     protocol: Protocol<Params, Who, Brought, Result>,
     about: { readonly params: Params; readonly participants: Who },

@@ -1,8 +1,8 @@
 /**
- * The main job on real input: devices of one account generate a shared key, derive from it for a
- * context, and show that each of them arrived at the same key.
+ * The devices of one account generate a shared key, derive a key from it for a context, and show
+ * that they all got the same one.
  *
- *     npm run derive -- --context "mail@example.org" --devices 5 --threshold 3
+ * Run it with `npm run derive -- --context "mail@example.org" --devices 5 --threshold 3`.
  */
 import { ProtocolError, accepted } from "aura-choreography/dsl";
 import { aboutKey, dkdProtocol } from "aura-choreography/protocols";

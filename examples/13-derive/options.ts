@@ -1,4 +1,4 @@
-/** The command line of the example. */
+/** Parses the example's command line. */
 import { Command, InvalidArgumentError } from "commander";
 import { ProtocolError } from "aura-choreography/dsl";
 
@@ -7,13 +7,13 @@ export interface DeriveOptions {
   readonly application: string;
   readonly devices: number;
   readonly threshold: number;
-  /** Name of the account; its devices and keys are kept under it. */
+  /** The account's name, under which its devices and keys are stored. */
   readonly account: string;
-  /** Folder that keeps the accounts. */
+  /** The folder in which the accounts are stored. */
   readonly home: string;
 }
 
-/** Reads the command line; exits with 2 and one message where it does not fit. */
+/** Parses the arguments. On a usage error, it prints one message and exits with 2. */
 export function readOptions(args: readonly string[]): DeriveOptions {
   const command = new Command("npm run derive --")
     .description("Three devices make a shared key and derive from it, each on its own replica.")

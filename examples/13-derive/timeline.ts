@@ -1,8 +1,8 @@
-/** Prints a session as it runs: who writes, who waits for whom, who is to blame. */
+/** Prints a session's sends, waits and blames as it runs. */
 import { dkdScripts, genesisScripts } from "aura-choreography/protocols";
 import type { Notice, Observer, TimeSource } from "aura-choreography/runtime";
 
-/** An observer that prints a line a notice; `clock` counts milliseconds. */
+/** Returns an observer that prints one line per notice. `clock` must count milliseconds. */
 export function timeline(clock: TimeSource, print: (line: string) => void): Observer {
   const start = clock.epoch();
   const lastOf = new Map<string, string>();
@@ -23,7 +23,10 @@ export function timeline(clock: TimeSource, print: (line: string) => void): Obse
   };
 }
 
-/** Steps that are nothing but a computation; at others it is part of a write. */
+/**
+ * The labels of `local` steps. Other steps also compute, but only as part of a send, which is not
+ * printed separately.
+ */
 const localSteps = new Set<string>(
   [...Object.values(dkdScripts), ...Object.values(genesisScripts)].flatMap((script) =>
     script.steps.filter((node) => node.instruction === "Compute").map(({ label }) => label),

@@ -1,11 +1,17 @@
-/** A relay and three devices, each a process of the operating system, as people start them with `aura`. */
+/**
+ * Runs a relay and three devices as separate processes, using the `aura` commands that a user would
+ * type.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Program } from "./program.ts";
 import type { Print } from "./program.ts";
 
-/** The keys that were derived: before a device lost its power, and by that device when it was on again. */
+/**
+ * Derives a key, kills and restarts one device, and derives the key again on that device. Returns
+ * both keys.
+ */
 export async function liveApart(print: Print): Promise<readonly string[]> {
   const folder = mkdtempSync(join(tmpdir(), "aura-apart-"));
   const programs: Program[] = [];

@@ -1,4 +1,6 @@
-/** A program in a process of its own: what it says is printed with its name before each line. */
+/**
+ * Runs an `aura` command as a child process, and prints its output with its name before each line.
+ */
 import { spawn } from "node:child_process";
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
@@ -8,7 +10,7 @@ import { fileURLToPath } from "node:url";
 const command = fileURLToPath(
   new URL("aura.js", import.meta.resolve("aura-choreography/package.json")),
 );
-/** In milliseconds: whatever keeps a program for longer, it ends. */
+/** The time limit in milliseconds, after which a child process is terminated. */
 const MOST = 120_000;
 const NAME_WIDTH = 8;
 const LINE_WIDTH = 96;
@@ -32,13 +34,16 @@ export class Program {
     this.#process.on("exit", () => this.#wake());
   }
 
-  /** Types a line to it. */
+  /** Writes a line to the process's stdin. */
   type(line: string): void {
     this.#show(`> ${line}`);
     this.#process.stdin.write(`${line}\n`);
   }
 
-  /** What it says next that matches, or the part in parentheses. */
+  /**
+   * Waits for the next output line that matches, and returns the first capture group or else the
+   * whole match.
+   */
   async says(pattern: RegExp): Promise<string> {
     for (;;) {
       for (let line = this.#said.shift(); line !== undefined; line = this.#said.shift()) {
@@ -51,14 +56,14 @@ export class Program {
     }
   }
 
-  /** As when its power goes. */
+  /** Kills the process abruptly, to simulate a power loss. */
   async kill(): Promise<void> {
     const ended = once(this.#process, "exit");
     this.#process.kill("SIGKILL");
     await ended;
   }
 
-  /** As when one closes it. */
+  /** Stops the process cleanly, and throws unless it exits with 0. */
   async close(): Promise<void> {
     if (this.#hasEnded) return;
     const ended = once(this.#process, "exit");

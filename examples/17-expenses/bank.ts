@@ -2,7 +2,7 @@
 export interface Payout {
   readonly to: string;
   readonly euros: number;
-  /** The provider sends it back in its webhook. */
+  /** The claim's id, which the provider sends back in its webhook. */
   readonly reference: string;
   readonly idempotencyKey: string;
 }
@@ -10,11 +10,14 @@ export interface Payout {
 export interface Bank {
   /** Orders the payout, and returns the order's number. */
   pay(payout: Payout): Promise<string>;
-  /** Takes a transfer back. */
+  /** Reverses a transfer. */
   recall(transfer: string, idempotencyKey: string): Promise<void>;
 }
 
-/** It fails each payout's first attempt. Then it prints the webhook that a real provider would send. */
+/**
+ * A fake bank that fails each payout's first attempt. On the retry, it prints the webhook that a
+ * real provider would send.
+ */
 export function demoBank(webhookUrl: string): Bank {
   const tried = new Set<string>();
   return {

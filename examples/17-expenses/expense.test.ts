@@ -1,4 +1,4 @@
-/** The contract and its actions in virtual time, and a late webhook on a real store. */
+/** Tests the contract and its actions in virtual time, and a late webhook against a real store. */
 import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";

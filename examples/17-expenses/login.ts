@@ -18,7 +18,9 @@ const staff = [
   { name: "Dana", manager: "Mia", director: "Max" },
 ];
 
-/** Routes that are added after these need a login. */
+/**
+ * Returns the login routes, and middleware that requires a login for all routes added after them.
+ */
 export function login(password: string, secret: string): Hono<LoggedIn> {
   return new Hono<LoggedIn>()
     .get("/login", (c) => c.html(loginPage()))

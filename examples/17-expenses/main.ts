@@ -1,4 +1,4 @@
-/** The web server. Its claims outlive it, in `.aura/expenses`. */
+/** The web server. Claims are stored in `.aura/expenses`, and survive a restart. */
 import { readFileSync } from "node:fs";
 import { serve as listen } from "@hono/node-server";
 import { Hono } from "hono";

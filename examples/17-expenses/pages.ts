@@ -8,7 +8,7 @@ type Claim = Overview["open"][number];
 type Html = ReturnType<typeof html>;
 export type Form = Readonly<Record<string, string>>;
 
-/** A form that was refused. */
+/** A rejected form submission, kept so that the form can be shown again with its errors. */
 export interface Attempt extends Refusal {
   readonly form: Form;
 }
@@ -104,7 +104,7 @@ function summary({ claimant, purpose, euros }: Claim["params"]): Html {
   return html`<span>${claimant}: ${purpose}</span> <b>${EUROS.format(euros)}</b>`;
 }
 
-/** An input, with the issue that the contract's schema found in it. */
+/** Renders an input, with any issue that the contract's schema found in it. */
 function field(caption: string, name: string, attempt?: Attempt): Html {
   const issue = attempt?.issues?.find(({ path }) => path[0] === name);
   return html`<label>

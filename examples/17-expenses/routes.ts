@@ -30,7 +30,7 @@ export function routes(claims: Claims): Hono<LoggedIn> {
     .post("/claims", (c) =>
       submit(c, ({ nonce = "", purpose = "", euros }) =>
         claims.start({
-          // A form that is sent twice starts one claim.
+          // The nonce in the id ensures that a form sent twice starts only one claim.
           id: `${c.var.user}-${nonce}`,
           params: { claimant: c.var.user, purpose, euros: Number(euros) },
           users: { employee: c.var.user, manager: c.var.manager, director: c.var.director },

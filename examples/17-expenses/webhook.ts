@@ -5,7 +5,7 @@ import * as z from "zod";
 import type { Claims } from "./claims.ts";
 import { refusalOf } from "./refusal.ts";
 
-/** The contract checks `data`. */
+/** The webhook's envelope. `data` is validated by the contract's schema instead. */
 const envelope = z.object({ id: z.string(), reference: z.string(), data: z.unknown() });
 
 export function webhook(claims: Claims, token: string): Hono {

@@ -5,7 +5,10 @@ import type { agent } from "./generated/agent.protocol.ts";
 
 export interface Model {
   readonly actions: RoleActions<typeof agent, "model">;
-  /** Give it each notice of the model's role: from `run.events()`, or from the option `observe` of `serve`. */
+  /**
+   * Call this with each notice of the model's role, from `run.events()` or from the `observe`
+   * option of `serve`.
+   */
   readonly observe: (notice: Notice) => void;
 }
 

@@ -1,11 +1,17 @@
-/** The devices, the request and the key shares, which are alike in the simulation and in production. */
+/**
+ * The devices, the request and the key shares that the simulation and the production program both
+ * use.
+ */
 import type { GenesisDevice, KeyShare } from "aura-choreography/protocols";
 
 export const names = ["alice", "bob", "carol"] as const;
 export const participants = { coordinator: "alice", participant: names };
 export const request = { application: "mail", context: "alice@example.org" };
 
-/** All devices run in this process. In an application, each stores its own share, as in the Derive lesson. */
+/**
+ * Holds all devices' key shares, since they run in one process here. In an application, each device
+ * stores its own share, as in the Derive lesson.
+ */
 export class Shares {
   readonly #account: string;
   readonly #shares = new Map<string, KeyShare>();

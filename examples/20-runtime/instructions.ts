@@ -4,7 +4,8 @@ import { chair } from "./generated/poll.chair.ts";
 import { poll } from "./generated/poll.protocol.ts";
 import { newSession } from "./session.ts";
 
-// Two instructions have no verb. A script is plain data, so a copy can have more steps.
+// These two instructions have no verb in the DSL. A script is plain data, so they can be added to a
+// copy.
 const script = {
   ...chair,
   steps: [

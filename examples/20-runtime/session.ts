@@ -1,7 +1,10 @@
 import { openSession, sealingKeysFor } from "aura-choreography/runtime";
 import type { DeviceAgent, Participants, ScriptsByRole, Session } from "aura-choreography/runtime";
 
-/** A new session in the agent's account. Every participant needs the same one. */
+/**
+ * Creates a session in the agent's account. Every participant must be given the same session
+ * object.
+ */
 export function newSession(
   { device, ledger }: DeviceAgent,
   protocol: ScriptsByRole,

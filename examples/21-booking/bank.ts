@@ -1,11 +1,14 @@
 /** The payment provider. */
 export interface Bank {
-  /** Gives back all of a payment, or so many euros of it. */
+  /** Refunds `euros` of a payment, or all of it by default. */
   refund(order: { payment: string; euros?: number; idempotencyKey: string }): Promise<void>;
   payOut(order: { to: string; euros: number; idempotencyKey: string }): Promise<void>;
 }
 
-/** It prints each order. A real one carries out a repeated `idempotencyKey` once. */
+/**
+ * A fake bank that prints each order. A real one would carry out a repeated `idempotencyKey` only
+ * once.
+ */
 export const demoBank: Bank = {
   refund: async ({ payment, euros }) =>
     console.log(`bank: refunded ${euros === undefined ? "all" : `${euros} euros`} of ${payment}`),

@@ -1,4 +1,4 @@
-/** The web server. Its bookings outlive it, in `.aura/booking`. */
+/** The web server. Bookings are stored in `.aura/booking`, and survive a restart. */
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { serve as listen } from "@hono/node-server";

@@ -126,7 +126,7 @@ function stateOf({ result, error, stalled, waiting }: Session): string {
   return stalled ? "Delayed" : state;
 }
 
-/** By step: its button, and its field with that field's caption. */
+/** The form for each step: its button's caption, and the name and caption of its field. */
 const FORMS: Readonly<Record<string, readonly [button: string, field?: string, caption?: string]>> =
   {
     Offer: ["Make the offer", "euros", "Your offer in euros"],

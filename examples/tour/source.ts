@@ -24,7 +24,7 @@ export function outlineOf(source: string): Outline {
   };
 }
 
-/** Exchanges two steps of the chain, and leaves the session type as it is. */
+/** Swaps two steps in the source's method chain, without changing the session type. */
 export function swapSteps(source: string, earlier: string, later: string): string {
   const first = rangeOf(source, earlier);
   const second = rangeOf(source, later);
@@ -37,7 +37,7 @@ export function swapSteps(source: string, earlier: string, later: string): strin
   ].join("");
 }
 
-/** From a step's verb to its closing parenthesis. */
+/** Returns a step's source range, from its verb to its closing parenthesis. */
 function rangeOf(source: string, label: string): { start: number; end: number } {
   const step = callsIn(source).find((call) => call.getArguments()[0]?.getText() === `"${label}"`);
   if (step === undefined) throw new Error(`the choreography has no step ${label}`);

@@ -69,7 +69,7 @@ function compileBoth(folder: string): readonly string[] {
   return ["original.ts: no errors", ...errors];
 }
 
-/** The lines of the compiler's errors. */
+/** Type-checks a file with tsc, and returns the lines of its errors. */
 function compile(folder: string, file: string): readonly string[] {
   const tsc = join(clone, "node_modules/typescript/bin/tsc");
   const flags = [
@@ -91,7 +91,9 @@ function compile(folder: string, file: string): readonly string[] {
   return stdout.trimEnd().split(/\r?\n/);
 }
 
-/** Each instruction of a generated script, with the comment that the generator wrote above it. */
+/**
+ * Lists each instruction of a generated script, with the comment that the generator wrote above it.
+ */
 function instructionsOf(script: string): readonly string[] {
   return [...script.matchAll(/\/\/ (.*)\s+\{\s*instruction: "(\w+)"/g)].map(
     ([, comment = "", instruction = ""]) => `${instruction.padEnd(16)}${comment}`,

@@ -39,7 +39,10 @@ export function App(): ReactNode {
   }
 }
 
-/** What this device may do follows from its place in the account. */
+/**
+ * Chooses the screen from this device's status in the account: removed, voting device, guardian or
+ * being recovered.
+ */
 function Member({ device }: { device: Device }): ReactNode {
   const { home } = device;
   const status = useSyncExternalStore(home.subscribe, home.snapshot);

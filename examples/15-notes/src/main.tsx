@@ -4,7 +4,8 @@ import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { App } from "./App.tsx";
 
-// The `slim` entry points share this one instance, and need no Vite plugin.
+// Load Automerge's WebAssembly once. The `slim` entry points share this instance, and need no Vite
+// plugin.
 await initializeWasm(wasmUrl);
 
 createRoot(document.querySelector("#app") ?? document.body).render(

@@ -4,5 +4,8 @@ export const RELAY = import.meta.env.VITE_RELAY;
 /** How long the owner's devices can stop a recovery. */
 export const COOLDOWN_SECONDS = Number(import.meta.env.VITE_COOLDOWN_SECONDS ?? 2 * 86_400);
 
-/** Names this device's databases. With `?profile=phone`, one browser can be several devices. */
+/**
+ * The name of this device's databases. With `?profile=phone`, one browser can act as several
+ * devices.
+ */
 export const FOLDER = `notes-${new URLSearchParams(location.search).get("profile") ?? "default"}`;

@@ -1,4 +1,7 @@
-/** One process serves the page and plays the agent. Its sessions outlive it, in `.aura/sessions`. */
+/**
+ * One process serves the page and plays the agent. Sessions are stored in `.aura/sessions`, and
+ * survive a restart.
+ */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { serve } from "aura-choreography/server";
@@ -17,7 +20,8 @@ const service = serve(escrow, {
   actions: { agent },
   store: process.env.STORE ?? ".aura/sessions",
   onFailure: "stall",
-  // Whoever has a deal's link can take a free role. A real server checks a login against `role` and `room`.
+  // Anyone with a deal's link can take a free role. A real server checks a login against `role` and
+  // `room`.
   authenticate: ({ credential, room }) => room !== undefined && credential,
   reauthenticate: true,
 });

@@ -1,4 +1,4 @@
-/** What both people see: the steps so far, and the run's status. */
+/** The view that buyer and seller share: the steps so far, and the run's status. */
 import type { RunConnection, RunState } from "aura-choreography/react";
 import type { ReactNode } from "react";
 

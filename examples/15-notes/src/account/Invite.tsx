@@ -7,7 +7,7 @@ import { useTask } from "../ui/use-task.ts";
 
 interface Props {
   label: string;
-  /** The signal withdraws the invitation. */
+  /** Creates an invitation, which the signal withdraws. */
   invite: (signal: AbortSignal) => Promise<DeviceInvitation>;
   disabled?: boolean;
 }

@@ -8,11 +8,14 @@ import { useTask } from "../ui/use-task.ts";
 interface Props {
   name: string;
   onJoined: () => void;
-  /** The field for the name. */
+  /** The input field for the device's name. */
   children?: ReactNode;
 }
 
-/** The code decides whether this becomes another device, a guardian, or the new device of a recovery. */
+/**
+ * The form for joining with an invitation code. The code decides whether this browser becomes
+ * another device, a guardian, or the new device of a recovery.
+ */
 export function Join({ name, onJoined, children }: Props): ReactNode {
   const [code, setCode] = useState("");
   const [fingerprint, setFingerprint] = useState<string>();

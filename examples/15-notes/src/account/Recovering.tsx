@@ -5,7 +5,7 @@ import { Card } from "../ui/Card.tsx";
 import type { AccountProps } from "./Members.tsx";
 import { Waiting } from "./Waiting.tsx";
 
-/** On the new device, until the guardians have handed the account over. */
+/** The screen that a new device shows until the guardians have recovered the account to it. */
 export function Recovering({ home, status }: AccountProps): ReactNode {
   const code = useSyncExternalStore(recoveryCode.subscribe, recoveryCode.get);
   const attempts = status.recoveries.filter(({ add }) => add.includes(home.id));

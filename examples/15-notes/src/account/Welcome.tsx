@@ -23,7 +23,7 @@ export function Welcome({ onDone }: { onDone: () => void }): ReactNode {
     creating.run(async () => {
       if (RELAY === undefined) throw new Error("Set VITE_RELAY to the URL of your relay.");
       await createAccount({ folder: FOLDER }, name, RELAY).catch(async (error: unknown) => {
-        // Another tab may have been quicker. This one then continues with that account.
+        // If another tab has created the account first, continue with that account.
         if (!(await hasAccount({ folder: FOLDER }))) throw error;
       });
       finish();

@@ -7,7 +7,7 @@ import { policy } from "./policy.ts";
 
 export type Opening = Pick<OpenHomeOptions, "ifOpen" | "signal">;
 
-/** This browser's `Home` and its notes, which close in the right order. */
+/** Owns this browser's `Home` and its notebook, and closes them in the right order. */
 export class Device {
   readonly home: Home;
   #notebook: Notebook | undefined;
@@ -26,13 +26,16 @@ export class Device {
     return device;
   }
 
-  /** Opened at first use: a guardian has no notes, nor has a device that is still being recovered. */
+  /**
+   * The notebook, opened on first use, because a guardian or a device that is still being recovered
+   * has no notes.
+   */
   get notebook(): Notebook {
     return (this.#notebook ??= new Notebook(this.home));
   }
 
   async close(): Promise<void> {
-    // The notebook encrypts its last changes with the Home.
+    // Close the notebook first, since it needs the `Home` to encrypt its last changes.
     await this.#notebook?.close().catch(report);
     await this.home.close();
   }
@@ -40,7 +43,7 @@ export class Device {
 
 function onError(error: unknown): void {
   const reason = error instanceof ProtocolError ? error.reason : undefined;
-  // The workspace shows these two for as long as they last.
+  // Only log these two errors, because the workspace already displays them while they last.
   if (reason === "Disconnected" || reason === "Unverified") console.warn(error);
   else report(error);
 }

@@ -12,7 +12,10 @@ export interface Wording {
 /** The questions that wait for the user, oldest first. */
 export const questions = new Store<readonly (Wording & { answer: (yes: boolean) => void })[]>([]);
 
-/** @param signal withdraws the question */
+/**
+ * Queues a yes/no question for the user, and resolves with the answer.
+ * @param signal withdraws the question, which then resolves with `false`
+ */
 export function ask(wording: Wording, signal?: AbortSignal): Promise<boolean> {
   return new Promise((resolve) => {
     const answer = (yes: boolean): void => {

@@ -4,7 +4,9 @@ import { Problem } from "../ui/Problem.tsx";
 import { useTask } from "../ui/use-task.ts";
 import type { Notebook } from "./notebook.ts";
 
-/** Export and import. Neither needs the relay, or a place in the account. */
+/**
+ * Exports and imports notes. Both work offline, and on a device that was removed from the account.
+ */
 export function Backup({ notebook: { network } }: { notebook: Notebook }): ReactNode {
   const [passphrase, setPassphrase] = useState("");
   const [outcome, setOutcome] = useState<string>();

@@ -18,7 +18,8 @@ export function Editor({ handle, onChange }: Props): ReactNode {
       aria-label="Note"
       placeholder="Start writing…"
       autoFocus
-      // A browser may save form fields to disk, and send them to a spelling service.
+      // Turn these off, because a browser may save form fields to disk or send them to a spelling
+      // service.
       autoComplete="off"
       spellCheck={false}
       onChange={({ target }) => onChange(target.value)}

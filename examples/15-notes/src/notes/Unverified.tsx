@@ -4,7 +4,10 @@ import { Problem } from "../ui/Problem.tsx";
 import { useTask } from "../ui/use-task.ts";
 import type { Notebook } from "./notebook.ts";
 
-/** Only the user knows whether a removed device was in the wrong hands. */
+/**
+ * Asks whether to accept edits from a removed device. Only the user knows whether it was in the
+ * wrong hands.
+ */
 export function Unverified({ notebook: { network } }: { notebook: Notebook }): ReactNode {
   const { error } = useSyncExternalStore(network.subscribe, network.status);
   const task = useTask();

@@ -9,13 +9,16 @@ export interface TextArea {
   setSelectionRange(start: number, end: number, direction: TextArea["selectionDirection"]): void;
 }
 
-/** Returns how to stop. It does not wait for a render: a keystroke in stale text would undo the other device's edit. */
+/**
+ * Applies a note's changes to a text area, and returns a function that stops doing so. It bypasses
+ * React's rendering, because a keystroke in stale text would undo the other device's edit.
+ */
 export function followText<Note extends { text: string }>(
   handle: DocHandle<Note>,
   area: TextArea,
 ): () => void {
   const onChange = ({ doc, patches }: DocHandleChangePayload<Note>): void => {
-    // This device's own typing is there already.
+    // Skip changes from this device's own typing, which the text area already shows.
     if (area.value === doc.text) return;
     let { selectionStart: start, selectionEnd: end } = area;
     const direction = area.selectionDirection;
@@ -32,7 +35,10 @@ export function followText<Note extends { text: string }>(
   return () => void handle.off("change", onChange);
 }
 
-/** Where a position is after the patch. `side` places it when text is inserted exactly there. */
+/**
+ * Returns a text position adjusted for a patch. `side` says where it ends up if text is inserted
+ * exactly there.
+ */
 function moved(position: number, patch: Patch, side: "before" | "after"): number {
   const [field, index] = patch.path;
   if (field !== "text" || typeof index !== "number" || index > position) return position;

@@ -24,9 +24,9 @@ export interface Note extends NoteDocument {
 const clock = wallClock({ epochMs: 1 });
 
 export class Notebook {
-  /** The latest edit comes first. */
+  /** All notes, most recently edited first. */
   readonly notes = new Store<readonly Note[]>([]);
-  /** Whether all edits are in this browser's storage. */
+  /** The progress of saving edits to this browser's storage. */
   readonly saving = new Store<"saved" | "saving" | "failed">("saved");
   readonly network: DocumentsAdapter;
   readonly #repo: Repo;
@@ -69,7 +69,9 @@ export class Notebook {
     return (this.#closing ??= this.#shutDown());
   }
 
-  /** One call runs at a time, and another follows it if the user has typed meanwhile. */
+  /**
+   * Saves all edits. Only one save runs at a time, and it repeats if the user has typed meanwhile.
+   */
   async #save(): Promise<void> {
     this.#edits += 1;
     if (this.saving.get() === "saving") return;
@@ -86,14 +88,17 @@ export class Notebook {
     }
   }
 
-  /** `repo.shutdown()` fails while a note is still loading, and then does not wait for the others to be saved. */
+  /**
+   * Flushes the loaded notes. `repo.shutdown()` is avoided, because it fails while a note is still
+   * loading and then does not wait for the others.
+   */
   async #shutDown(): Promise<void> {
     this.network.disconnect();
     const loaded = Object.values(this.#repo.handles).filter((handle) => handle.isReady());
     await this.#repo.flush(loaded.map(({ documentId }) => documentId));
   }
 
-  /** The account's documents are the list of notes. */
+  /** Updates the list of notes to match the account's documents. */
   #follow(): void {
     const before = this.#urls;
     const { urls } = this.network.status();

@@ -1,6 +1,6 @@
 import type { ReactNode } from "react";
 
-/** A screen with one purpose. */
+/** A screen that consists of a single card with a title. */
 export function Card({ title, children }: { title: string; children?: ReactNode }): ReactNode {
   return (
     <main className="card alone">

@@ -1,7 +1,7 @@
 import { ProtocolError } from "aura-choreography";
 import { Store } from "./store.ts";
 
-/** The latest error that belongs to no button, such as a full disk. */
+/** The latest background error, such as a full disk, which no button's handler displays. */
 export const problem = new Store<unknown>(undefined);
 
 export function report(error: unknown): void {

@@ -6,7 +6,7 @@ interface Task {
   run: (work: () => Promise<unknown>) => void;
 }
 
-/** The state of the work that a button starts. */
+/** Tracks whether an async task that a button starts is running or has failed. */
 export function useTask(): Task {
   const [state, setState] = useState<Omit<Task, "run">>({ isRunning: false, error: undefined });
   const finish = (error?: unknown): void => {
