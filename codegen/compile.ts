@@ -142,7 +142,7 @@ function sameNames(
     }
     const what = `two choreographies of this folder are named '${name}'`;
     const todo =
-      "Name them differently: their scripts are files of these names, and some file systems ignore case";
+      "Rename one: the scripts' file names come from it, and some file systems ignore case";
     const where = { protocol: name, source: headPlace };
     return [new ProtocolError({ code: "NotProjectable", what, todo, where })];
   });

@@ -53,7 +53,7 @@ export function checkActions(
       const place = placeOfNode(fault.node);
       const ofStep = places.get(step);
       const isElsewhere = ofStep !== undefined && ofStep.file !== place.file;
-      const what = `everyone computes this, and ${fault.what}`;
+      const what = `this function must give the same result on every device, but ${fault.what}`;
       const remedy =
         (known === given ? failoverAdvice(fault.read, global.steps) : undefined) ??
         (localTimeAt(fault.node.parent) === undefined ? usual : todoOfZone);

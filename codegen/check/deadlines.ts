@@ -35,7 +35,7 @@ function beforeDate(lag: StepLag): readonly Pick<Risk, "what" | "todo">[] {
       .filter((date) => path.length === 1 || !date.startsWith(`${path[0]}.`))
       .map((date) => ({
         what: `'${role}' begins to wait for ${name} while '${author}' may still be waiting for the date of '${date.replace(/ .*/, "")}', so its within can end first`,
-        todo: `Use the head's within for ${name}, which allows for earlier dates, or give it an until`,
+        todo: `Use the header's within for ${name}, which allows for earlier dates, or give it an until`,
       })),
   );
 }
@@ -82,8 +82,8 @@ function wordsFor({ lag, role, behind, cause }: ShortWait): Pick<Risk, "what" | 
   const [name, earlier] = [lag, cause].map(({ path }) => `'${path.join(".")}'`);
   const [own, late] = [lengthOf(lag), behind].map((length) => lengthText(length, lag.step.within));
   return {
-    what: `'${role}' waits only ${own} for ${name}, but '${lag.author}' may get there ${late} later, so the wait can end while ${earlier} is still in time`,
-    todo: `Use the head's within for ${name}, which allows for earlier steps, or give it more than ${late}`,
+    what: `'${role}' waits only ${own} for ${name}, but '${lag.author}' may reach it ${late} later, so the wait can end while ${earlier} is still in time`,
+    todo: `Use the header's within for ${name}, which allows for earlier steps, or give it more than ${late}`,
   };
 }
 

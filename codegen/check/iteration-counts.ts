@@ -44,14 +44,14 @@ export function checkTurns({
         const unknown = last.find((each) => !told.has(each));
         if (unknown !== undefined) {
           return problem(
-            `'${role}' is not told '${unknown}', which last names, and this reads 'last'`,
-            `Tell '${role}' too, or do without 'last'`,
+            `'${role}' reads 'last', which lists '${unknown}', but does not receive that step`,
+            `Send it to '${role}' too, or do not read 'last'`,
           );
         }
         const view = isCommon && isFirst ? last.find((each) => !agreed.includes(each)) : undefined;
         if (view === undefined) return [];
         return problem(
-          `devices may hold different versions of '${view}', which last names, and everyone computes this from 'last'`,
+          `this shared computation reads 'last', which lists '${view}', a View that can differ between devices`,
           `Let one role broadcast a value computed from '${view}', and name that in last`,
         );
       },

@@ -46,7 +46,7 @@ function earlyTimeouts(block: Block, rivals: readonly Block[]): readonly Risk[] 
     return {
       code: "AURA1324",
       step,
-      what: `its block loses after the head's within of ${amountText(step.within)}, although the block '${rival.label}' can last longer`,
+      what: `its block loses after the header's within of ${amountText(step.within)}, although the block '${rival.label}' can last longer`,
       todo: openingSteps(block).includes(step)
         ? `Give it interrupts: true, which keeps it open while another block can end, or ${own}`
         : `Give it ${own}`,

@@ -57,7 +57,7 @@ export function frameOf({ node, frame: caller }: Term, { graph }: Site): Frame |
   if (fragment === undefined || !ts.isCallExpression(call)) return undefined;
   if (framesTo(caller).every((each) => each.fragment.code !== fragment.code))
     return { fragment, call, caller };
-  const todo = "Repeat with a recursion inside one choreography, which has a bound";
+  const todo = "Use a rec loop with atMost instead";
   throw unexpandable(call, `the fragment '${fragment.name}' calls itself`, todo);
 }
 

@@ -20,7 +20,7 @@ export function callsAfter(opening: CallExpression): readonly CallExpression[] {
   return calls;
 }
 
-const asPart = "Write it as (b) => b. … , one chain on the function's parameter";
+const asPart = "Write it as (b) => b.send(…), one chain on the function's parameter";
 
 /** The calls of a part, which is a function whose value is a chain on its parameter. */
 export function callsOfPart(part: Expression): readonly CallExpression[] {
@@ -29,7 +29,11 @@ export function callsOfPart(part: Expression): readonly CallExpression[] {
   const [parameter, ...more] = part.getParameters();
   const name = parameter?.getNameNode();
   if (part.isAsync() || more.length > 0 || !Node.isIdentifier(name)) {
-    throw refuse(part, "the steps are not a function of one chain", asPart);
+    throw refuse(
+      part,
+      "the steps must be a synchronous function with one parameter, the builder",
+      asPart,
+    );
   }
   const calls: CallExpression[] = [];
   let link = valueOf(part.getBody());
@@ -169,7 +173,7 @@ export class Options {
     if (!this.has(name)) return undefined;
     const value = this.value(name);
     if (Node.isStringLiteral(value) && value.getLiteralValue() === "absent") return "absent";
-    const what = `the option '${name}' is not the word "absent"`;
+    const what = `the option '${name}' is not the literal "absent"`;
     throw refuse(value, what, 'Write "absent", or leave it out');
   }
 

@@ -39,7 +39,7 @@ function readRerun(options: Options): Pick<SourceHead, "rerun"> {
   const value = options.has("rerun") ? options.value("rerun") : undefined;
   if (value === undefined || Node.isTrueLiteral(value)) return {};
   if (Node.isFalseLiteral(value)) return { rerun: false };
-  const what = "the option 'rerun' is not the word true or false";
+  const what = "the option 'rerun' is not the literal true or false";
   throw refuse(value, what, "Write false, or leave it out");
 }
 

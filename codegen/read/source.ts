@@ -262,7 +262,7 @@ function refuseSplitLiterals(node: Node): void {
   );
   if (split === undefined) return;
   const todo = "Write it with \\n, or move it to a module of its own and import it here";
-  throw refuse(split, "a literal over several lines cannot be copied with its indentation", todo);
+  throw refuse(split, "a multi-line literal cannot be copied with its indentation", todo);
 }
 
 /** What says where a file is, or starts there, says something else in the script's file. */

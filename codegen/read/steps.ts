@@ -343,7 +343,11 @@ function readMark(options: Options, name: string): true | undefined {
   if (!options.has(name)) return undefined;
   const value = options.value(name);
   if (value.getText() === "true") return true;
-  throw refuse(value, `the option '${name}' is not the word true`, "Write true, or leave it out");
+  throw refuse(
+    value,
+    `the option '${name}' is not the literal true`,
+    "Write true, or leave it out",
+  );
 }
 
 /** The role that option `name` names, or everyone. */

@@ -116,8 +116,8 @@ function parseRoles(cursor: Cursor): readonly Name[] {
   if (cursor.sees(";")) {
     throw refuseAt(
       cursor.peek().place,
-      "'new': roles made during a session have no counterpart in a choreography",
-      "Declare all roles alike",
+      "'new': roles created during a session have no counterpart in a choreography",
+      "Declare every role in the protocol's header, without 'new'",
     );
   }
   cursor.take(")");
@@ -165,7 +165,7 @@ const foreign: ReadonlyMap<string, string> = new Map([
   ["disconnect", "connections between roles"],
   ["wrap", "connections between roles"],
   ["interruptible", "interruptible blocks"],
-  ["new", "roles made during a session"],
+  ["new", "roles created during a session"],
   ["nested", "nested protocols"],
   ["spawn", "spawned protocols"],
 ]);
@@ -200,7 +200,7 @@ function notCarriedOver(place: SourceLocation, word: string, what: string) {
   return refuseAt(
     place,
     `'${word}': ${what} have no counterpart in a choreography`,
-    "Write the protocol without them: all roles are there from the start to the end",
+    "Write the protocol without them: every role takes part for the whole session",
   );
 }
 
@@ -237,8 +237,8 @@ function refuseState(cursor: Cursor): void {
   if (!cursor.sees("[")) return;
   throw refuseAt(
     cursor.peek().place,
-    "a recursion with values of its own has no counterpart in a choreography",
-    "Leave the values out: each device keeps its own",
+    "a recursion with parameters has no counterpart in a choreography",
+    "Remove the parameters: each device keeps its own state",
   );
 }
 

@@ -30,7 +30,7 @@ export function tokensOf(text: string, file: string): readonly ScribbleToken[] {
   if (text.length > maxSourceLength) {
     throw refuseAt(
       start,
-      `the file is ${text.length} characters long; ${maxSourceLength} at most are read`,
+      `the file is ${text.length} characters long, and the limit is ${maxSourceLength}`,
       "Split it into several files",
     );
   }
@@ -82,7 +82,11 @@ function skipNested(text: string, start: number, placeAt: (at: number) => Source
 }
 
 function unclosed(opens: string, closes: string, place: SourceLocation) {
-  return refuseAt(place, `the comment that '${opens}' opens has no end`, `Close it: '${closes}'`);
+  return refuseAt(
+    place,
+    `the comment that '${opens}' opens is not closed`,
+    `Close it: '${closes}'`,
+  );
 }
 
 function readToken(text: string, at: number, place: SourceLocation): ScribbleToken {
@@ -96,7 +100,7 @@ function readToken(text: string, at: number, place: SourceLocation): ScribbleTok
     quoted.lastIndex = at;
     const inside = quoted.exec(text)?.[1];
     if (inside !== undefined) return { kind: "text", text: inside, place };
-    throw refuseAt(place, "the quoted text has no end on its line", "Close it: '\"'");
+    throw refuseAt(place, "the string is not closed on its line", "Close it: '\"'");
   }
   if (symbols.has(character)) return { kind: "symbol", text: character, place };
   throw refuseAt(place, `'${character}' is not a valid character in Scribble`, "Take it out");

@@ -108,7 +108,7 @@ function unfoldBlock(block: Block, scope: Scope, budget: Budget): readonly FlowN
     throw refuseAt(
       block.place,
       `with its calls unfolded, the protocol is nested deeper than ${maxDepth}`,
-      "Call fewer protocols within each other",
+      "Nest fewer protocol calls",
     );
   }
   return interactions.flatMap((interaction, index) =>
@@ -190,7 +190,7 @@ function unfoldRecursion(
   const loops = new Map([...scope.loops, [variable.text, target]]);
   const nodes = unfoldBlock(body, { ...scope, loops, depth: scope.depth + 1 }, budget);
   if (nodes.length === 0) {
-    throw refuseAt(place, `'rec ${variable.text}' holds no message`, "Give it one, or take it out");
+    throw refuseAt(place, `'rec ${variable.text}' holds no message`, "Add one, or remove the rec");
   }
   return [{ kind: "rec", target, nodes, place }];
 }
@@ -242,7 +242,7 @@ function joinBranches(
   if (empty !== undefined) {
     throw refuseAt(
       empty.place,
-      `a branch of the choice at '${choice.at.text}' is empty: nobody is told that it was taken`,
+      `a branch of the choice at '${choice.at.text}' is empty, so no other role learns that it was taken`,
       `Begin it with a message from '${choice.at.text}'`,
     );
   }

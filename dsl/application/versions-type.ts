@@ -48,12 +48,12 @@ type Fault<Now, Then> =
       ? TakesParams<Params, Input, Had, unknown extends Sent ? Had : Sent> extends false
         ? "a later version may only add optional or defaulted params"
         : Fits<Played, Who> extends false
-          ? "this version has other roles than the current one"
+          ? "this version's roles differ from the current version's"
           : Fits<Gave, Result> extends false
             ? "the result of this version does not fit the current one"
             : SharesInputs<Device, Took> extends false
-              ? "a private input has another type in this version"
-              : `the action of '${ConflictingLabels<Actions, Passed>}' returns another type in this version`
+              ? "a private input has a different type in this version"
+              : `the action of '${ConflictingLabels<Actions, Passed>}' returns a different type in this version`
       : never
     : never;
 

@@ -21,7 +21,7 @@ export interface EachOptions<H extends HeadType, Rest extends SessionRest, Playe
       : [Fault] extends [never]
         ? Each
         : Fault
-    : `each names a family in roles, and '${Each & string}' is none`;
+    : `each must name a family in roles, and '${Each & string}' is not one`;
   /** With `each`: how many of the sessions must complete. The others are then aborted. */
   readonly atLeast?: OnlyWithEach<Each, H["amount"] | "all">;
   /**

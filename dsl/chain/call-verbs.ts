@@ -98,7 +98,7 @@ type Players<
         ? M
         : PlayersInSession<M, InSession>
       : { readonly [K in keyof M]: FaultOr<PlayerFault<G, H, M, K, Each>, M[K]> }
-    : `nobody plays '${Exclude<HeaderOf<G>["roles"], keyof M>}' of ${HeaderOf<G>["name"]}: add it to roles`;
+    : `the role '${Exclude<HeaderOf<G>["roles"], keyof M>}' of ${HeaderOf<G>["name"]} is not mapped: add it to roles`;
 
 /**
  * The role mapping `M`, constrained by the mapping `InSession` that the session type's long form
@@ -106,7 +106,7 @@ type Players<
  */
 type PlayersInSession<M, InSession> = [Exclude<keyof InSession, keyof M>] extends [never]
   ? { readonly [K in keyof M]: K extends keyof InSession ? InSession[K] : M[K] }
-  : `the session says who plays '${Exclude<keyof InSession, keyof M> & string}', which is not a role of the callee`;
+  : `the session type maps '${Exclude<keyof InSession, keyof M> & string}', which is not a role of the callee`;
 
 /** The role that plays the callee's `holder`, or else its only single-device role. */
 type HolderOf<G, M> = M[HolderRole<HeaderOf<G>["ones"]> & keyof M] & string;
@@ -132,14 +132,14 @@ type FaultOr<Fault, T> = [Fault] extends [never] ? T : Fault;
 type PlayerFault<G, H extends HeadType, M, K extends keyof M, Each> = K extends HeaderOf<G>["roles"]
   ? M[K] extends H["roles"]
     ? M[K] extends M[Exclude<keyof M, K>]
-      ? `'${M[K]}' plays two roles of ${HeaderOf<G>["name"]}: pass it for one`
+      ? `'${M[K]}' plays two roles of ${HeaderOf<G>["name"]}: map a different role to each`
       : K extends HeaderOf<G>["families"]
         ? never
         : M[K] extends H["ones"] | Each
           ? never
-          : `'${M[K]}' is a family, and one device plays '${K}': pass a role of one device, or add each to a call`
+          : `'${M[K]}' is a family, but '${K}' is a single-device role: pass a single-device role, or add each to a call`
     : `'${M[K] & string}' is not a role of ${H["name"]}: pass one of its roles`
-  : `${HeaderOf<G>["name"]} has no role '${K & string}': take it out`;
+  : `${HeaderOf<G>["name"]} has no role '${K & string}': remove it`;
 
 /** The `Declared` type parameter of the choreography `G`, which includes the locks that it uses. */
 type DeclaredOf<G> =

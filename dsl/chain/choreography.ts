@@ -168,6 +168,6 @@ interface ChoreographyOptions<
    * other device. Defaults to a standard event named `Abort`.
    */
   readonly abort?: Abort extends ByGroup
-    ? "a device gives up by itself: declare this event with 'device'"
+    ? "a device must be able to abort on its own: declare this event with 'device'"
     : Abort;
 }

@@ -275,7 +275,7 @@ export type LabelOfResult<
         ? Partial<Pick<Shared, L>> extends Pick<Shared, L>
           ? `~raced ${L}` extends keyof Declared
             ? `'${L}' is undefined if its block loses: return a step from before or after the race`
-            : `'${L}' is learned in a branch: return a step from before or after the choice`
+            : `'${L}' exists in only some branches: return a step from before or after the choice`
           : ResultLabel<L, Shared[L]>
         : `'${L}' is not known to everyone: return the label of a step that everyone knows`
   : `the session still expects the step '${Rest["label"]}'`;

@@ -46,7 +46,7 @@ export type LabelOfAbort<Expected extends string, Open extends string, L> = [Hel
   never,
 ]
   ? Expected | (L & null)
-  : `the session aborts while the lock ${LockNames<Open>} is held: release it before`;
+  : `the session aborts while the lock ${LockNames<Open>} is held: release it before abort`;
 
 /**
  * The label argument of `again`: `Expected`, or an error message if the locks held differ from
@@ -58,8 +58,8 @@ export type LabelOfAgain<Expected extends string, Open extends string, L> = [Ope
   : [Exclude<HeldIn<Open>, HeldAtStart<Open, Expected>>] extends [never]
     ? [Exclude<HeldAtStart<Open, Expected>, Open>] extends [never]
       ? Expected | (L & null)
-      : `the session goes again without the lock ${LockNames<Exclude<HeldAtStart<Open, Expected>, Open>>} that it began the turn with: acquire it again before`
-    : `the session goes again while the lock ${LockNames<Exclude<HeldIn<Open>, HeldAtStart<Open, Expected>>>} is held: release it before`;
+      : `the loop repeats without the lock ${LockNames<Exclude<HeldAtStart<Open, Expected>, Open>>}, which was held when the iteration began: acquire it before again`
+    : `the loop repeats while the lock ${LockNames<Exclude<HeldIn<Open>, HeldAtStart<Open, Expected>>>} is held: release it before again`;
 
 type HeldAtStart<Open, Label extends string> =
   Open extends HeldAtLoopStart<Label, infer Lock> ? HeldLock<Lock> : never;
@@ -77,7 +77,7 @@ export type BranchLocksFault<Ends> = [HeldIn<Ends[keyof Ends]>] extends [never]
 
 type LackFault<Lacking, L extends string> = [Lacking] extends [never]
   ? never
-  : `the lock ${LockNames<Lacking>} is not held after '${L}', and after another branch it is: release it in every branch, or in none and after the choice`;
+  : `the lock ${LockNames<Lacking>} is held after another branch, but not after '${L}': release it in every branch, or once after the choice`;
 
 /**
  * `Open` after parallel blocks: the union of the blocks' final `Open` (`Ends`), without the locks
@@ -185,7 +185,7 @@ type HolderFault<Open, Lock extends string, Releaser extends string> =
 type OrderFault<Declared, Orders> =
   Orders extends LockOrder<infer Lower, infer Upper>
     ? LockOrder<Upper, Lower> extends DeclaredKeys<Declared>
-      ? `the lock '${Upper}' is taken while '${Lower}' is held, and elsewhere the other way round: take the locks in one order everywhere`
+      ? `the lock '${Upper}' is taken while '${Lower}' is held, but in the opposite order elsewhere: take the locks in one order everywhere`
       : never
     : never;
 
@@ -203,7 +203,7 @@ export type BlockLocksFault<Parts, Declared, Label, Used> =
     ? Extract<keyof Declared[L & keyof Declared], UsedLock<string>> extends infer Own
       ? [Own & Used] extends [never]
         ? BlockLocksFault<Init, Declared, Label, Used | Own>
-        : `two blocks of '${Label & string}' use the lock ${UsedNames<Own & Used>} side by side: take it around the parallel, or in one block only`
+        : `two blocks of '${Label & string}' use the lock ${UsedNames<Own & Used>} concurrently: take it around the parallel, or in one block only`
       : never
     : never;
 

@@ -245,12 +245,12 @@ type PartEndFault<Earlier, L extends string, B, Kind extends string> = [Earlier]
  * its chain.
  */
 type UnendedFault<S extends AnyChainState, Name extends string> = [S] extends [never]
-  ? `${Name} does not give back its chain of steps: write (b) => b.send(…)`
+  ? `${Name} does not return its chain of steps: write (b) => b.send(…)`
   : S["rest"] extends PartEnded
     ? never
     : S["rest"] extends SessionRest
       ? S["rest"]["form"] extends "again"
-        ? `${Name} still goes back to 'rec ${S["rest"]["label"]}': end it with again`
+        ? `${Name} must repeat 'rec ${S["rest"]["label"]}': end it with again`
         : `${Name} still expects the step '${S["rest"]["label"]}'`
       : never;
 
@@ -266,8 +266,8 @@ export type LastFault<Declared, Name extends string, Last> = {
   readonly [K in keyof Last & string]: K extends keyof Declared
     ? [ValueOf<Declared[K]>] extends [Last[K]]
       ? never
-      : `last has another type for '${K}' than the step of 'rec ${Name}' that makes it known`
-    : `last names '${K}', which no step of 'rec ${Name}' makes known`;
+      : `the type of '${K}' in last differs from that step's value in 'rec ${Name}'`
+    : `last names '${K}', which is not a step with a value in 'rec ${Name}'`;
 }[keyof Last & string];
 
 /**
@@ -324,7 +324,7 @@ type SharedFault<Parts, B, Declared, Seen extends string> =
       > extends infer Label extends string
       ? [Label] extends [never]
         ? SharedFault<Init, B, Declared & DeclaredIn<B[L & keyof B]>, Seen | L>
-        : `'${Label}' is one event in the branch '${L}' and another in the branch '${Seen}': name one of them differently`
+        : `'${Label}' has different events in the branches '${L}' and '${Seen}': rename one of the steps`
       : never
     : never;
 

@@ -55,13 +55,13 @@ export interface BlockStart {
 /** The type of the option `interrupts`: `true`, or an error message if the step cannot have it. */
 export type Interrupts<Rest, Given> = Rest extends BlockStart
   ? DeadlineFaultOr<"interrupts", Given, true>
-  : "only the first message of a race's block can interrupt: leave interrupts out";
+  : "only the first message of a race's block can interrupt: move interrupts there, or leave it out";
 
 type InterruptFault<B, L extends string, First extends string> = false extends {
   readonly [K in keyof B]: [Interrupting<Openings<StepsIn<B[K]>>>] extends [never] ? false : true;
 }[keyof B]
   ? { readonly [K in keyof B]: BlockFault<Openings<StepsIn<B[K]>>, First> }[keyof B]
-  : `every block of '${L}' interrupts, so nothing keeps the race open: leave interrupts out of one`;
+  : `every block of '${L}' interrupts, so nothing keeps the race open: give one of them a deadline in place of interrupts`;
 
 /**
  * The one-element list that holds a block's first step. If the block opens with a choice, the union
@@ -136,4 +136,4 @@ type LockFault<Name> =
     : never;
 
 type Committing<Steps> =
-  `'${CommitLabels<Steps>}' commits in a block that can lose its race: move it before or after the race`;
+  `'${CommitLabels<Steps>}' commits in a block that can lose its race: move commits to a message before or after the race`;

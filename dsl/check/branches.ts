@@ -38,9 +38,9 @@ export const branchRules = Object.freeze({
   },
   AURA1304: {
     rule: "C2",
-    title: "A role whose behaviour depends on a choice is told the branch.",
+    title: "A role whose behaviour depends on a choice learns the branch.",
     explanation:
-      "The role acts differently in two branches, but no event tells it which was taken. Send " +
+      "The role acts differently in two branches, but no event shows it which was taken. Send " +
       "it an event in both branches before they differ, or broadcast the decision.",
   },
   AURA1305: {
@@ -76,15 +76,15 @@ export const branchRules = Object.freeze({
     rule: "C2",
     title: "A role's branches can be merged.",
     explanation:
-      "Until a role learns the decision, it must behave the same in every branch. Tell it the " +
+      "Until a role learns the decision, it must behave the same in every branch. Send it the " +
       "decision first, or make its steps identical.",
   },
   AURA1310: {
     rule: "C13",
-    title: "A role is told of an aborting branch before it acts or returns.",
+    title: "A role learns of an aborting branch before it acts or returns.",
     explanation:
       "An abort interrupts a role that is waiting to receive. A role that would send, " +
-      "compute, sleep, check, call or return could do so before the abort arrives. Tell it " +
+      "compute, sleep, check, call or return could do so before the abort arrives. Send it " +
       "the decision first.",
   },
 } as const);
@@ -107,10 +107,10 @@ function checkDeciderSendsFirst<Code>(choice: Choice<Code>): readonly Problem<Co
     const first = firstStep(branch.steps);
     if (first === undefined || revealsDecision(first, choice.by)) return [];
     const owner = ownerOf(first);
-    const begins = owner === undefined ? first.verb : `${first.verb} of '${owner}'`;
+    const begins = owner === undefined ? first.verb : `${first.verb} by '${owner}'`;
     const fault: Fault<Code> = {
       code: "AURA1303",
-      what: `the branch '${branch.label}' begins with ${begins}, and '${choice.by}' decides`,
+      what: `the branch '${branch.label}' begins with ${begins}, but '${choice.by}' decides`,
       todo: `Begin the branch with a broadcast or send by '${choice.by}'`,
       role: choice.by,
       also: [choice],
@@ -136,8 +136,8 @@ function checkMemberBroadcastsFirst<Code>(
   const fault: Fault<Code> = {
     code: "AURA1303",
     what: isTold
-      ? `'${label}' selects its sender with another only than the choice, so a member that did not decide could send it`
-      : `one member of '${by}' decides, and the branch '${label}' does not begin by telling everyone`,
+      ? `'${label}' and its choice have different only functions, so a member that did not decide could send it`
+      : `one member of '${by}' decides, and the branch '${label}' does not begin with its broadcast`,
     todo: `Begin the branch with a required broadcast by '${by}' that has the same only as the choice`,
     role: by,
     also: [choice],
@@ -182,7 +182,7 @@ function checkSharedLabels<Code>(all: readonly GlobalStep<Code>[]): readonly Pro
     const fault: Fault<Code> = {
       code: "AURA1307",
       what: `'${step.label}' is in two branches ${difference}`,
-      todo: "Give one of them another label, or make them the same",
+      todo: "Rename one of the steps, or make them identical",
       also: [earlier],
     };
     return [problemAt(step, fault)];
@@ -190,12 +190,12 @@ function checkSharedLabels<Code>(all: readonly GlobalStep<Code>[]): readonly Pro
 }
 
 function differenceOf<Code>(a: GlobalStep<Code>, b: GlobalStep<Code>): string | undefined {
-  if (a.verb !== b.verb) return `as two verbs, ${a.verb} and ${b.verb}`;
+  if (a.verb !== b.verb) return `with different verbs, ${a.verb} and ${b.verb}`;
   const ofA = ownerOf(a);
   const ofB = ownerOf(b);
-  if (ofA !== undefined && ofA !== ofB) return `of two roles, '${ofA}' and '${ofB}'`;
+  if (ofA !== undefined && ofA !== ofB) return `with different roles, '${ofA}' and '${ofB}'`;
   if (!isEventStep(a) || !isEventStep(b)) return undefined;
-  return sameEvent(a.event, b.event) ? undefined : "with two events";
+  return sameEvent(a.event, b.event) ? undefined : "with different events";
 }
 
 const codes: Readonly<Record<ConflictReason, DiagnosticCode>> = {

@@ -60,7 +60,7 @@ function eachFault<Code>(step: Call<Code>, global: RolesOf) {
     const what = "a call with each already continues without a session that fails";
     return {
       what,
-      todo: 'Leave onAbort out, and write onTimeout: "absent" to do without a quorum',
+      todo: 'Leave onAbort out, and write onTimeout: "absent" to continue without a quorum',
     };
   }
   const locking = [callee, ...calleesIn(callee.steps)].find(({ steps }) =>

@@ -62,7 +62,7 @@ function missingRoles<Code>({ callee, roles }: Nested<Code>): readonly Fault<Cod
     .filter((role) => !Object.hasOwn(roles, role))
     .map((role) => ({
       code: "AURA1501",
-      what: `the role '${role}' of ${callee.name} is played by nobody`,
+      what: `the role '${role}' of ${callee.name} is not mapped`,
       todo: `Add ${role}: "…" to roles, with the role here that plays it`,
     }));
 }
@@ -79,7 +79,10 @@ function passedFaults<Code>(
     const names = Object.keys(callee.roles);
     const meant = nearest(theirs, names);
     const what = `${callee.name} has no role '${theirs}'`;
-    const todo = meant === undefined ? `Name one of: ${names.join(", ")}` : `Write '${meant}'`;
+    const todo =
+      meant === undefined
+        ? `Remove it from roles, or name one of: ${names.join(", ")}`
+        : `Write '${meant}'`;
     return [{ code: "AURA1502", what, todo }];
   }
   const kind = roleKind(ours, global);
@@ -91,9 +94,9 @@ function passedFaults<Code>(
   // A single device can play a family, as its only member. A family can play a single-device role
   // only with `each`.
   if (needed === "many" || kind === "one" || ("each" in step && step.each === ours)) return [];
-  const what = `one device plays '${theirs}' of ${callee.name}, and '${ours}' is a family`;
+  const what = `'${theirs}' of ${callee.name} is a single-device role, but '${ours}' is a family`;
   const each = `, or add each: "${ours}", atLeast and within for a session with each member`;
-  const todo = `Pass a role that one device plays${step.verb === "call" && !("each" in step) ? each : ""}`;
+  const todo = `Pass a single-device role${step.verb === "call" && !("each" in step) ? each : ""}`;
   return [{ code: "AURA1503", what, todo, role: ours }];
 }
 
@@ -103,7 +106,7 @@ function twicePassed<Code>({ roles, callee }: Nested<Code>): readonly Fault<Code
     const [first] = passed.find(([, role], i) => i < index && role === ours) ?? [];
     if (first === undefined) return [];
     const what = `'${ours}' plays both '${first}' and '${theirs}' of ${callee.name}`;
-    const todo = "Pass a role of this choreography for one role only";
+    const todo = "Map a different role to each";
     return [{ code: "AURA1504" as const, what, todo, role: ours }];
   });
 }
@@ -114,6 +117,6 @@ function cycleFaults<Code>({ callee }: Nested<Code>, global: RolesOf): readonly 
   const what = direct
     ? `${global.name} calls itself`
     : `${global.name} calls ${callee.name}, which calls ${global.name}`;
-  const todo = "Repeat with a recursion inside one choreography, which has a bound";
+  const todo = "Use a rec loop with atMost instead";
   return [{ code: "AURA1505", what, todo }];
 }

@@ -9,7 +9,7 @@ import type { Fault } from "./problem.ts";
 export const commitRules = /* @__PURE__ */ Object.freeze({
   AURA1410: {
     rule: "commit",
-    title: "A commit point is sent by a role of one device.",
+    title: "A commit point is sent by a single-device role.",
     explanation:
       "Some members of a family may send while others fail, so that some steps would be final " +
       "and the rest undone. Let a single role wait for the family, and commit with its next message.",

@@ -18,7 +18,7 @@ export function checkDelays<Code>(
     if (found === undefined || !("isHeadWithin" in step || "callee" in step)) return [];
     const { path, role, span } = found;
     const name = `'${path.at(-1)}'${path.length > 1 ? ` in '${step.label}'` : ""}`;
-    const what = `'${role}' cannot tell when the author of ${name} can act, so the head's within has no start`;
+    const what = `'${role}' cannot compute when the author of ${name} can act, which is when the header's within starts`;
     const todo =
       span.dates.length > 0
         ? `Only the roles of a call can compute its dates, so give '${role}' a role in that call and end it with a broadcast, or do not send ${name} to '${role}'`

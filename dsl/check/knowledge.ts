@@ -161,12 +161,19 @@ function checkFaults<Code>(
   const also = [source];
   if (written?.has(step.of) !== true) {
     const what = `the event of '${step.of}' can never be on the ledger here`;
-    return [{ code: "AURA1702", what, todo: "Look for a step that can come before", also }];
+    return [
+      {
+        code: "AURA1702",
+        what,
+        todo: "Check a step that can happen earlier, or move the check after it",
+        also,
+      },
+    ];
   }
   const told = source.by === step.at || receiversOf(source, Object.keys(roles)).includes(step.at);
   if (told) return [];
-  const what = `'${step.at}' looks for '${step.of}', which is not for it`;
-  const todo = `Look at a receiver of '${step.of}', or broadcast it`;
+  const what = `'${step.at}' checks '${step.of}', which is not addressed to it`;
+  const todo = `Put the check at a receiver of '${step.of}', or broadcast it`;
   return [{ code: "AURA1205", what, todo, role: step.at, also }];
 }
 
@@ -177,12 +184,12 @@ function combinesFaults<Code>(
 ): readonly Fault<Code>[] {
   if (combines === undefined) {
     if (unblinds === undefined) return [];
-    const what = "unblinds says how a quorum is combined, and the step combines none";
-    return [{ code: "AURA1203", what, todo: "Name the collect in combines, or leave it out" }];
+    const what = "unblinds requires combines";
+    return [{ code: "AURA1203", what, todo: "Name the collect in combines, or remove unblinds" }];
   }
   if (at !== everyone) {
     if (!Object.hasOwn(roles, at)) return [];
-    const what = `'${at}' combines '${combines}' for itself, so nobody need agree with it`;
+    const what = `'${at}' uses combines on '${combines}', which is only for steps at everyone`;
     return [{ code: "AURA1203", what, todo: "Write at: everyone, or leave combines out" }];
   }
   const fact = known.get(combines);
@@ -194,7 +201,7 @@ function combinesFaults<Code>(
   const also = allSteps(steps).filter((each) => each.label === combines && canBeMissing(each));
   if (also.length === 0) return [];
   const what = `'${combines}' can end without its quorum, and then there is nothing to combine`;
-  return [{ code: "AURA1203", what, todo: "Take onTimeout out of the collect", also }];
+  return [{ code: "AURA1203", what, todo: "Remove onTimeout from the collect", also }];
 }
 
 function resultFaults<Code>(
@@ -205,7 +212,7 @@ function resultFaults<Code>(
 ): readonly Fault<Code>[] {
   const fact = known.get(result);
   if (fact?.view === true) {
-    const what = `the result '${result}' is a View: devices may hold different ones`;
+    const what = `the result '${result}' is a View, which can differ between devices`;
     return [{ code: "AURA1202", what, todo: "Let one role compute the result and broadcast it" }];
   }
   if (fact === undefined || !roles.every((role) => fact.audience.includes(role))) {
@@ -215,7 +222,7 @@ function resultFaults<Code>(
   }
   if (!fact.optional) return [];
   const isRaced = allSteps(allSteps(steps).filter(isRace)).some(({ label }) => label === result);
-  const what = `the result '${result}' is ${isRaced ? "undefined if its block loses" : "learned in a branch"}`;
+  const what = `the result '${result}' ${isRaced ? "is undefined if its block loses" : "exists in only some branches"}`;
   const todo = `Return a step from before or after the ${isRaced ? "race" : "choice"}`;
   return [{ code: "AURA1206", what, todo }];
 }

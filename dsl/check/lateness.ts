@@ -232,7 +232,7 @@ class TimeWalk<Code> {
     const within = numberOf(step.within);
     if (within === undefined || late <= Math.max(within, this.found.get(step)?.late ?? 0)) return;
     const what = `'${role}' waits ${within} epochs for '${step.label}', and each session of ${step.callee.name} takes at least ${late}`;
-    const todo = `Make within more than ${late} epochs, or the waits of ${step.callee.name} shorter`;
+    const todo = `Raise within above ${late} epochs, or shorten the waits of ${step.callee.name}`;
     this.found.set(step, {
       late,
       problem: problemAt(step, { code: "AURA1602", what, todo, role }),
@@ -292,7 +292,7 @@ class TimeWalk<Code> {
     const fault = Number.isFinite(late)
       ? {
           what: `${waits} can be ${late} epochs behind it`,
-          todo: `Make within ${late} epochs or more, or the waits of '${by}' before it shorter`,
+          todo: `Raise within to at least ${late} epochs, or shorten the earlier waits of '${by}'`,
         }
       : {
           what: `${waits} falls further behind it in each iteration`,

@@ -149,7 +149,7 @@ class LockWalk<Code> {
       case "rec":
         return this.#rec(step, held);
       case "again":
-        return this.#leave(step, held, this.#starts.get(step.label), "goes again");
+        return this.#leave(step, held, this.#starts.get(step.label));
       case "parallel":
         return this.#parallel(step, held);
       case "call":
@@ -164,7 +164,7 @@ class LockWalk<Code> {
         this.#checkCallee(step, held);
         return this.#release(step, held);
       case "abort":
-        return this.#leave(step, held, new Map(), "aborts");
+        return this.#leave(step, held, new Map());
       default:
         return held;
     }
@@ -198,7 +198,7 @@ class LockWalk<Code> {
         this.refuse(step, {
           code: "AURA1509",
           what: `the lock '${lock}' is held after '${holds.branch.label}' and not after '${not.branch.label}'`,
-          todo: "Release it in every branch, or in none and after the choice",
+          todo: "Release it in every branch, or once after the choice",
           also: [holds.branch, not.branch],
         });
       }
@@ -220,21 +220,17 @@ class LockWalk<Code> {
     return after;
   }
 
-  #leave(
-    step: GlobalStep<Code>,
-    held: NonNullable<Held<Code>>,
-    wanted: Held<Code>,
-    does: string,
-  ): undefined {
+  #leave(step: GlobalStep<Code>, held: NonNullable<Held<Code>>, wanted: Held<Code>): undefined {
+    const event = step.verb === "again" ? "the loop repeats" : "the session aborts";
     for (const lock of differing(held, wanted ?? held)) {
       const taken = held.get(lock);
       this.refuse(step, {
         code: "AURA1510",
         what:
           taken === undefined
-            ? `the session ${does} without the lock '${lock}' that it began the turn with`
-            : `the session ${does} while the lock '${lock}' is held`,
-        todo: taken === undefined ? "Acquire it again before" : "Release it before",
+            ? `${event} without the lock '${lock}', which was held when the iteration began`
+            : `${event} while the lock '${lock}' is held`,
+        todo: `${taken === undefined ? "Acquire" : "Release"} it before ${step.verb}`,
         also: taken === undefined ? [] : [taken],
       });
     }
@@ -252,7 +248,7 @@ class LockWalk<Code> {
         if (other === undefined) continue;
         this.refuse(use, {
           code: "AURA1511",
-          what: `two blocks of '${step.label}' use the lock '${lock}' side by side`,
+          what: `two blocks of '${step.label}' use the lock '${lock}' concurrently`,
           todo: "Take the lock around the parallel, or in one block only",
           also: [other],
         });
@@ -319,7 +315,7 @@ class LockWalk<Code> {
     if (opposite !== undefined) {
       this.refuse(step, {
         code: "AURA1512",
-        what: `the lock '${lock}' is taken while '${lower}' is held, and elsewhere the other way round`,
+        what: `the lock '${lock}' is taken while '${lower}' is held, but in the opposite order elsewhere`,
         todo: "Take the locks in one order everywhere, or two sessions can deadlock",
         also: [opposite],
       });
@@ -373,7 +369,7 @@ class LockWalk<Code> {
         left === undefined
           ? `'${odd}' releases the lock '${step.lock}', and took no part in taking it`
           : `'${odd}' takes the lock '${step.lock}', and takes no part in releasing it`,
-      todo: "Let the same roles take part in both",
+      todo: "Pass the same roles to the acquire and the release",
       also: [taken],
     });
   }

@@ -73,7 +73,7 @@ function playerFaults<Code>(step: GlobalStep<Code>, item: SessionStep): readonly
   const isCall = step.verb === "call" || step.verb === "acquire" || step.verb === "release";
   const roles = new Map(isCall ? Object.entries(step.roles) : []);
   return Object.entries(item.roles ?? {}).flatMap(([played, by]) =>
-    difference<Code>("AURA1008", `player of '${played}'`, by, roles.get(played), item.label),
+    difference<Code>("AURA1008", `role mapped to '${played}'`, by, roles.get(played), item.label),
   );
 }
 
@@ -92,7 +92,7 @@ function quorumFaults<Code>(
   return [
     {
       code: "AURA1019",
-      what: `the session waits for ${says} in '${label}', and the step has atLeast: ${written}`,
+      what: `the session waits for ${says} in '${label}', but the step has atLeast: ${written}`,
       todo: `Write atLeast: ${JSON.stringify(wanted)}, or leave '${quorum}' out of the session`,
     },
   ];
@@ -106,7 +106,7 @@ function implicitAnyFault<Code>({ label, by }: Collect<Code> | Distribute<Code>)
   return {
     code: "AURA1703",
     what: `atLeast is 1, so '${label}' continues with the first member of '${by}' to answer`,
-    todo: `Write '${label}{any p ∈ ${by}}' in the session if any one will do, or wait for "all", for 2 or more, or for as many as a parameter says`,
+    todo: `Write '${label}{any p ∈ ${by}}' in the session if that is intended, or set atLeast to "all", 2 or more, or a parameter's name`,
   };
 }
 
@@ -120,7 +120,7 @@ function difference<Code>(
   if (said === undefined || said === is) return [];
   const what =
     is === undefined
-      ? `the session names the ${word} '${said}' for '${label}', and the step has none`
-      : `the session names the ${word} '${said}' for '${label}', and the step's is '${is}'`;
+      ? `the session names the ${word} '${said}' for '${label}', but the step has none`
+      : `the session names the ${word} '${said}' for '${label}', but the step has '${is}'`;
   return [{ code, what, todo: `Name the same ${word} in both, or leave it out of the session` }];
 }

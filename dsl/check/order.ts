@@ -188,7 +188,7 @@ class OrderWalk<Code> {
         problemAt(step, {
           code: "AURA1301",
           what: `there is no ${word} '${name}'`,
-          todo: `Add it to the ${step.verb}, or take it out of the session`,
+          todo: `Add it to the ${step.verb}, or remove it from the session`,
         }),
       );
     }
@@ -207,7 +207,7 @@ function strayPart<Code>(
     what: `the session has no ${word} '${label}' here`,
     todo:
       meant === undefined
-        ? `Take the ${word} out, or add it to the session`
+        ? `Remove the ${word}, or add it to the session`
         : `Name it by its first label in the session: '${meant}'`,
   };
 }
@@ -216,17 +216,17 @@ function unbound<Code>(label: string): Fault<Code> {
   return {
     code: "AURA1401",
     what: `again names '${label}', which is not an enclosing recursion`,
-    todo: `Put it inside .rec("${label}", …), or name the recursion that is around it`,
+    todo: "Name an enclosing loop, or move it inside the loop that it repeats",
   };
 }
 
 function excess<Code>(step: GlobalStep<Code>, before: GlobalStep<Code> | undefined): Fault<Code> {
   if (before?.verb === "again" || before?.verb === "abort") {
-    const ends = before.verb === "again" ? `goes again to '${before.label}'` : "aborts";
+    const ends = before.verb === "again" ? `repeats '${before.label}'` : "aborts";
     return {
       code: "AURA1403",
       what: `the step '${step.label}' comes after its block ${ends}`,
-      todo: "Remove the step, or put it before",
+      todo: "Remove the step, or move it earlier",
       also: [before],
     };
   }
@@ -243,8 +243,8 @@ function verbFault<Code>(step: GlobalStep<Code>, item: SessionStep): Fault<Code>
   if (composites.has(step.verb)) {
     return {
       code: "AURA1010",
-      what: `'${item.label}' is one step of the session, and ${step.verb} is not`,
-      todo: "Write it with the verb of a step, or change the session",
+      what: `'${item.label}' is a single step in the session, but ${step.verb} is control flow`,
+      todo: "Write it with a verb such as broadcast, send or local, or change the session",
     };
   }
   const ofFamily = step.verb === "collect" || step.verb === "distribute" || "each" in step;
@@ -276,7 +276,7 @@ function markFault<Code>(step: GlobalStep<Code>, item: SessionStep): readonly Fa
     return [
       {
         code: "AURA1006",
-        what: `'${item.label}' cannot be missing`,
+        what: `'${item.label}' is required in the session type`,
         todo: `Write '${marked}?' in the session`,
       },
     ];
@@ -286,9 +286,9 @@ function markFault<Code>(step: GlobalStep<Code>, item: SessionStep): readonly Fa
   return [
     {
       code: "AURA1007",
-      what: `'${marked}?' may be missing${can ? "" : `, and ${step.verb} always gives a value`}`,
+      what: `'${marked}?' is optional${can ? "" : `, but ${step.verb} always completes`}`,
       todo: can
-        ? `Say so with ${option}: "absent", or write '${marked}' in the session`
+        ? `Add ${option}: "absent", or write '${marked}' in the session`
         : `Write '${marked}' in the session`,
     },
   ];

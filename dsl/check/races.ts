@@ -42,7 +42,7 @@ export const raceRules = Object.freeze({
     rule: "warning",
     title: "The first message of a block stays open while the other blocks run.",
     explanation:
-      "A block that times out loses. With a within of a minute in the head, a player could not " +
+      "A block that times out loses. With a within of a minute in the header, a player could not " +
       "resign after the first minute of a game. Give the message interrupts: true, or a within " +
       "of its own if it is meant to close earlier.",
   },
@@ -51,7 +51,7 @@ export const raceRules = Object.freeze({
     title: "A block of a race does not begin or end with an optional step.",
     explanation:
       "An optional step ends at its deadline without a value, so a Cancel that nobody sends " +
-      "would win. Remove the '?' and onTimeout. If the block is meant to go on without the step, " +
+      "would win. Remove the '?' and onTimeout. If the block is meant to continue without the step, " +
       "write // @allow AURA1325 in its options.",
   },
   AURA1326: {
@@ -123,7 +123,7 @@ function misplacedInterrupts<Code>(steps: Steps<Code>): readonly Problem<Code>[]
       problemAt(step, {
         code: "AURA1326",
         what: "only the first message of a race's block can interrupt",
-        todo: "Leave interrupts out",
+        todo: "Move interrupts there, or leave it out",
       }),
     );
 }
@@ -132,7 +132,13 @@ function unusableInterrupts<Code>(race: Race<Code>): readonly Problem<Code>[] {
   const { label, first: role, blocks } = race;
   if (blocks.every(isInterrupting)) {
     const what = `every block of '${label}' interrupts, so nothing keeps the race open`;
-    return [problemAt(race, { code: "AURA1327", what, todo: "Leave interrupts out of one" })];
+    return [
+      problemAt(race, {
+        code: "AURA1327",
+        what,
+        todo: "Give one of them a deadline in place of interrupts",
+      }),
+    ];
   }
   return blocks
     .filter(isInterrupting)
@@ -190,7 +196,7 @@ function unstoppableSteps<Code>(race: Race<Code>): readonly Problem<Code>[] {
     );
     const todo = isRepeated
       ? "Put the race inside the loop, around its wait, and this step after that race"
-      : "Move it before or after the race";
+      : `Move ${"commits" in step ? "commits to a message" : "it"} before or after the race`;
     return problemAt(step, { code: "AURA1322", what, todo });
   });
 }
@@ -210,7 +216,7 @@ function readOutside<Code>(race: Race<Code>, all: Steps<Code>): readonly Problem
           ? [`'${name}' is also a step of the race '${race.label}'`, "Rename one of them"]
           : [
               `'${step.label}' reads the events of '${name}', whose block can lose its race`,
-              `Move it into the block '${label}'`,
+              `Read the value of '${name}' in an action instead, or move this step into the block '${label}'`,
             ];
       return problemAt(step, { code: "AURA1323", what, todo, also: [race] });
     });

@@ -82,7 +82,7 @@ export function checkRecursion<Code>(steps: Steps<Code>): readonly Problem<Code>
 function boundFaults<Code>(atMost: unknown): readonly Fault<Code>[] {
   if (canBeAmount(atMost, 1)) return [];
   const what = `atMost is ${amountText(atMost)}, which is not a valid number of iterations`;
-  const todo = "Give a whole number from 1, or the name of a parameter";
+  const todo = "Give a positive integer, or the name of a parameter";
   return [{ code: "AURA1404", what, todo }];
 }
 
@@ -113,8 +113,8 @@ function lastFaults<Code>({ label, last = [], steps }: Rec<Code>): readonly Faul
   const kept = jumps.map((again) => before.get(again));
   return last.flatMap((name): readonly Fault<Code>[] => {
     if (!known.has(name)) {
-      const what = `last names '${name}', which no step of 'rec ${label}' makes known`;
-      return [{ code: "AURA1408", what, todo: "Name a step of the recursion that does" }];
+      const what = `last names '${name}', which is not a step with a value in 'rec ${label}'`;
+      return [{ code: "AURA1408", what, todo: "Name a step in the loop that produces a value" }];
     }
     if (kept.length === 0 || kept.some((facts) => facts?.has(name) === true)) return [];
     const what = `last names '${name}', which is not available where 'rec ${label}' repeats`;

@@ -11,7 +11,7 @@ const ofEvent = {
   by: "by, the role that sends",
   to: "to, the role that receives",
   atLeast: "atLeast, the number of members to wait for",
-  within: "within, its deadline, or give the head a within for all steps",
+  within: "within, its deadline, or give the header a within for all steps",
   payload:
     "a schema or an event, as the type of its payload (payload takes a function, not a schema)",
   onTimeout: "onTimeout: 'absent', since the session marks the step with '?'",
@@ -27,7 +27,7 @@ const needed = {
   call: "choreography, roles and params, and onAbort to a step with '?'",
   acquire: "lock, choreography, roles and params",
   release: "lock, choreography, roles and params",
-  abort: "by, reason, and within here or in the head",
+  abort: "by, reason, and within here or in the header",
 } as const;
 
 type Needed = typeof needed;
@@ -69,20 +69,20 @@ export function lacking(verb: string, option = "") {
 
 /** The error for a pin that also has `event` or `payload`. */
 export const pinWithEvent = Object.freeze({
-  what: "the event of a pin is the runtime's",
-  todo: "Leave event and payload out",
+  what: "the runtime supplies a pin's event and payload",
+  todo: "Remove those options",
 });
 
 /** The error for a step that has `schema` as well as `event` or `pins`. */
 export const eventWithSchema = Object.freeze({
-  what: "a step with an event or with pins has its schema already",
+  what: "a step with event or pins already has a schema",
   todo: "Leave schema out",
 });
 
 /** The error for a loop that has both `atMost` and `until`. */
 export const boundedStream = Object.freeze({
   what: "a recursion that runs until it is cancelled has no bound",
-  todo: "Leave atMost out, or until",
+  todo: "Remove atMost or until",
 });
 
 /** The options that `until` and `interrupts` exclude, and why. */
@@ -133,11 +133,12 @@ type Exclusion<Reasons, Other, Option extends string> = Other extends keyof Reas
 
 /** The error for a step at `everyone` that has an `undo`. */
 export const sharedUndo = Object.freeze({
-  what: "what everyone computes has no side effect to undo",
+  what: "a step at everyone has no side effect to undo",
   todo: "Move the action to the role that owns the side effect",
 });
 
-const shared = "what everyone computes stays in the choreography, so that all run the same code";
+const shared =
+  "a step at everyone needs its function in the choreography, so that all devices run the same code";
 
 /** Returns the error for a step at `everyone` that omits its function, `option`. */
 export function sharedWithout(option: "action" | "decide") {

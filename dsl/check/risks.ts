@@ -9,7 +9,7 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
     title: "A stream can run in segments.",
     explanation:
       "A stream continues in a new session after every 64 iterations, so that devices can forget " +
-      "the old ones. Every role must be able to tell where a segment ends, and no step may need " +
+      "the old ones. Every role must know where a segment ends, and no step may need " +
       "the events of an earlier one. Otherwise all events stay in memory, and the stream fails " +
       "when a device has written 65,536.",
   },
@@ -43,7 +43,7 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
     rule: "warning",
     title: "One lock has one name.",
     explanation:
-      "The rules against deadlock compare the lock options of steps, while devices go by the " +
+      "The rules against deadlock compare the lock options of steps, while devices compare the " +
       "operation. Under two names, a session can wait for a lock that it holds. Use one name " +
       "for each operation, also in the choreographies that you call.",
   },
@@ -88,7 +88,7 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
     title: "A step's own within outlasts the earlier steps that its receiver does not see.",
     explanation:
       "A step's own within counts from when the receiver begins to wait, which can be days " +
-      "before the author can act. Leave it out, since the head's within allows for earlier " +
+      "before the author can act. Leave it out, since the header's within allows for earlier " +
       "steps; or raise it; or send the earlier message to this receiver too. Only literal " +
       "amounts are counted, and steps that all have the same deadline get no warning. If the " +
       "limit is meant for all of these steps together, write // @allow AURA1632 in the step's options.",

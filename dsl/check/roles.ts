@@ -12,7 +12,7 @@ export const roleRules = Object.freeze({
   AURA1101: {
     rule: "roles",
     title: "A choreography has at least one role.",
-    explanation: "Declare the roles in the head: roles: { buyer: one, voter: many }.",
+    explanation: "Declare the roles in the header: roles: { buyer: one, voter: many }.",
   },
   AURA1102: {
     rule: "roles",
@@ -29,7 +29,7 @@ export const roleRules = Object.freeze({
   AURA1104: {
     rule: "roles",
     title: "Every role that a step names is declared.",
-    explanation: "Correct the name, or add the role to the head.",
+    explanation: "Correct the name, or add the role to the header.",
   },
   AURA1105: {
     rule: "roles",
@@ -108,9 +108,11 @@ function writerFault<Code>(
 ): readonly Fault<Code>[] {
   const faults = roleFault<Code>(by, only === undefined ? "one" : "many", global);
   if (roleKind(by, global) !== "many") return faults;
-  const todo = `Add only to select one member of '${by}', or name a role that one device plays`;
+  const todo = `Add only to select one member of '${by}', or name a single-device role`;
   return faults.map((fault) => ({ ...fault, todo }));
 }
+
+const kindNames = Object.freeze({ one: "a single device", many: "a family" });
 
 const onlyOfEveryone = Object.freeze({
   what: "only selects a member of a family, and everyone decides here",
@@ -167,7 +169,8 @@ function roleFault<Code>(
     return [{ code: "AURA1104", what, todo: `Name one of: ${names.join(", ")}`, role }];
   }
   if (kind === "any" || kind === declared) return [];
-  const todo = kind === "one" ? "Name a role that one device plays" : "Name a role family";
-  const what = `'${role}' is declared as ${declared}, and the step needs ${kind}`;
+  const todo =
+    kind === "one" ? "Name a single-device role" : "Name a role that is declared with many";
+  const what = `'${role}' is ${kindNames[declared]}, but the step needs ${kindNames[kind]}`;
   return [{ code: "AURA1105", what, todo, role }];
 }

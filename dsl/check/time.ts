@@ -58,9 +58,9 @@ export const timeRules = Object.freeze({
   },
   AURA1607: {
     rule: "C11",
-    title: "A receiver can tell when the head's within starts.",
+    title: "A receiver can compute when the header's within starts.",
     explanation:
-      "The head's within counts from when the author can act, so each receiver also waits for " +
+      "The header's within counts from when the author can act, so each receiver also waits for " +
       "the steps before. It cannot compute their length if that depends on a parameter, constant " +
       "or function of a called choreography, or if optional steps in a loop lengthen each " +
       "other's waits. Give the step its own within, which counts from when the receiver begins " +
@@ -106,8 +106,11 @@ export function timeFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[]
   }
   if (length === undefined || (Number.isSafeInteger(length) && length > 0))
     return reasonFaults(step);
-  const what = `'${step.label}' waits ${length} epochs, and a wait takes a whole number from 1`;
-  return [{ code: "AURA1604", what, todo: "Say how long it can take" }, ...reasonFaults(step)];
+  const what = `'${step.label}' waits ${length} epochs, which is not a positive integer`;
+  return [
+    { code: "AURA1604", what, todo: "Give a duration such as '30s', or at least 1 epoch" },
+    ...reasonFaults(step),
+  ];
 }
 
 function reasonFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[] {
@@ -120,13 +123,13 @@ function reasonFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[] {
 
 export function countFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[] {
   if (step.verb === "wait" && step.atLeast !== undefined && step.vetoedBy === undefined) {
-    const what = "atLeast counts vetoes, and nobody has one";
-    return [{ code: "AURA1605", what, todo: "Name their family in vetoedBy" }];
+    const what = "atLeast counts vetoes, but no role can veto";
+    return [{ code: "AURA1605", what, todo: "Name a family in vetoedBy" }];
   }
   if (!("atLeast" in step)) return [];
   const { atLeast = 1 } = step;
   if (canBeAmount(atLeast, 1)) return [];
   const what = `atLeast is ${amountText(atLeast)}, and a wait needs at least one author`;
-  const todo = 'Give a whole number from 1, the name of a parameter, or "all"';
+  const todo = 'Give a positive integer, the name of a parameter, or "all"';
   return [{ code: "AURA1701", what, todo }];
 }

@@ -97,7 +97,7 @@ export interface HeadType {
  */
 type NeedsOnly<Families> = [Families] extends [never]
   ? never
-  : `a family needs the option only${string}`;
+  : `for a family, add the option 'only' to select one member${string}`;
 
 interface Writers<Ones, Families> {
   readonly [unknownOption: string]: Ones | Families | NeedsOnly<Families>;

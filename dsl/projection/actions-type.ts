@@ -361,7 +361,7 @@ export interface BeforeEmpty<Context> {
 }
 
 type WhyNoAction<Step extends AnyStep, Role> = Step["by"] extends Role | Everyone
-  ? `'${Step["label"]}' needs no action, for the contract has all its code`
+  ? `'${Step["label"]}' needs no action, because the contract has all its code`
   : `'${Step["label"]}' is a step of ${Step["by"] & string}`;
 
 /** A role's entry for a step at which it only receives. @tier internal */

@@ -44,12 +44,12 @@ export function conflictAt<Code>(
   const [a, b] = branches;
   const [first, second] = nodes;
   const what =
-    `'${role}' cannot tell '${a.label}' from '${b.label}': ` +
-    `in the one it ${inWords(first)}, in the other it ${inWords(second)}`;
+    `'${role}' cannot distinguish '${a.label}' from '${b.label}': ` +
+    `in the first it ${inWords(first)}, in the second it ${inWords(second)}`;
   const todo =
     reason === "payload"
-      ? "Give the two events labels of their own"
-      : `Let ${choice.by} tell ${role} first in each branch`;
+      ? "The two steps differ in their event or options, so give them different labels"
+      : `Let '${choice.by}' send '${role}' a message first in each branch`;
   return { role, choice, branches, reason, nodes, what, todo };
 }
 
@@ -70,7 +70,7 @@ function inWords<Code>(node: ProjectedNode<Code> | undefined): string {
     case "WaitEpochs":
       return `sleeps at ${node.label}`;
     case "CheckForEvent":
-      return `looks for ${node.of} at ${node.label}`;
+      return `checks for ${node.of} at ${node.label}`;
     case "Branch": {
       const labels = Object.keys(node.branches).join(" or ");
       return "from" in node ? `waits for ${labels} from ${node.from}` : `decides on ${labels}`;
@@ -80,15 +80,15 @@ function inWords<Code>(node: ProjectedNode<Code> | undefined): string {
       return first === undefined ? `repeats ${node.label}` : inWords(first);
     }
     case "Again":
-      return `goes back to ${node.label}`;
+      return `repeats the loop ${node.label}`;
     case "Fork":
       if (node.first !== undefined) return `takes part in the race ${node.label}`;
-      return `does ${Object.keys(node.blocks).join(" and ")} side by side`;
+      return `runs ${Object.keys(node.blocks).join(" and ")} in parallel`;
     case "RunSubProtocol":
       return `takes part in ${node.label}`;
     case "Abort":
-      return "gives the session up";
+      return "aborts the session";
     case "AwaitAbort":
-      return `waits for ${node.from} to give up`;
+      return `waits for ${node.from} to abort`;
   }
 }

@@ -253,9 +253,9 @@ type DoingNode<Node> = Node extends {
       : Node extends { readonly instruction: "Return" }
         ? "it is done"
         : Node extends LocalAgain<infer X>
-          ? `it goes back to 'rec ${X}'`
+          ? `it repeats 'rec ${X}'`
           : Node extends LocalAwaitAbort<infer From>
-            ? `it waits for ${From} to give up`
+            ? `it waits for ${From} to abort`
             : `it takes the step ${NameOf<Node>}`;
 
 type NameOf<Node> = Node extends { readonly step: { readonly label: infer L extends string } }
@@ -308,7 +308,7 @@ type FaultHere<Branches, Role extends string> = Role extends string
 export type Untold<
   Role extends string,
   Why extends string,
-> = `'${Role}' cannot tell the branches apart: ${Why}. Let the decider tell '${Role}' first in each branch`;
+> = `'${Role}' cannot distinguish the branches: ${Why}. Let the decider send '${Role}' a message first in each branch`;
 
 /** A choice that a role may follow by what comes after it, among what is still open: judged at the end. */
 export type DeferredChoice<L extends string> = `choice ${L}`;

@@ -201,7 +201,7 @@ function look<Code>({ label, of }: Check, global: GlobalType<Code>) {
     default:
       throw new ProtocolError({
         code: "NotProjectable",
-        what: `the check '${label}' looks for '${of}', which puts no event on the ledger`,
+        what: `the check '${label}' names '${of}', which writes no event`,
         todo: "Name an earlier broadcast, send, collect or distribute",
         where: { protocol: global.name, step: label },
       });

@@ -162,7 +162,7 @@ function planOf<Code>(
   const stuck = parts.find(({ role }) => !moving.has(role));
   if (stuck !== undefined)
     return {
-      what: `'${stuck.role}' cannot tell how many iterations have passed`,
+      what: `'${stuck.role}' cannot count the iterations`,
       todo: `Send '${stuck.role}' a message in every iteration, also in the last`,
     };
   const roles = parts.map(({ role }) => role);

@@ -8,7 +8,7 @@ import { ProtocolError } from "../errors/errors.ts";
 const faults = {
   // Errors in a single label.
   empty: ["AURA1011", "the session has an empty step: write one label between two dots"],
-  twice: ["AURA1012", "the session names the step '%' twice: a label stands for one step"],
+  twice: ["AURA1012", "the session names the step '%' twice: rename one of them"],
   unreadable: [
     "AURA1013",
     "the session cannot read '%': write steps as 'A . B' and families as 'A*'",
@@ -17,13 +17,13 @@ const faults = {
 
   // Errors in the order of steps and brackets.
   race: ["AURA1013", "the session expects '(' after 'first': write a race as 'first ( A || B )'"],
-  noStep: ["AURA1011", "the session expects a step before '%'"],
+  noStep: ["AURA1011", "the session expects a step before '%': add one"],
   noDot: ["AURA1013", "the session expects '.' before '%'"],
   recursion: [
     "AURA1013",
     "the session cannot read '%': write a recursion as 'rec Loop { A . { B . Loop | C } }'",
   ],
-  unclosed: ["AURA1016", "the session does not close '%'"],
+  unclosed: ["AURA1016", "the session does not close '%': add the closing bracket"],
   unopened: ["AURA1016", "the session closes '%', which is not open: remove it"],
   strayBar: ["AURA1016", "the session cannot use '|' here: write a choice as '{ A | B }'"],
   strayBars: ["AURA1016", "the session cannot use '||' here: write a parallel as '( A || B )'"],
@@ -35,35 +35,41 @@ const faults = {
     "AURA1017",
     "the session's parallel of '%' has one block: write two or more as '( A || B )'",
   ],
-  unreached: ["AURA1403", "the session goes on after '%', where nothing can follow"],
+  unreached: ["AURA1403", "no step can follow '%': remove the later steps, or move them before it"],
   dead: [
     "AURA1407",
-    "the session goes on after '%', which always repeats or aborts: let one path through it continue",
+    "no step can follow '%', which always repeats or aborts: let one path through it continue",
   ],
 
   // Conflicting labels and invalid jumps.
   sameFirst: [
     "AURA1018",
-    "the session has a choice with two branches that start with '%': start each with its own",
+    "the session has a choice with two branches that start with '%': start each with a different label",
   ],
   startsAgain: [
     "AURA1303",
-    "the session has a branch that starts with '%', a way back: start it with a step of the decider",
+    "a branch starts by repeating the loop '%': start it with a message from the deciding role",
   ],
   unguarded: [
     "AURA1402",
-    "the session goes back to '%' before any step: put one between 'rec % {' and '%'",
+    "the loop '%' repeats before any step: put one between 'rec % {' and '%'",
   ],
   shadowed: ["AURA1405", "the session names a recursion '%' inside the recursion '%': rename one"],
   loopAsStep: ["AURA1405", "the session names a step and a recursion '%': rename one"],
   outOfParallel: [
     "AURA1406",
-    "the session goes back to '%' out of a parallel: its blocks end on their own",
+    "a parallel block repeats the enclosing loop '%': repeat it after the parallel instead",
   ],
 
   // Size limits, which the type-level parser does not check.
-  long: ["AURA1015", "the session is % characters long; 65536 at most"],
-  deep: ["AURA1015", "the session nests brackets deeper than 64"],
+  long: [
+    "AURA1015",
+    "the session is % characters long, and the limit is 65536: move some steps into another choreography, and call it",
+  ],
+  deep: [
+    "AURA1015",
+    "the session nests brackets deeper than 64: move some steps into another choreography, and call it",
+  ],
 } as const;
 
 type Faults = typeof faults;
@@ -75,11 +81,7 @@ export class NotationError extends ProtocolError {
   /** The offending text in the session type. */
   readonly written: string;
 
-  constructor(
-    fault: keyof Faults,
-    written = "",
-    todo = "Correct the session notation at the head of the choreography",
-  ) {
+  constructor(fault: keyof Faults, written = "", todo = "Correct the session type in the header") {
     const [rule, sentence] = faults[fault];
     super({
       code: "InvalidDeclaration",
@@ -116,18 +118,21 @@ type Filled<
 const verbs = {
   step: [
     "'%' is a step of one role",
-    "Write it with broadcast, send, local or wait, or '%*' in the session",
+    "Write it with broadcast, send, local or wait, or write '%*' in the session",
   ],
-  first: ["'%' is the first step of a branch", "Its decider writes it with broadcast or send"],
+  first: [
+    "'%' is the first step of a branch",
+    "Write it with a broadcast or send by the deciding role",
+  ],
   star: ["'%*' is a step of every member of a family", "Write it with collect or distribute"],
   "star?": ["'%*' is a step of every member of a family", "Write it with collect or distribute"],
   "step?": [
-    "'%?' may be missing",
-    "Write it with send, broadcast or call, or '%*?' in the session",
+    "'%?' is optional",
+    "Write it with send, broadcast or call, or write '%*?' in the session",
   ],
   choice: ["'%' is a choice", "Write it with choice"],
   rec: ["'rec %' is a recursion", "Write it with rec"],
-  again: ["'%' goes back to 'rec %'", "Write it with again"],
+  again: ["'%' repeats 'rec %'", "Write it with again"],
   parallel: ["'%' are parallel blocks", "Write them with parallel"],
   race: ["'%' is a race", "Write it with parallel and { first: ROLE }"],
   abort: ["the session aborts here", "Write it with abort"],

@@ -51,13 +51,13 @@ export interface WrongDecider<Decider extends string, By extends string> {
 
 type WrongLongForm<L extends string, P extends AnyLongForm> =
   P["roles"] extends WrongDecider<infer Decider, infer By>
-    ? `'${L}' starts a branch that '${Decider}' decides on, and the session has it of '${By}'`
+    ? `'${L}' starts a branch that '${Decider}' decides, but the session type gives it to '${By}': name the same role in both`
     : unknown extends P["roles"]
       ? unknown extends P["to"]
-        ? `'${L}' is of '${P["by"]}' in the session: a nested choreography is of those who play in it`
-        : `'${L}' is for '${P["to"] & string}' in the session: write it with send, or of a family with distribute`
-      : `'${L}' says in the session who plays whom: write it with call, acquire or release`;
+        ? `'${L}' has the single role '${P["by"]}' in the session type: for a call, write {calleeRole: role} there`
+        : `'${L}' is sent to '${P["to"] & string}' in the session type: write it with send, or with distribute if a family sends it`
+      : `'${L}' has a role mapping in the session type: write it with call, acquire or release`;
 
 /** The error message for `onTimeout` or `onAbort` on a step that has no `?` in the session type. */
 export type NeverMissing<L extends string> =
-  `'${L}' cannot be missing: write '${L}?' in the session`;
+  `'${L}' is required in the session type: write '${L}?' there`;

@@ -113,7 +113,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: edited(["action: count", "action: () => Math.random()"]),
     exit: 1,
-    says: "poll.ts:12:49: step Count: everyone computes this, and it uses Math.random. Let one role compute it, and broadcast it. (AURA1807)",
+    says: "poll.ts:12:49: step Count: this function must give the same result on every device, but it uses Math.random. Let one role compute it, and broadcast it. (AURA1807)",
   },
   {
     code: "AURA1830",
@@ -137,7 +137,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: reading("Tell", '"voter"'),
     exit: 1,
-    says: "poll.ts:15:47: step Count: 'voter' is not told 'Tell', which last names, and this reads 'last'. Tell 'voter' too, or do without 'last'. (AURA1808)",
+    says: "poll.ts:15:47: step Count: 'voter' reads 'last', which lists 'Tell', but does not receive that step. Send it to 'voter' too, or do not read 'last'. (AURA1808)",
   },
   {
     code: "AURA1808",
@@ -145,7 +145,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: reading("Answer", "everyone"),
     exit: 1,
-    says: "poll.ts:15:48: step Count: devices may hold different versions of 'Answer', which last names, and everyone computes this from 'last'. Let one role broadcast a value computed from 'Answer', and name that in last. (AURA1808)",
+    says: "poll.ts:15:48: step Count: this shared computation reads 'last', which lists 'Answer', a View that can differ between devices. Let one role broadcast a value computed from 'Answer', and name that in last. (AURA1808)",
   },
   {
     code: "AURA1808",
@@ -169,7 +169,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: twice,
     exit: 1,
-    says: "poll.ts:14:18: two choreographies of this folder are named 'poll'. Name them differently: their scripts are files of these names, and some file systems ignore case. (AURA1803)",
+    says: "poll.ts:14:18: two choreographies of this folder are named 'poll'. Rename one: the scripts' file names come from it, and some file systems ignore case. (AURA1803)",
   },
   {
     code: "AURA1804",

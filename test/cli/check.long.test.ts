@@ -40,7 +40,7 @@ global protocol Shop(role Buyer, role Seller, role Shipper) {
 `;
 
 const untoldText =
-  "'shipper' cannot tell 'Order' from 'Leave': in the one it waits for Ship from seller, in the other it is done. Let buyer tell shipper first in each branch. The local types of 'shipper': in 'Order', seller?Ship; in 'Leave', nothing.";
+  "'shipper' cannot distinguish 'Order' from 'Leave': in the first it waits for Ship from seller, in the second it is done. Let 'buyer' send 'shipper' a message first in each branch. The local types of 'shipper': in 'Order', seller?Ship; in 'Leave', nothing.";
 
 describe("aura check", () => {
   it("accepts what is right", async () => {
@@ -65,7 +65,7 @@ describe("aura check", () => {
       code: 1,
       out: [
         "poll.ts:10:14: step Ask: 'nobody' is not a role of poll. Name one of: chair, voter. (AURA1104)",
-        'poll.ts:11:12: step Answer: atLeast is 0, and a wait needs at least one author. Give a whole number from 1, the name of a parameter, or "all". (AURA1701)',
+        'poll.ts:11:12: step Answer: atLeast is 0, and a wait needs at least one author. Give a positive integer, the name of a parameter, or "all". (AURA1701)',
       ],
       errors: [],
     });
@@ -78,7 +78,7 @@ describe("aura check", () => {
       code: 1,
       out: [
         "poll.ts(10,14): error AURA1104: 'nobody' is not a role of poll. Name one of: chair, voter.",
-        'poll.ts(11,12): error AURA1701: atLeast is 0, and a wait needs at least one author. Give a whole number from 1, the name of a parameter, or "all".',
+        'poll.ts(11,12): error AURA1701: atLeast is 0, and a wait needs at least one author. Give a positive integer, the name of a parameter, or "all".',
       ],
       errors: [],
     });
@@ -131,7 +131,7 @@ describe("aura check", () => {
           {
             code: "AURA1701",
             message:
-              'atLeast is 0, and a wait needs at least one author. Give a whole number from 1, the name of a parameter, or "all".',
+              'atLeast is 0, and a wait needs at least one author. Give a positive integer, the name of a parameter, or "all".',
             step: "Answer",
             places: [{ file: "./poll.ts", line: 11, column: 12 }],
           },

@@ -207,14 +207,14 @@ export const ${name} = choreography("${name}", {
     const called = inner?.verb === "call" ? calleesIn(inner.callee.steps) : [];
     expect(called.map(({ name }) => name)).toEqual(["c", "a"]);
     expect((await bench.aura("generate", "a.ts")).errors).toEqual([
-      "a.ts:11:9, protocol a, step Inner: a calls b, which calls a. Repeat with a recursion inside one choreography, which has a bound.",
+      "a.ts:11:9, protocol a, step Inner: a calls b, which calls a. Use a rec loop with atMost instead.",
     ]);
   });
 
   it("that it is the caller itself", async () => {
     bench.write("a.ts", file("a", "a").replace('import { a } from "./a.ts";\n', ""));
     expect((await bench.aura("generate", "a.ts")).errors).toEqual([
-      "a.ts:10:9, protocol a, step Inner: a calls itself. Repeat with a recursion inside one choreography, which has a bound.",
+      "a.ts:10:9, protocol a, step Inner: a calls itself. Use a rec loop with atMost instead.",
     ]);
   });
 });

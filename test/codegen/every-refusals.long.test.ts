@@ -19,7 +19,7 @@ interface Refused {
   readonly says: string;
 }
 
-const asPart = "Write it as (b) => b. … , one chain on the function's parameter.";
+const asPart = "Write it as (b) => b.send(…), one chain on the function's parameter.";
 const stop = "Stop: (b) =>\n        b\n          .broadcast";
 const settle = 'Settle: (d) =>\n                    d.broadcast("Settle"';
 
@@ -43,14 +43,14 @@ const cases: readonly Refused[] = [
     from: stop,
     to: "Stop: async (b) =>\n        b\n          .broadcast",
     at: "async (b)",
-    says: `the steps are not a function of one chain. ${asPart}`,
+    says: `the steps must be a synchronous function with one parameter, the builder. ${asPart}`,
   },
   {
     name: "a branch without its parameter",
     from: stop,
     to: "Stop: () =>\n        b\n          .broadcast",
     at: "() =>\n        b\n          .broadcast",
-    says: `the steps are not a function of one chain. ${asPart}`,
+    says: `the steps must be a synchronous function with one parameter, the builder. ${asPart}`,
   },
   {
     name: "a branch that goes on with another's chain",
@@ -106,14 +106,14 @@ const cases: readonly Refused[] = [
     from: 'onAbort: "absent"',
     to: 'onAbort: "ignore"',
     at: '"ignore"',
-    says: 'the option \'onAbort\' is not the word "absent". Write "absent", or leave it out.',
+    says: 'the option \'onAbort\' is not the literal "absent". Write "absent", or leave it out.',
   },
   {
     name: "another word for absence at a timeout",
     from: "event: Ask, payload: parts.ask,",
     to: "event: Ask, payload: parts.ask, onTimeout: true,",
     at: "true,",
-    says: 'the option \'onTimeout\' is not the word "absent". Write "absent", or leave it out.',
+    says: 'the option \'onTimeout\' is not the literal "absent". Write "absent", or leave it out.',
   },
   {
     name: "a sentence of an abort that needs running",

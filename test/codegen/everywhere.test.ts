@@ -95,7 +95,9 @@ describe("what everyone computes", () => {
 
   it.each(wrong)("is refused for %s", async (text, place, what) => {
     const [found, ...others] = await says(text);
-    expect(found).toContain("error AURA1807: everyone computes this, and ");
+    expect(found).toContain(
+      "error AURA1807: this function must give the same result on every device, but ",
+    );
     expect(found?.replace(/\((\d+),(\d+)\)/, ":$1:$2")).toContain(place);
     expect(found).toContain(what);
     expect(others).toEqual([]);
@@ -114,7 +116,9 @@ describe("what everyone computes", () => {
     bench.write("poll.ts", source.replace("within: 5", "within: () => Date.now() % 9"));
     const [found, ...others] = await says("() => 1");
     bench.write("poll.ts", source);
-    expect(found).toContain("everyone computes this, and it uses the device's clock");
+    expect(found).toContain(
+      "this function must give the same result on every device, but it uses the device's clock",
+    );
     expect(found).toContain("Compute it from params, participants and turn only");
     expect(others).toEqual([]);
   });

@@ -94,7 +94,7 @@ describe("the generator", () => {
     ],
     [
       { options: "within: say", given: "z.string(), () => Date.now()" },
-      "p.ts:10:44, protocol tell-told, step Say: everyone computes this",
+      "p.ts:10:44, protocol tell-told, step Say: this function must give the same result",
       { options: "within: say", given: "z.string(), () => 9" },
     ],
   ])("refuses %j at the author's line, and its advice works", async (wrong, says, right) => {

@@ -61,7 +61,7 @@ describe("the generated scripts", () => {
     expect(texts.map((text) => text.includes("sealed: true"))).toEqual([false, true, false]);
     bench.write("poll.ts", source.replace("sealed: true", "sealed: 1 > 0"));
     const [error] = (await bench.aura("generate", "poll.ts")).errors;
-    expect(error).toContain("the option 'sealed' is not the word true");
+    expect(error).toContain("the option 'sealed' is not the literal true");
     bench.close();
   });
 

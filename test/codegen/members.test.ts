@@ -53,14 +53,14 @@ it.each([
   [
     "{ Yes | No }",
     choice(member(0), `send("Yes", { by: "node", only: ${member(0)}, to: "chair" })`),
-    "does not begin by telling everyone",
+    "does not begin with its broadcast",
   ],
   [
     "{ Yes . Done | No }",
     `.choice("Yes | No", { by: "chair", branches: {
       Yes: (b) => b.send("Yes", { by: "chair", to: "node", toOnly: ${member(0)} }).broadcast("Done", { by: "chair" }),
       No: (b) => b.broadcast("No", { by: "chair" }) } })`,
-    "'node' cannot tell 'Yes' from 'No'",
+    "'node' cannot distinguish 'Yes' from 'No'",
   ],
 ])("refuses a misuse in %s", (session, steps, advice) => {
   expect(generated(session, steps).refusal).toContain(advice);

@@ -138,7 +138,7 @@ export const protectionCases = [
       '.broadcast("Pay", { by: "clerk" /* @allow AURA1631 */ }),',
       `Rest: (b) => b${rest("60")} }, { first: "chair" })`,
     ]),
-    says: "warning: poll.ts:8:12: step Pay: its block loses after the head's within of 10, although the block 'Rest' can last longer. Give it interrupts: true, which keeps it open while another block can end, or a within of its own. (AURA1324)",
+    says: "warning: poll.ts:8:12: step Pay: its block loses after the header's within of 10, although the block 'Rest' can last longer. Give it interrupts: true, which keeps it open while another block can end, or a within of its own. (AURA1324)",
   },
   {
     code: "AURA1325",
@@ -168,6 +168,6 @@ export const protectionCases = [
   {
     code: "AURA1632",
     text: polling("Approve . Notify", [approve, notify('within: "6s"')]),
-    says: "warning: poll.ts:8:7: step Notify: 'voter' waits only 6s for 'Notify', but 'clerk' may get there 3d later, so the wait can end while 'Approve' is still in time. Use the head's within for 'Notify', which allows for earlier steps, or give it more than 3d. (AURA1632)",
+    says: "warning: poll.ts:8:7: step Notify: 'voter' waits only 6s for 'Notify', but 'clerk' may reach it 3d later, so the wait can end while 'Approve' is still in time. Use the header's within for 'Notify', which allows for earlier steps, or give it more than 3d. (AURA1632)",
   },
 ] as const;

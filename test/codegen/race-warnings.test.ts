@@ -61,7 +61,7 @@ const blocks = {
 } as const;
 
 describe.each(Object.entries(blocks))("beside %s, a message", (_, block) => {
-  it.each(['"1m"', '"short"'])("with the head's within of %s closes too early", (within) =>
+  it.each(['"1m"', '"short"'])("with the header's within of %s closes too early", (within) =>
     expect(race(block, tell("Stop", "c"), within)).toEqual(["Stop AURA1324"]),
   );
 
@@ -89,7 +89,7 @@ describe("there is no warning for", () => {
   it("a race with a short timer, as in each iteration of a loop", () =>
     expect(race(["Go", sleep("Go", 'epochs: "10s"')], tell("Stop", "c"))).toEqual([]));
 
-  it.each(['"1m"', '"short"'])("two messages with the head's within of %s", (within) =>
+  it.each(['"1m"', '"short"'])("two messages with the header's within of %s", (within) =>
     expect(race(["Go", tell("Go", "b")], tell("Stop", "c"), within)).toEqual([]),
   );
 
@@ -119,7 +119,7 @@ describe("a step after a date that its receiver does not see", () => {
     const call =
       '.call("Night", { choreography: night, roles: { a: "a" }, params: ({ params }) => params })';
     expect(found("Night . Pay", call + tell("Pay", "a"))).toEqual([
-      expect.stringContaining("cannot tell when"),
+      expect.stringContaining("cannot compute when"),
     ]);
     expect(found("Night . Pay", call + tell("Pay", "a", END))).toEqual([]);
   });

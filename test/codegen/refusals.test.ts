@@ -64,7 +64,7 @@ describe("one run", () => {
     expect((await bench.aura("generate", "poll.ts")).errors).toEqual([
       "poll.ts:4:21, protocol poll: the role 'Chair' is not a camelCase name. Rename the role.",
       "poll.ts:10:14, protocol poll, step Ask: 'nobody' is not a role of poll. Name one of: Chair, voter.",
-      'poll.ts:11:12, protocol poll, step Answer: atLeast is 0, and a wait needs at least one author. Give a whole number from 1, the name of a parameter, or "all".',
+      'poll.ts:11:12, protocol poll, step Answer: atLeast is 0, and a wait needs at least one author. Give a positive integer, the name of a parameter, or "all".',
     ]);
   });
 
@@ -95,7 +95,7 @@ describe("one run", () => {
 
 describe("two choreographies of one name", () => {
   const twin = (line: string) =>
-    `${line}, protocol poll: two choreographies of this folder are named 'poll'. Name them differently: their scripts are files of these names, and some file systems ignore case.`;
+    `${line}, protocol poll: two choreographies of this folder are named 'poll'. Rename one: the scripts' file names come from it, and some file systems ignore case.`;
 
   it("are refused in one file", async () => {
     const second = rightSource.slice(rightSource.indexOf("export")).replace("poll =", "again =");

@@ -75,7 +75,7 @@ it.each([
       ),
       send("Log", "clerk", "chair"),
     ],
-    "'clerk' cannot tell how many iterations have passed. Send 'clerk' a message in every iteration, also in the last.",
+    "'clerk' cannot count the iterations. Send 'clerk' a message in every iteration, also in the last.",
   ],
 ])("warns of %s", (session, steps, expected) => {
   expect(obstacles(session, steps)).toEqual([expected]);

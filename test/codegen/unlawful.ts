@@ -58,7 +58,7 @@ export const unlawful: readonly Wrong[] = [
     name: "collect for a step of one role",
     edits: [["Answer*", "Answer"]],
     says: [
-      "poll.ts:11:12, protocol poll, step Answer: 'Answer' is a step of one role. Write it with broadcast, send, local or wait, or 'Answer*' in the session.",
+      "poll.ts:11:12, protocol poll, step Answer: 'Answer' is a step of one role. Write it with broadcast, send, local or wait, or write 'Answer*' in the session.",
     ],
   },
   {
@@ -80,28 +80,28 @@ export const unlawful: readonly Wrong[] = [
     name: "a family in the place of one",
     edits: [['by: "chair"', 'by: "voter"']],
     says: [
-      "poll.ts:10:14, protocol poll, step Ask: 'voter' is declared as many, and the step needs one. Add only to select one member of 'voter', or name a role that one device plays.",
+      "poll.ts:10:14, protocol poll, step Ask: 'voter' is a family, but the step needs a single device. Add only to select one member of 'voter', or name a single-device role.",
     ],
   },
   {
     name: "one in the place of a family",
     edits: [['by: "voter"', 'by: "chair"']],
     says: [
-      "poll.ts:11:12, protocol poll, step Answer: 'chair' is declared as one, and the step needs many. Name a role family.",
+      "poll.ts:11:12, protocol poll, step Answer: 'chair' is a single device, but the step needs a family. Name a role that is declared with many.",
     ],
   },
   {
     name: "a View that is returned",
     edits: [['.returns("Count")', '.returns("Answer")']],
     says: [
-      "poll.ts:13:12, protocol poll: the result 'Answer' is a View: devices may hold different ones. Let one role compute the result and broadcast it.",
+      "poll.ts:13:12, protocol poll: the result 'Answer' is a View, which can differ between devices. Let one role compute the result and broadcast it.",
     ],
   },
   {
     name: "a View that everyone computes from",
     edits: [['count, combines: "Answer"', "({ Answer }) => Answer.length"]],
     says: [
-      "poll.ts:12:46, protocol poll, step Count: everyone computes this, and 'Answer' is not an Agreed value here. Let one role compute it, and broadcast it.",
+      "poll.ts:12:46, protocol poll, step Count: this function must give the same result on every device, but 'Answer' is not an Agreed value here. Let one role compute it, and broadcast it.",
     ],
   },
   {
@@ -136,14 +136,14 @@ export const unlawful: readonly Wrong[] = [
     name: "a wait for nobody",
     edits: [["atLeast: 2", "atLeast: 0"]],
     says: [
-      'poll.ts:11:12, protocol poll, step Answer: atLeast is 0, and a wait needs at least one author. Give a whole number from 1, the name of a parameter, or "all".',
+      'poll.ts:11:12, protocol poll, step Answer: atLeast is 0, and a wait needs at least one author. Give a positive integer, the name of a parameter, or "all".',
     ],
   },
   {
     name: "a wait for half a device",
     edits: [["atLeast: 2", "atLeast: 1.5"]],
     says: [
-      'poll.ts:11:12, protocol poll, step Answer: atLeast is 1.5, and a wait needs at least one author. Give a whole number from 1, the name of a parameter, or "all".',
+      'poll.ts:11:12, protocol poll, step Answer: atLeast is 1.5, and a wait needs at least one author. Give a positive integer, the name of a parameter, or "all".',
     ],
   },
   {
@@ -168,28 +168,28 @@ export const unlawful: readonly Wrong[] = [
     name: "a session with an empty step",
     edits: [["Ask . Answer*", "Ask . . Answer*"]],
     says: [
-      "poll.ts:6:12, protocol poll: the session has an empty step: write one label between two dots. Correct the session notation at the head of the choreography.",
+      "poll.ts:6:12, protocol poll: the session has an empty step: write one label between two dots. Correct the session type in the header.",
     ],
   },
   {
     name: "a session with a step twice",
     edits: [["Ask . Answer* . Count", "Ask . Answer* . Ask"]],
     says: [
-      "poll.ts:6:12, protocol poll: the session names the step 'Ask' twice: a label stands for one step. Correct the session notation at the head of the choreography.",
+      "poll.ts:6:12, protocol poll: the session names the step 'Ask' twice: rename one of them. Correct the session type in the header.",
     ],
   },
   {
     name: "a session with a lower-case step",
     edits: [["Ask . Answer*", "ask . Answer*"]],
     says: [
-      "poll.ts:6:12, protocol poll: the session's step 'ask' must start with a capital letter. Correct the session notation at the head of the choreography.",
+      "poll.ts:6:12, protocol poll: the session's step 'ask' must start with a capital letter. Correct the session type in the header.",
     ],
   },
   {
     name: "a session without dots",
     edits: [["Ask . Answer*", "Ask Answer*"]],
     says: [
-      "poll.ts:6:12, protocol poll: the session expects '.' before 'Answer*'. Correct the session notation at the head of the choreography.",
+      "poll.ts:6:12, protocol poll: the session expects '.' before 'Answer*'. Correct the session type in the header.",
     ],
   },
 ];

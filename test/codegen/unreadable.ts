@@ -243,17 +243,17 @@ export const unreadable: readonly Wrong[] = [
     ],
   })),
   {
-    name: "a literal over several lines",
+    name: "a multi-line literal",
     edits: [["action: count", "action: () => `two\n  lines`"]],
     says: [
-      "poll.ts:12:49: a literal over several lines cannot be copied with its indentation. Write it with \\n, or move it to a module of its own and import it here.",
+      "poll.ts:12:49: a multi-line literal cannot be copied with its indentation. Write it with \\n, or move it to a module of its own and import it here.",
     ],
   },
   {
     name: "a template over several lines",
     edits: [["action: count", "action: (a) => `${a}\n  lines`"]],
     says: [
-      "poll.ts:12:54: a literal over several lines cannot be copied with its indentation. Write it with \\n, or move it to a module of its own and import it here.",
+      "poll.ts:12:54: a multi-line literal cannot be copied with its indentation. Write it with \\n, or move it to a module of its own and import it here.",
     ],
   },
   {

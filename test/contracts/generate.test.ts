@@ -52,7 +52,7 @@ it("carries rerun: false into scripts, role protocols and frozen versions, under
 
 it("refuses a rerun that it cannot read", () => {
   expect(generated(say("within: 5"), "Say", "rerun: 1 > 2").refusals).toEqual([
-    expect.stringContaining("the option 'rerun' is not the word true or false"),
+    expect.stringContaining("the option 'rerun' is not the literal true or false"),
   ]);
 });
 
@@ -115,7 +115,7 @@ it.each([
     "two schemas for one label",
     fork('"a"', say("schema: text()"), say("schema: integer()")),
     both,
-    "with two events",
+    "with different events",
   ],
   [
     "a reserved label",
@@ -130,7 +130,7 @@ it.each([
 
 it("refuses a step without a deadline if the head has none, and warns of milliseconds in the head", () => {
   expect(generated(say(""), "Say", "").refusals).toEqual([
-    expect.stringContaining("give the head a within"),
+    expect.stringContaining("give the header a within"),
   ]);
   expect(generated(say(""), "Say", "within: 30_000").warnings).toEqual([
     expect.stringContaining("AURA1606"),

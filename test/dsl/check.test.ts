@@ -62,7 +62,7 @@ describe("checkGlobal of a send", () => {
     [{ to: "chair" }, "'chair' sends to itself"],
     [{ to: "nobody" }, "'nobody' is not a role of poll"],
     [{ by: "nobody" }, "'nobody' is not a role of poll"],
-    [{ by: "voter" }, "'voter' is declared as many, and the step needs one"],
+    [{ by: "voter" }, "'voter' is a family, but the step needs a single device"],
   ])("finds what is wrong with %o", (change, what) => {
     const roles = { ...pair.roles, voter: "many" } as const;
     const step = { ...tell, ...change };
@@ -140,13 +140,13 @@ const wrong: readonly (readonly [string, Change, Where, string])[] = [
     "a family that broadcasts",
     { roles: { chair: "many", voter: "many" } },
     0,
-    "'chair' is declared as many, and the step needs one",
+    "'chair' is a family, but the step needs a single device",
   ],
   [
     "one that collects",
     { roles: { chair: "one", voter: "one" } },
     1,
-    "'voter' is declared as one, and the step needs many",
+    "'voter' is a single device, but the step needs a family",
   ],
   [
     "a computation nowhere",
@@ -194,7 +194,7 @@ const wrong: readonly (readonly [string, Change, Where, string])[] = [
     "a View as the result",
     { result: "Answer" },
     "end",
-    "the result 'Answer' is a View: devices may hold different ones",
+    "the result 'Answer' is a View, which can differ between devices",
   ],
   [
     "a result that one role knows",
@@ -274,7 +274,7 @@ describe("checkGlobal finds", () => {
       return checkGlobal({ ...base, steps }).map(({ what }) => what);
     };
     expect(found("voter")).toEqual([
-      "the result 'Count' is a View: devices may hold different ones",
+      "the result 'Count' is a View, which can differ between devices",
     ]);
     expect(found("everyone")).toEqual([]);
   });

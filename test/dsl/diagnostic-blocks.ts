@@ -31,7 +31,7 @@ const eachCases = [
   [
     "each with onAbort",
     { ...quorum, onAbort: "absent" },
-    'a call with each already continues without a session that fails. Leave onAbort out, and write onTimeout: "absent" to do without a quorum',
+    'a call with each already continues without a session that fails. Leave onAbort out, and write onTimeout: "absent" to continue without a quorum',
   ],
   [
     "each without a collector",
@@ -57,7 +57,7 @@ export const blockCases: readonly DiagnosticCase[] = [
     code: "AURA1301",
     name: "a branch that is not there",
     global: s.poll("{ Yes | No }", [{ ...s.choice("chair", { Yes: [yes] }), label: "Yes | No" }]),
-    says: "Yes | No: there is no branch 'No'. Add it to the choice, or take it out of the session.",
+    says: "Yes | No: there is no branch 'No'. Add it to the choice, or remove it from the session.",
   },
   {
     code: "AURA1302",
@@ -73,13 +73,13 @@ export const blockCases: readonly DiagnosticCase[] = [
     global: s.poll("( Yes || No )", [
       { ...s.parallel({ Yes: [yes], No: [no], Ask: [ask] }), label: "Yes || No" },
     ]),
-    says: "Ask: the session has no block 'Ask' here. Take the block out, or add it to the session.",
+    says: "Ask: the session has no block 'Ask' here. Remove the block, or add it to the session.",
   },
   {
     code: "AURA1303",
     name: "a branch that another begins",
     global: decided("{ Yes | No }", { Yes: [s.broadcast("Yes", { by: "clerk" })], No: [no] }),
-    says: "Yes, role chair: the branch 'Yes' begins with broadcast of 'clerk', and 'chair' decides. Begin the branch with a broadcast or send by 'chair'. Also: Yes | No.",
+    says: "Yes, role chair: the branch 'Yes' begins with broadcast by 'clerk', but 'chair' decides. Begin the branch with a broadcast or send by 'chair'. Also: Yes | No.",
   },
   {
     code: "AURA1304",
@@ -88,7 +88,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [s.send("Yes"), s.send("Ship", { by: "clerk", to: "voter" })],
       No: [s.send("No")],
     }),
-    says: "Yes | No, role voter: 'voter' cannot tell 'Yes' from 'No': in the one it waits for Ship from clerk, in the other it is done. Let chair tell voter first in each branch. Also: Yes, No.",
+    says: "Yes | No, role voter: 'voter' cannot distinguish 'Yes' from 'No': in the first it waits for Ship from clerk, in the second it is done. Let 'chair' send 'voter' a message first in each branch. Also: Yes, No.",
   },
   {
     code: "AURA1305",
@@ -97,7 +97,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [s.send("Yes", { to: "voter" }), s.send("Ship", { by: "clerk", to: "chair" })],
       No: [s.send("No", { to: "voter" }), s.send("Bill")],
     }),
-    says: "Yes | No, role clerk: 'clerk' cannot tell 'Yes' from 'No': in the one it sends Ship, in the other it waits for Bill from chair. Let chair tell clerk first in each branch. Also: Yes, No.",
+    says: "Yes | No, role clerk: 'clerk' cannot distinguish 'Yes' from 'No': in the first it sends Ship, in the second it waits for Bill from chair. Let 'chair' send 'clerk' a message first in each branch. Also: Yes, No.",
   },
   {
     code: "AURA1306",
@@ -106,7 +106,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [s.send("Yes"), s.send("Ship", { by: "clerk", to: "voter" })],
       No: [s.send("No"), s.send("Bill", { by: "chair", to: "voter" })],
     }),
-    says: "Yes | No, role voter: 'voter' cannot tell 'Yes' from 'No': in the one it waits for Ship from clerk, in the other it waits for Bill from chair. Let chair tell voter first in each branch. Also: Yes, No.",
+    says: "Yes | No, role voter: 'voter' cannot distinguish 'Yes' from 'No': in the first it waits for Ship from clerk, in the second it waits for Bill from chair. Let 'chair' send 'voter' a message first in each branch. Also: Yes, No.",
   },
   {
     code: "AURA1307",
@@ -115,7 +115,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [yes, s.broadcast("Done")],
       No: [no, s.broadcast("Done", { by: "clerk" })],
     }),
-    says: "Done: 'Done' is in two branches of two roles, 'chair' and 'clerk'. Give one of them another label, or make them the same. Also: Done.",
+    says: "Done: 'Done' is in two branches with different roles, 'chair' and 'clerk'. Rename one of the steps, or make them identical. Also: Done.",
   },
   {
     code: "AURA1307",
@@ -124,7 +124,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [yes, s.broadcast("Done")],
       No: [no, s.broadcast("Done", { event: "OtherEvent" })],
     }),
-    says: "Done: 'Done' is in two branches with two events. Give one of them another label, or make them the same. Also: Done.",
+    says: "Done: 'Done' is in two branches with different events. Rename one of the steps, or make them identical. Also: Done.",
   },
   {
     code: "AURA1308",
@@ -133,7 +133,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [s.send("Yes"), s.send("Done", { by: "clerk", to: "voter" })],
       No: [s.send("No"), s.send("Done", { by: "clerk", to: "voter", within: "6" })],
     }),
-    says: "Yes | No, role voter: 'voter' cannot tell 'Yes' from 'No': in the one it waits for Done from clerk, in the other it waits for Done from clerk. Give the two events labels of their own. Also: Yes, No.",
+    says: "Yes | No, role voter: 'voter' cannot distinguish 'Yes' from 'No': in the first it waits for Done from clerk, in the second it waits for Done from clerk. The two steps differ in their event or options, so give them different labels. Also: Yes, No.",
   },
   {
     code: "AURA1309",
@@ -142,7 +142,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [s.send("Yes"), s.local("Count", "voter")],
       No: [s.send("No"), s.local("Note", "voter")],
     }),
-    says: "Yes | No, role voter: 'voter' cannot tell 'Yes' from 'No': in the one it computes Count, in the other it computes Note. Let chair tell voter first in each branch. Also: Yes, No.",
+    says: "Yes | No, role voter: 'voter' cannot distinguish 'Yes' from 'No': in the first it computes Count, in the second it computes Note. Let 'chair' send 'voter' a message first in each branch. Also: Yes, No.",
   },
   {
     code: "AURA1310",
@@ -151,25 +151,25 @@ export const blockCases: readonly DiagnosticCase[] = [
       Yes: [s.send("Yes", { to: "voter" }), s.send("Ship", { by: "clerk", to: "voter" })],
       No: [s.send("No", { to: "voter" }), s.abort()],
     }),
-    says: "Yes | No, role clerk: 'clerk' cannot tell 'Yes' from 'No': in the one it sends Ship, in the other it waits for chair to give up. Let chair tell clerk first in each branch. Also: Yes, No.",
+    says: "Yes | No, role clerk: 'clerk' cannot distinguish 'Yes' from 'No': in the first it sends Ship, in the second it waits for chair to abort. Let 'chair' send 'clerk' a message first in each branch. Also: Yes, No.",
   },
   {
     code: "AURA1401",
     name: "an again outside of its recursion",
     global: s.poll("Ask", [ask, s.again("Loop")]),
-    says: `Loop: again names 'Loop', which is not an enclosing recursion. Put it inside .rec("Loop", …), or name the recursion that is around it.`,
+    says: `Loop: again names 'Loop', which is not an enclosing recursion. Name an enclosing loop, or move it inside the loop that it repeats.`,
   },
   {
     code: "AURA1402",
     name: "a turn without a step",
     global: s.poll("rec Loop { Loop }", []),
-    says: "session: the session goes back to 'Loop' before any step: put one between 'rec Loop {' and 'Loop'. Correct the session notation at the head of the choreography.",
+    says: "session: the loop 'Loop' repeats before any step: put one between 'rec Loop {' and 'Loop'. Correct the session type in the header.",
   },
   {
     code: "AURA1403",
     name: "a session that goes on after again",
     global: s.poll("rec Loop { Ask . Loop . Answer }", []),
-    says: "session: the session goes on after 'Loop', where nothing can follow. Correct the session notation at the head of the choreography.",
+    says: "session: no step can follow 'Loop': remove the later steps, or move them before it. Correct the session type in the header.",
   },
   {
     code: "AURA1403",
@@ -180,37 +180,37 @@ export const blockCases: readonly DiagnosticCase[] = [
         s.choice("chair", { More: [...more, yes], Done: [s.broadcast("Done")] }),
       ]),
     ]),
-    says: "Yes: the step 'Yes' comes after its block goes again to 'Loop'. Remove the step, or put it before. Also: Loop.",
+    says: "Yes: the step 'Yes' comes after its block repeats 'Loop'. Remove the step, or move it earlier. Also: Loop.",
   },
   {
     code: "AURA1403",
     name: "a step after abort",
     global: s.poll("Ask . abort", [ask, s.abort(), yes]),
-    says: "Yes: the step 'Yes' comes after its block aborts. Remove the step, or put it before. Also: abort.",
+    says: "Yes: the step 'Yes' comes after its block aborts. Remove the step, or move it earlier. Also: abort.",
   },
   {
     code: "AURA1404",
     name: "a recursion without turns",
     global: s.poll(loop, [s.rec("Loop", asking, 0)]),
-    says: "Loop: atMost is 0, which is not a valid number of iterations. Give a whole number from 1, or the name of a parameter.",
+    says: "Loop: atMost is 0, which is not a valid number of iterations. Give a positive integer, or the name of a parameter.",
   },
   {
     code: "AURA1405",
     name: "a recursion in one of its name",
     global: s.poll("rec Loop { Ask . rec Loop { Yes . Loop } }", []),
-    says: "session: the session names a recursion 'Loop' inside the recursion 'Loop': rename one. Correct the session notation at the head of the choreography.",
+    says: "session: the session names a recursion 'Loop' inside the recursion 'Loop': rename one. Correct the session type in the header.",
   },
   {
     code: "AURA1405",
     name: "a recursion and a step of one name",
     global: s.poll(`${loop} . Loop`, []),
-    says: "session: the session names a step and a recursion 'Loop': rename one. Correct the session notation at the head of the choreography.",
+    says: "session: the session names a step and a recursion 'Loop': rename one. Correct the session type in the header.",
   },
   {
     code: "AURA1406",
     name: "an again out of a block",
     global: s.poll("rec Loop { Ask . ( Yes . Loop || No ) }", []),
-    says: "session: the session goes back to 'Loop' out of a parallel: its blocks end on their own. Correct the session notation at the head of the choreography.",
+    says: "session: a parallel block repeats the enclosing loop 'Loop': repeat it after the parallel instead. Correct the session type in the header.",
   },
   {
     code: "AURA1407",
@@ -219,7 +219,7 @@ export const blockCases: readonly DiagnosticCase[] = [
       s.rec("Loop", [ask, s.choice("chair", { More: more, No: [no, s.abort()] })]),
       yes,
     ]),
-    says: "session: the session goes on after 'Loop', which always repeats or aborts: let one path through it continue. Correct the session notation at the head of the choreography. Also: Yes.",
+    says: "session: no step can follow 'Loop', which always repeats or aborts: let one path through it continue. Correct the session type in the header. Also: Yes.",
   },
   {
     code: "AURA1409",
@@ -231,7 +231,7 @@ export const blockCases: readonly DiagnosticCase[] = [
     code: "AURA1408",
     name: "a turn that reads what the one before does not make known",
     global: s.poll(loop, [{ ...s.rec("Loop", asking), last: ["Ask", "Count"] }]),
-    says: "Loop: last names 'Count', which no step of 'rec Loop' makes known. Name a step of the recursion that does.",
+    says: "Loop: last names 'Count', which is not a step with a value in 'rec Loop'. Name a step in the loop that produces a value.",
   },
   {
     code: "AURA1408",
@@ -251,7 +251,7 @@ export const blockCases: readonly DiagnosticCase[] = [
     code: "AURA1501",
     name: "a role of the callee that nobody plays",
     global: s.poll("Sub", [s.call("Sub", { roles: { leader: "chair" } })]),
-    says: `Sub: the role 'helper' of sub is played by nobody. Add helper: "…" to roles, with the role here that plays it.`,
+    says: `Sub: the role 'helper' of sub is not mapped. Add helper: "…" to roles, with the role here that plays it.`,
   },
   {
     code: "AURA1502",
@@ -259,7 +259,7 @@ export const blockCases: readonly DiagnosticCase[] = [
     global: s.poll("Sub", [
       s.call("Sub", { roles: { leader: "chair", helper: "voter", guest: "clerk" } }),
     ]),
-    says: "Sub: sub has no role 'guest'. Name one of: leader, helper.",
+    says: "Sub: sub has no role 'guest'. Remove it from roles, or name one of: leader, helper.",
   },
   {
     code: "AURA1104",
@@ -271,13 +271,13 @@ export const blockCases: readonly DiagnosticCase[] = [
     code: "AURA1503",
     name: "a family in the place of one device",
     global: s.poll("Sub", [s.call("Sub", { roles: { leader: "voter", helper: "chair" } })]),
-    says: "Sub, role voter: one device plays 'leader' of sub, and 'voter' is a family. Pass a role that one device plays, or add each: \"voter\", atLeast and within for a session with each member.",
+    says: "Sub, role voter: 'leader' of sub is a single-device role, but 'voter' is a family. Pass a single-device role, or add each: \"voter\", atLeast and within for a session with each member.",
   },
   {
     code: "AURA1504",
     name: "a role that plays two",
     global: s.poll("Sub", [s.call("Sub", { roles: { leader: "chair", helper: "chair" } })]),
-    says: "Sub, role chair: 'chair' plays both 'leader' and 'helper' of sub. Pass a role of this choreography for one role only.",
+    says: "Sub, role chair: 'chair' plays both 'leader' and 'helper' of sub. Map a different role to each.",
   },
   ...eachCases.map(([name, options, says]) => ({
     code: "AURA1520" as const,
@@ -303,7 +303,7 @@ export const blockCases: readonly DiagnosticCase[] = [
     code: "AURA1505",
     name: "a choreography that calls itself",
     global: s.poll("Sub", [s.call("Sub", { callee: { ...s.sub, name: "poll" } })]),
-    says: "Sub: poll calls itself. Repeat with a recursion inside one choreography, which has a bound.",
+    says: "Sub: poll calls itself. Use a rec loop with atMost instead.",
   },
   {
     code: "AURA1505",
@@ -313,6 +313,6 @@ export const blockCases: readonly DiagnosticCase[] = [
         callee: { ...s.sub, steps: [s.call("Back", { callee: { ...s.sub, name: "poll" } })] },
       }),
     ]),
-    says: "Sub: poll calls sub, which calls poll. Repeat with a recursion inside one choreography, which has a bound.",
+    says: "Sub: poll calls sub, which calls poll. Use a rec loop with atMost instead.",
   },
 ];

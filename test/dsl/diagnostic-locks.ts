@@ -61,13 +61,13 @@ export const lockCases: readonly DiagnosticCase[] = [
       take,
       s.choice("chair", { Yes: [yes, give], No: [no] }),
     ]),
-    says: "Yes | No: the lock 'keys' is held after 'No' and not after 'Yes'. Release it in every branch, or in none and after the choice. Also: No, Yes.",
+    says: "Yes | No: the lock 'keys' is held after 'No' and not after 'Yes'. Release it in every branch, or once after the choice. Also: No, Yes.",
   },
   {
     code: "AURA1510",
     name: "an abort with a lock",
     global: s.poll("Take . abort", [take, s.abort()]),
-    says: "abort: the session aborts while the lock 'keys' is held. Release it before. Also: Take.",
+    says: "abort: the session aborts while the lock 'keys' is held. Release it before abort. Also: Take.",
   },
   {
     code: "AURA1510",
@@ -86,7 +86,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       take,
       s.rec("Loop", [give, s.choice("chair", { More: more, Done: [s.broadcast("Done")] })]),
     ]),
-    says: "Loop: the session goes again without the lock 'keys' that it began the turn with. Acquire it again before.",
+    says: "Loop: the loop repeats without the lock 'keys', which was held when the iteration began. Acquire it before again.",
   },
   {
     code: "AURA1511",
@@ -97,7 +97,7 @@ export const lockCases: readonly DiagnosticCase[] = [
         Retake: [s.acquire("Retake", "keys"), s.release("Regive", "keys")],
       }),
     ]),
-    says: "Retake: two blocks of 'Take || Retake' use the lock 'keys' side by side. Take the lock around the parallel, or in one block only. Also: Give.",
+    says: "Retake: two blocks of 'Take || Retake' use the lock 'keys' concurrently. Take the lock around the parallel, or in one block only. Also: Give.",
   },
   {
     code: "AURA1512",
@@ -112,7 +112,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       s.release("G", "keys"),
       s.release("H", "doors"),
     ]),
-    says: "F: the lock 'keys' is taken while 'doors' is held, and elsewhere the other way round. Take the locks in one order everywhere, or two sessions can deadlock. Also: B.",
+    says: "F: the lock 'keys' is taken while 'doors' is held, but in the opposite order elsewhere. Take the locks in one order everywhere, or two sessions can deadlock. Also: B.",
   },
   {
     code: "AURA1512",
@@ -126,7 +126,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       s.release("E", "doors"),
       s.release("F", "keys"),
     ]),
-    says: "D: the lock 'doors' is taken while 'keys' is held, and elsewhere the other way round. Take the locks in one order everywhere, or two sessions can deadlock. Also: Sub.",
+    says: "D: the lock 'doors' is taken while 'keys' is held, but in the opposite order elsewhere. Take the locks in one order everywhere, or two sessions can deadlock. Also: Sub.",
   },
   {
     code: "AURA1512",
@@ -138,7 +138,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       s.release("D", "doors"),
       s.call("Sub", { callee: takesDoorsInside }),
     ]),
-    says: "Sub: the lock 'doors' is taken while 'keys' is held, and elsewhere the other way round. Take the locks in one order everywhere, or two sessions can deadlock. Also: B.",
+    says: "Sub: the lock 'doors' is taken while 'keys' is held, but in the opposite order elsewhere. Take the locks in one order everywhere, or two sessions can deadlock. Also: B.",
   },
   {
     code: "AURA1514",
@@ -159,12 +159,12 @@ export const lockCases: readonly DiagnosticCase[] = [
     code: "AURA1513",
     name: "a taker that is not told of the release",
     global: s.poll("Take . Give", [take, { ...give, roles: { leader: "clerk", helper: "voter" } }]),
-    says: "Give: 'chair' takes the lock 'keys', and takes no part in releasing it. Let the same roles take part in both. Also: Take.",
+    says: "Give: 'chair' takes the lock 'keys', and takes no part in releasing it. Pass the same roles to the acquire and the release. Also: Take.",
   },
   {
     code: "AURA1513",
     name: "a releaser that never took",
     global: s.poll("Take . Give", [{ ...take, callee: alone, roles: { leader: "chair" } }, give]),
-    says: "Give: 'voter' releases the lock 'keys', and took no part in taking it. Let the same roles take part in both. Also: Take.",
+    says: "Give: 'voter' releases the lock 'keys', and took no part in taking it. Pass the same roles to the acquire and the release. Also: Take.",
   },
 ];

@@ -26,7 +26,7 @@ export const raceCases: readonly DiagnosticCase[] = [
     code: "AURA1105",
     name: "a family as the arbiter",
     global: s.poll("first ( Yes || No )", [race({ Yes, No }, "voter")]),
-    says: "Yes || No, role voter: 'voter' is declared as many, and the step needs one. Name a role that one device plays.",
+    says: "Yes || No, role voter: 'voter' is a family, but the step needs a single device. Name a single-device role.",
   },
   {
     code: "AURA1321",
@@ -40,7 +40,7 @@ export const raceCases: readonly DiagnosticCase[] = [
     code: "AURA1326",
     name: "an interrupt outside a race",
     global: s.poll("Stop", [stop("Stop")]),
-    says: "Stop: only the first message of a race's block can interrupt. Leave interrupts out.",
+    says: "Stop: only the first message of a race's block can interrupt. Move interrupts there, or leave it out.",
   },
   {
     code: "AURA1326",
@@ -67,7 +67,7 @@ export const raceCases: readonly DiagnosticCase[] = [
     code: "AURA1327",
     name: "a race of interrupts",
     global: s.poll("first ( Yes || No )", [race({ Yes: [stop("Yes")], No: [stop("No")] })]),
-    says: "Yes || No: every block of 'Yes || No' interrupts, so nothing keeps the race open. Leave interrupts out of one.",
+    says: "Yes || No: every block of 'Yes || No' interrupts, so nothing keeps the race open. Give one of them a deadline in place of interrupts.",
   },
   {
     code: "AURA1322",
@@ -75,7 +75,7 @@ export const raceCases: readonly DiagnosticCase[] = [
     global: s.poll("first ( Yes || No )", [
       race({ Yes, No: [s.broadcast("No", { commits: true })] }),
     ]),
-    says: "No: 'No' commits in a block that can lose its race. Move it before or after the race.",
+    says: "No: 'No' commits in a block that can lose its race. Move commits to a message before or after the race.",
   },
   {
     code: "AURA1323",
@@ -84,7 +84,7 @@ export const raceCases: readonly DiagnosticCase[] = [
       race({ Yes, No }),
       s.check("Seen", "clerk", "No"),
     ]),
-    says: "Seen: 'Seen' reads the events of 'No', whose block can lose its race. Move it into the block 'No'. Also: Yes || No.",
+    says: "Seen: 'Seen' reads the events of 'No', whose block can lose its race. Read the value of 'No' in an action instead, or move this step into the block 'No'. Also: Yes || No.",
   },
   {
     code: "AURA1323",

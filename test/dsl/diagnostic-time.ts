@@ -14,7 +14,7 @@ export const timeCases: readonly DiagnosticCase[] = [
     code: "AURA1601",
     name: "a wait without an end",
     global: s.poll("Ask", [s.without(ask, "within")]),
-    says: "Ask: an option is missing. Give broadcast within, its deadline, or give the head a within for all steps.",
+    says: "Ask: an option is missing. Give broadcast within, its deadline, or give the header a within for all steps.",
   },
   {
     code: "AURA1601",
@@ -26,7 +26,7 @@ export const timeCases: readonly DiagnosticCase[] = [
     code: "AURA1602",
     name: "a wait for who sleeps longer",
     global: s.poll("Rest . Ask", [s.wait("Rest", "chair", "20"), ask]),
-    says: "Ask, role clerk: 'clerk' waits 5 epochs for 'Ask', and 'chair' can be 20 epochs behind it. Make within 20 epochs or more, or the waits of 'chair' before it shorter.",
+    says: "Ask, role clerk: 'clerk' waits 5 epochs for 'Ask', and 'chair' can be 20 epochs behind it. Raise within to at least 20 epochs, or shorten the earlier waits of 'chair'.",
   },
   {
     code: "AURA1602",
@@ -35,7 +35,7 @@ export const timeCases: readonly DiagnosticCase[] = [
       s.send("Tell", { by: "clerk", to: "chair", onTimeout: "absent", within: "9" }),
       s.broadcast("Ask", { within: "8" }),
     ]),
-    says: "Ask, role voter: 'voter' waits 8 epochs for 'Ask', and 'chair' can be 9 epochs behind it. Make within 9 epochs or more, or the waits of 'chair' before it shorter.",
+    says: "Ask, role voter: 'voter' waits 8 epochs for 'Ask', and 'chair' can be 9 epochs behind it. Raise within to at least 9 epochs, or shorten the earlier waits of 'chair'.",
   },
   {
     code: "AURA1602",
@@ -48,7 +48,7 @@ export const timeCases: readonly DiagnosticCase[] = [
       ),
       s.broadcast("Ask", { within: "60" }),
     ]),
-    says: "Ask, role voter: 'voter' waits 60 epochs for 'Ask', and 'chair' can be 200 epochs behind it. Make within 200 epochs or more, or the waits of 'chair' before it shorter.",
+    says: "Ask, role voter: 'voter' waits 60 epochs for 'Ask', and 'chair' can be 200 epochs behind it. Raise within to at least 200 epochs, or shorten the earlier waits of 'chair'.",
   },
   {
     code: "AURA1602",
@@ -70,7 +70,7 @@ export const timeCases: readonly DiagnosticCase[] = [
       s.call("Sub", { callee: { ...s.sub, steps: [s.wait("Rest", "leader", "20")] } }),
       ask,
     ]),
-    says: "Ask, role clerk: 'clerk' waits 5 epochs for 'Ask', and 'chair' can be 20 epochs behind it. Make within 20 epochs or more, or the waits of 'chair' before it shorter.",
+    says: "Ask, role clerk: 'clerk' waits 5 epochs for 'Ask', and 'chair' can be 20 epochs behind it. Raise within to at least 20 epochs, or shorten the earlier waits of 'chair'.",
   },
   {
     code: "AURA1602",
@@ -79,7 +79,7 @@ export const timeCases: readonly DiagnosticCase[] = [
       s.wait("Rest", "chair", "20"),
       s.call("Sub", { callee: { ...s.sub, steps: [s.broadcast("Found", { by: "leader" })] } }),
     ]),
-    says: "Sub, role voter: 'voter' waits 5 epochs for 'Found' of sub, and 'chair' can be 20 epochs behind it. Make within 20 epochs or more, or the waits of 'chair' before it shorter.",
+    says: "Sub, role voter: 'voter' waits 5 epochs for 'Found' of sub, and 'chair' can be 20 epochs behind it. Raise within to at least 20 epochs, or shorten the earlier waits of 'chair'.",
   },
   {
     code: "AURA1602",
@@ -91,13 +91,13 @@ export const timeCases: readonly DiagnosticCase[] = [
       }),
       ask,
     ]),
-    says: "Ask, role clerk: 'clerk' waits 5 epochs for 'Ask', and 'chair' can be 8 epochs behind it. Make within 8 epochs or more, or the waits of 'chair' before it shorter.",
+    says: "Ask, role clerk: 'clerk' waits 5 epochs for 'Ask', and 'chair' can be 8 epochs behind it. Raise within to at least 8 epochs, or shorten the earlier waits of 'chair'.",
   },
   {
     code: "AURA1604",
     name: "a wait of no length",
     global: s.poll("Ask", [s.broadcast("Ask", { within: "0" })]),
-    says: "Ask: 'Ask' waits 0 epochs, and a wait takes a whole number from 1. Say how long it can take.",
+    says: "Ask: 'Ask' waits 0 epochs, which is not a positive integer. Give a duration such as '30s', or at least 1 epoch.",
   },
   {
     code: "AURA1604",
@@ -109,16 +109,16 @@ export const timeCases: readonly DiagnosticCase[] = [
     code: "AURA1604",
     name: "a sleep of half an epoch",
     global: s.poll("Rest", [s.wait("Rest", "chair", "0.5")]),
-    says: "Rest: 'Rest' waits 0.5 epochs, and a wait takes a whole number from 1. Say how long it can take.",
+    says: "Rest: 'Rest' waits 0.5 epochs, which is not a positive integer. Give a duration such as '30s', or at least 1 epoch.",
   },
   {
     code: "AURA1607",
-    name: "the head's within after a callee that sleeps for a parameter",
+    name: "the header's within after a callee that sleeps for a parameter",
     global: s.poll("Rest . Ask", [
       s.call("Rest", { callee: { ...s.sub, steps: [s.wait("Nap", "leader", "length")] } }),
       s.send("Ask", { ...toClerk, isHeadWithin: true }),
     ]),
-    says: "Ask, role clerk: 'clerk' cannot tell when the author of 'Ask' can act, so the head's within has no start. Give 'Ask' its own within.",
+    says: "Ask, role clerk: 'clerk' cannot compute when the author of 'Ask' can act, which is when the header's within starts. Give 'Ask' its own within.",
   },
   {
     code: "AURA1603",

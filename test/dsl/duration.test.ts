@@ -17,7 +17,7 @@ const slow = (epochs: Duration, within: Duration | number) =>
 it("durations are checked statically, in seconds", () => {
   expect(() => slow("2h", "119m")).toThrow(/7200 epochs behind/);
   expect(() => slow("1d", 86_399)).toThrow(/86400 epochs behind/);
-  expect(() => slow("1s", "0s")).toThrow(/whole number from 1/);
+  expect(() => slow("1s", "0s")).toThrow(/not a positive integer/);
   expect(() => slow("1s", "0x10s")).toThrow(/not a duration/);
   expect(() => slow("2h", "120m")).not.toThrow();
 });

@@ -30,13 +30,13 @@ declare function fault<S extends string>(notation: S): SessionFault<S>;
 expectType<never>(fault("A . { B* | rec X { C . { F . X | G } } } . ( D || E? )"));
 expectType<"the session has an empty step: write one label between two dots">(fault(""));
 expectType<"the session has an empty step: write one label between two dots">(fault("A .  . B"));
-expectType<"the session names the step 'A' twice: a label stands for one step">(fault("A . B . A"));
+expectType<"the session names the step 'A' twice: rename one of them">(fault("A . B . A"));
 expectType<"the session's step 'b' must start with a capital letter">(fault("A . b"));
 expectType<"the session expects '.' before 'B'">(fault("A B"));
-expectType<"the session expects a step before '|'">(fault("{ | A }"));
-expectType<"the session does not close '('">(fault("( A || B"));
+expectType<"the session expects a step before '|': add one">(fault("{ | A }"));
+expectType<"the session does not close '(': add the closing bracket">(fault("( A || B"));
 // Every step can be reached.
-expectType<"the session goes on after 'B | C', which always repeats or aborts: let one path through it continue">(
+expectType<"no step can follow 'B | C', which always repeats or aborts: let one path through it continue">(
   fault("rec X { A . { B . X | C . abort } . D }"),
 );
 expectType<never>(fault("rec X { A . rec Y { B . { C . X | D . Y | E . abort } } }"));
@@ -66,7 +66,9 @@ expectType<"the session expects '.' before '{'">(fault("A{a →}"));
 expectType<"the session expects '.' before '{'">(fault("A{a}{a}"));
 expectType<"the session expects '.' before '{'">(fault("A{x: a, x: b}"));
 expectType<"the session expects '.' before '{'">(fault("A { B | C }"));
-expectType<"the session goes on after 'abort', where nothing can follow">(fault("abort{a → b}"));
+expectType<"no step can follow 'abort': remove the later steps, or move them before it">(
+  fault("abort{a → b}"),
+);
 
 const trio = { ...head, roles: { a: one, b: one, c: one, f: many } } as const;
 const say = { event: Abort, payload: () => ({ reason: "", blamed: [] }), within } as const;

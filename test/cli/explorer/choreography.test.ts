@@ -59,7 +59,7 @@ it("has what is wrong where it belongs, at both branches that a role cannot tell
   );
   const choice = found(steps[3]);
   expect(findings).toEqual([]);
-  expect(choice.findings[0]?.what).toContain("'buyer1' cannot tell 'Accept' from 'Reject'");
+  expect(choice.findings[0]?.what).toContain("'buyer1' cannot distinguish 'Accept' from 'Reject'");
   expect(choice.parts.map(({ wrong }) => wrong[0])).toEqual([
     "here, buyer1 does this: nothing",
     "here, buyer1 does this: buyer2?Reject",

@@ -248,10 +248,10 @@ describe("what the checker is to refuse", () => {
   it.each([
     [
       "choice at A { m() from A to B; } or { }",
-      "test.scr:1:81: a branch of the choice at 'A' is empty: nobody is told that it was taken. Begin it with a message from 'A'.",
+      "test.scr:1:81: a branch of the choice at 'A' is empty, so no other role learns that it was taken. Begin it with a message from 'A'.",
     ],
     ["", "test.scr:1:17: the protocol 'P' has no message. Give it one, or make it aux."],
-    ["rec X { }", "test.scr:1:45: 'rec X' holds no message. Give it one, or take it out."],
+    ["rec X { }", "test.scr:1:45: 'rec X' holds no message. Add one, or remove the rec."],
   ])("is refused where a global type cannot hold it: %s", (body, says) => {
     expect(refusalOf(`global protocol P(role A, role B, role C) { ${body} }`)).toContain(says);
   });

@@ -123,9 +123,9 @@ describe("a file that is no Scribble", () => {
       inP("m() from A to B; }"),
       `test.scr:3:1: found '}' where 'global protocol' is expected. ${source}`,
     ],
-    ["/* no end", "test.scr:1:1: the comment that '/*' opens has no end. Close it: '*/'."],
-    ["\n (* a (* b *)", "test.scr:2:2: the comment that '(*' opens has no end. Close it: '*)'."],
-    ['type <java> "x', "test.scr:1:13: the quoted text has no end on its line. Close it: '\"'."],
+    ["/* no end", "test.scr:1:1: the comment that '/*' opens is not closed. Close it: '*/'."],
+    ["\n (* a (* b *)", "test.scr:2:2: the comment that '(*' opens is not closed. Close it: '*)'."],
+    ['type <java> "x', "test.scr:1:13: the string is not closed on its line. Close it: '\"'."],
     [inP("m() → B;"), "test.scr:2:5: '→' is not a valid character in Scribble. Take it out."],
     [
       "global protocol P(role A, role A) {}",
@@ -146,17 +146,17 @@ describe("a file that is no Scribble", () => {
   ])("is refused where choreographies have nothing like it: %s", (body, at, what) => {
     expect(refusalOf(inP(body))).toBe(
       `test.scr:${at}: ${what} have no counterpart in a choreography. Write the protocol without ` +
-        "them: all roles are there from the start to the end.",
+        "them: every role takes part for the whole session.",
     );
   });
 
   it.each([
     [inP("m(x: int{x > 0}) from A to B;"), "test.scr:2:9: payload refinements"],
     [inP("m(P@A) from A to B;"), "test.scr:2:4: session delegation"],
-    [inP("rec X [n<A>: int = 0] { }"), "test.scr:2:7: a recursion with values of its own"],
+    [inP("rec X [n<A>: int = 0] { }"), "test.scr:2:7: a recursion with parameters"],
     ["nested protocol P(role A) { }", "test.scr:1:1: a nested protocol is not supported"],
     ["local protocol P at A(role A) { }", "test.scr:1:1: a local protocol is not supported"],
-    ["global protocol P(role A; new role B) { }", "test.scr:1:25: 'new': roles made during"],
+    ["global protocol P(role A; new role B) { }", "test.scr:1:25: 'new': roles created during"],
   ])("is refused where it would be read half: %s", (text, says) => {
     expect(refusalOf(text)).toContain(says);
   });
@@ -174,7 +174,7 @@ describe("a file without bounds", () => {
 
   it("is not read beyond its greatest length", () => {
     expect(refusalOf(" ".repeat(262_145))).toContain(
-      "test.scr:1:1: the file is 262145 characters long; 262144 at most are read",
+      "test.scr:1:1: the file is 262145 characters long, and the limit is 262144",
     );
   });
 

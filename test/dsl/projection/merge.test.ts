@@ -201,32 +201,32 @@ describe("branches that a role cannot tell apart", () => {
     [
       "two senders race",
       choice("p", [a, send("C", "p", "r")], [b, send("D", "q", "r")]),
-      "senders: 'r' cannot tell 'A' from 'B': in the one it waits for C from p, in the other it waits for D from q",
+      "senders: 'r' cannot distinguish 'A' from 'B': in the first it waits for C from p, in the second it waits for D from q",
     ],
     [
       "one label is two events",
       choice("p", [a, send("C", "p", "r")], [b, { ...send("C", "p", "r"), event: "Other" }]),
-      "payload: 'r' cannot tell 'A' from 'B': in the one it waits for C from p, in the other it waits for C from p",
+      "payload: 'r' cannot distinguish 'A' from 'B': in the first it waits for C from p, in the second it waits for C from p",
     ],
     [
       "it ends in one and waits in the other",
       choice("p", [a], [b, send("C", "p", "r")]),
-      "ending: 'r' cannot tell 'A' from 'B': in the one it is done, in the other it waits for C from p",
+      "ending: 'r' cannot distinguish 'A' from 'B': in the first it is done, in the second it waits for C from p",
     ],
     [
       "it ends in one and acts in the other",
       choice("p", [a], [b, send("C", "r", "p")]),
-      "acting: 'r' cannot tell 'A' from 'B': in the one it is done, in the other it sends C",
+      "acting: 'r' cannot distinguish 'A' from 'B': in the first it is done, in the second it sends C",
     ],
     [
       "it waits in one and acts in the other",
       choice("p", [a, send("D", "p", "r")], [b, send("C", "r", "p")]),
-      "mixed: 'r' cannot tell 'A' from 'B': in the one it waits for D from p, in the other it sends C",
+      "mixed: 'r' cannot distinguish 'A' from 'B': in the first it waits for D from p, in the second it sends C",
     ],
     [
       "it acts in both",
       choice("p", [a, send("D", "r", "q")], [b, send("C", "r", "p")]),
-      "untold: 'r' cannot tell 'A' from 'B': in the one it sends D, in the other it sends C",
+      "untold: 'r' cannot distinguish 'A' from 'B': in the first it sends D, in the second it sends C",
     ],
     [
       "the same event comes again before the one that differs",
@@ -235,12 +235,12 @@ describe("branches that a role cannot tell apart", () => {
         send("D", "p", "r"),
         choice("p", [a, again("X")], [b, send("D", "p", "r"), send("F", "p", "r")]),
       ),
-      "mixed: 'r' cannot tell 'A' from 'B': in the one it goes back to X, in the other it waits for D from p",
+      "mixed: 'r' cannot distinguish 'A' from 'B': in the first it repeats the loop X, in the second it waits for D from p",
     ],
     [
       "the wait may end without the event",
       choice("p", [a, { ...send("C", "p", "r"), onTimeout: "absent" }], [b, send("D", "p", "r")]),
-      "untold: 'r' cannot tell 'A' from 'B': in the one it waits for C from p, in the other it waits for D from p",
+      "untold: 'r' cannot distinguish 'A' from 'B': in the first it waits for C from p, in the second it waits for D from p",
     ],
   ])("are refused where %s", (_, step, said) => {
     expect(at("r", step)).toBe(said);
@@ -253,12 +253,12 @@ describe("branches that a role cannot tell apart", () => {
       role: "r",
       choice: { label: "A | B | E" },
       branches: [{ label: "A" }, { label: "E" }],
-      todo: "Let p tell r first in each branch",
+      todo: "Let 'p' send 'r' a message first in each branch",
     });
     expect(conflict?.choice).toBe(three);
     expect(conflict?.branches[1]).toBe(three.branches[2]);
     expect(() => project(between(three), "r")).toThrow(
-      "protocol session, step A | B | E, role r: 'r' cannot tell 'A' from 'E'",
+      "protocol session, step A | B | E, role r: 'r' cannot distinguish 'A' from 'E'",
     );
   });
 

@@ -104,7 +104,7 @@ describe("project", () => {
     const check = { instruction: "CheckForEvent", label: "Look", event: "Event" };
     expect(seen("Ask")).toEqual([{ ...check, of: "Ask", from: "chair" }]);
     expect(seen("Answer")).toEqual([{ ...check, of: "Answer", from: "voter", collected: true }]);
-    expect(() => seen("Elsewhere")).toThrow("the check 'Look' looks for 'Elsewhere'");
+    expect(() => seen("Elsewhere")).toThrow("the check 'Look' names 'Elsewhere'");
   });
 
   it("has those run a nested choreography who play a role in it", () => {

@@ -198,7 +198,7 @@ describe("parseSession refuses", () => {
   const unreadable = (label: string) =>
     `the session cannot read '${label}': write steps as 'A . B' and families as 'A*'`;
   const twice = (label: string) =>
-    `the session names the step '${label}' twice: a label stands for one step`;
+    `the session names the step '${label}' twice: rename one of them`;
 
   it.each([
     ["", empty],
@@ -227,10 +227,10 @@ describe("parseSession refuses", () => {
   });
 
   it.each([
-    ["{ Ask . | Stop }", "the session expects a step before '|'"],
-    ["{ | A }", "the session expects a step before '|'"],
-    ["{ A |", "the session does not close '{'"],
-    ["A . ()", "the session expects a step before ')'"],
+    ["{ Ask . | Stop }", "the session expects a step before '|': add one"],
+    ["{ | A }", "the session expects a step before '|': add one"],
+    ["{ A |", "the session does not close '{': add the closing bracket"],
+    ["A . ()", "the session expects a step before ')': add one"],
     ["A B", "the session expects '.' before 'B'"],
     ["A,B", "the session expects '.' before ','"],
     ["A { B | C }", "the session expects '.' before '{'"],
@@ -238,8 +238,8 @@ describe("parseSession refuses", () => {
     ["A(E F)", "the session expects '.' before '('"],
     ["{ B | C } D", "the session expects '.' before 'D'"],
     ["A(E)B . C . D . F", "the session expects '.' before 'B'"],
-    ["Z . { A | B", "the session does not close '{'"],
-    ["Z . ( A || B", "the session does not close '('"],
+    ["Z . { A | B", "the session does not close '{': add the closing bracket"],
+    ["Z . ( A || B", "the session does not close '(': add the closing bracket"],
     ["( A || B }", "the session closes '}', which is not open: remove it"],
     ["A } . B", "the session closes '}', which is not open: remove it"],
     ["A | B", "the session cannot use '|' here: write a choice as '{ A | B }'"],
@@ -263,8 +263,11 @@ describe("parseSession refuses", () => {
       "A . rec",
       "the session cannot read 'rec': write a recursion as 'rec Loop { A . { B . Loop | C } }'",
     ],
-    ["rec X { A . X . B }", "the session goes on after 'X', where nothing can follow"],
-    ["abort . B", "the session goes on after 'abort', where nothing can follow"],
+    [
+      "rec X { A . X . B }",
+      "no step can follow 'X': remove the later steps, or move them before it",
+    ],
+    ["abort . B", "no step can follow 'abort': remove the later steps, or move them before it"],
   ])("the order of %s", (text, what) => {
     expect(faultOf(text).what).toBe(what);
   });
@@ -272,38 +275,35 @@ describe("parseSession refuses", () => {
   it.each([
     [
       "{ A . B | A . C }",
-      "the session has a choice with two branches that start with 'A': start each with its own",
+      "the session has a choice with two branches that start with 'A': start each with a different label",
     ],
     [
       "rec X { A . rec X { B . X } }",
       "the session names a recursion 'X' inside the recursion 'X': rename one",
     ],
-    [
-      "rec X { X }",
-      "the session goes back to 'X' before any step: put one between 'rec X {' and 'X'",
-    ],
+    ["rec X { X }", "the loop 'X' repeats before any step: put one between 'rec X {' and 'X'"],
     [
       "rec X { { A | rec Y { X } } }",
-      "the session goes back to 'X' before any step: put one between 'rec X {' and 'X'",
+      "the loop 'X' repeats before any step: put one between 'rec X {' and 'X'",
     ],
     [
       "rec X { A . { X | B } }",
-      "the session has a branch that starts with 'X', a way back: start it with a step of the decider",
+      "a branch starts by repeating the loop 'X': start it with a message from the deciding role",
     ],
     ["rec X { { A . X | B } } . X", "the session names a step and a recursion 'X': rename one"],
     ["X . rec X { A }", "the session names a step and a recursion 'X': rename one"],
     ["rec X { A . X* }", "the session names a step and a recursion 'X': rename one"],
     [
       "rec X { A . rec Y { B . { C . X | D . Y } } . E }",
-      "the session goes on after 'Y', which always repeats or aborts: let one path through it continue",
+      "no step can follow 'Y', which always repeats or aborts: let one path through it continue",
     ],
     [
       "( A . abort || B ) . C",
-      "the session goes on after 'A || B', which always repeats or aborts: let one path through it continue",
+      "no step can follow 'A || B', which always repeats or aborts: let one path through it continue",
     ],
     [
       "rec X { A . ( B . X || C ) }",
-      "the session goes back to 'X' out of a parallel: its blocks end on their own",
+      "a parallel block repeats the enclosing loop 'X': repeat it after the parallel instead",
     ],
   ])("the names in %s", (text, what) => {
     expect(faultOf(text).what).toBe(what);
@@ -311,16 +311,18 @@ describe("parseSession refuses", () => {
 
   it("what is too long or too deep", () => {
     expect(faultOf("A".repeat(65_537)).what).toBe(
-      "the session is 65537 characters long; 65536 at most",
+      "the session is 65537 characters long, and the limit is 65536: move some steps into another choreography, and call it",
     );
-    expect(faultOf("{".repeat(65)).what).toBe("the session nests brackets deeper than 64");
+    expect(faultOf("{".repeat(65)).what).toBe(
+      "the session nests brackets deeper than 64: move some steps into another choreography, and call it",
+    );
   });
 
   it("with a code and the place to correct", () => {
     const { code, todo } = faultOf("a");
     expect({ code, todo }).toEqual({
       code: "InvalidDeclaration",
-      todo: "Correct the session notation at the head of the choreography",
+      todo: "Correct the session type in the header",
     });
   });
 });

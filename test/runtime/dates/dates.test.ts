@@ -45,7 +45,7 @@ describe.each(["peers", "server"] as const)("under the rule of the %s", (rule) =
     expect(world.ends).toEqual({ guest: "paid", host: "paid", platform: "paid" });
   });
 
-  it("a role that does not see the dates waits for the head's within after them, and no longer", async () => {
+  it("a role that does not see the dates waits for the header's within after them, and no longer", async () => {
     const world = await book();
     await world.answer("Accept", true);
     await world.answer("Cancel", "ill");

@@ -186,10 +186,10 @@ describe("the checker", () => {
     expect(problemsOf(globalOf(two, [sleep("p", "1h"), optional, own("P2 p q", 1)]))).toEqual([]);
   });
 
-  it("refuses the head's within after a callee's parameter, but only for a role outside the call", () => {
+  it("refuses the header's within after a callee's parameter, but only for a role outside the call", () => {
     const callee = called("P9", sleep("p", "pause"), step("P1 p q"));
     expect(problemsOf(globalOf(three, [callee, step("P2 q r")]))).toEqual([
-      "AURA1607 'r' cannot tell when the author of 'P2' can act, so the head's within has no start",
+      "AURA1607 'r' cannot compute when the author of 'P2' can act, which is when the header's within starts",
     ]);
     expect(problemsOf(globalOf(three, [callee, step("P2 q p")]))).toEqual([]);
     expect(problemsOf(globalOf(three, [callee, own("P2 q r", 900), step("P3 q r")]))).toEqual([]);

@@ -33,7 +33,7 @@ async function faultsOf(seed: number): Promise<readonly string[] | undefined> {
 }
 
 it(
-  "no wait ends while every author takes just under the head's within",
+  "no wait ends while every author takes just under the header's within",
   { timeout: 1e9 },
   async () => {
     const first = seedOfRun();
