@@ -20,10 +20,13 @@ import type {
 import type { Origin } from "./ledger/store/schema.ts";
 import { loadLedger } from "./ledger/store/stored-ledger.ts";
 
-/** What the key store beside a device's ledger knows about it. */
+/** The keys and roster for reading a device's ledger, taken from the key store beside it. */
 export interface LedgerAccess {
   readonly keys?: LedgerKeys | undefined;
-  /** The roster that the device will open it with. Earlier releases did not record an adopted roster in the ledger. */
+  /**
+   * The roster with which the device will open the ledger. Earlier releases did not record an
+   * adopted roster in the ledger itself.
+   */
   readonly roster?: AccountRoster | undefined;
 }
 
@@ -61,7 +64,7 @@ function inspectionOf({
   };
 }
 
-/** An in-memory copy of the ledger in a folder. */
+/** Loads an in-memory copy of the ledger in a folder. */
 export function readWith(folder: string, files: Files, access: LedgerAccess) {
   const old = readable(folder, () => format0LedgerIn(folder, files));
   return old === undefined ? replay(folder, files, access) : replayFormat0(old);
@@ -74,7 +77,8 @@ function replay(folder: string, files: Files, { keys, roster: saved }: LedgerAcc
     const { roster: recorded, device } = identity(folder, read);
     const roster = saved?.account === recorded.account ? saved : recorded;
     const archive = new ArchiveFiles(files, folder, codec);
-    // Read only to notice missing segments: an inspection verifies every event.
+    // Read the checkpoint only to notice missing segments. An inspection verifies every event
+    // itself.
     archive.checkpoint();
     const loaded = loadLedger({ folder, contents: read, archive, roster });
     const ledger: MemoryLedger = loaded.ledger;
@@ -114,7 +118,10 @@ function readable<Value>(folder: string, read: () => Value): Value {
   }
 }
 
-/** The state file names the device; without it, the first event file does. The newest event file has the roster. */
+/**
+ * Returns the device id and roster of a ledger folder. The device comes from the state file, or
+ * else the first event file, and the roster from the newest event file.
+ */
 function identity(folder: string, { state, events }: FolderContents) {
   const origins = events.flatMap(({ origin }) => origin ?? []);
   const own = origins.filter(({ account }) => account === (state?.account ?? account));
@@ -137,7 +144,10 @@ function identity(folder: string, { state, events }: FolderContents) {
   });
 }
 
-/** An id is the hash of the first constitution, so a damaged or forged one does not pass. */
+/**
+ * Returns the roster in a log's header, unless it is damaged or forged: the account id must be the
+ * hash of its first constitution.
+ */
 function rosterOf({ account, constitution, earlier }: Origin): AccountRoster | undefined {
   const start = {
     account,

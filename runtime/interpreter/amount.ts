@@ -1,4 +1,7 @@
-/** The spans and counts of a script as numbers: the one place that works them out. */
+/**
+ * Evaluates a script's "amounts": the durations `within` and `epochs`, and the counts `atLeast` and
+ * `atMost`. Each may be a literal, a parameter's name or a function.
+ */
 import type { AnyAmount, Delay } from "../../dsl/model/amount.ts";
 import type { ProtocolErrorInit } from "../../dsl/errors/errors.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
@@ -9,7 +12,7 @@ import { callAuthor } from "./instruction.ts";
 import type { ScriptSession } from "./instruction.ts";
 import { secondsOf } from "../../dsl/model/duration.ts";
 
-/** What the amounts of a node come to; 0 where it has none. */
+/** A node's evaluated durations, in epochs, and counts. Each is 0 if the node does not have it. */
 export interface Amounts {
   readonly within: number;
   readonly epochs: number;
@@ -17,28 +20,31 @@ export interface Amounts {
   readonly atMost: number;
 }
 
-/** Why an amount is none. */
+/** The error for a duration or count that does not evaluate to a valid number. */
 export type AmountFault = Omit<ProtocolErrorInit, "where">;
 
-/** The least that each may be. */
-const least: Amounts = Object.freeze({ within: 0, epochs: 0, atLeast: 1, atMost: 1 });
+/** The minimum of each duration and count. */
+const MINIMUM: Amounts = Object.freeze({ within: 0, epochs: 0, atLeast: 1, atMost: 1 });
 
 const names = ["within", "epochs", "atLeast", "atMost"] as const;
 
-/** A node with the amounts that it has, as they are written. */
-type Written = Pick<ScriptNode, "instruction"> &
+/** A node's durations and counts before evaluation. */
+type Unevaluated = Pick<ScriptNode, "instruction"> &
   Partial<Record<keyof Amounts, AnyAmount>> & { readonly delay?: Delay<AnyAmount> };
 
-/** The amounts of `node` in this turn of the recursion around it; or why one of them is none. */
+/**
+ * Evaluates a node's durations and counts for one loop iteration, scaled by the session's pace.
+ * Returns an error description if one is invalid.
+ */
 export function amountsOf(
   node: ScriptNode,
   session: ScriptSession,
   turn: number,
 ): Amounts | AmountFault {
   const found = { within: 0, epochs: 0, atLeast: 0, atMost: 0 };
-  const written: Written = node;
+  const written: Unevaluated = node;
   const { within = 0, epochs, atLeast, atMost, delay } = written;
-  // Most steps have no other amount than a plain `within`.
+  // Fast path: most steps have only a literal `within`.
   const isPlain = (epochs ?? atLeast ?? atMost ?? delay) === undefined;
   if (isPlain && typeof within === "number" && isWhole(within, 0)) {
     found.within = within * (session.pace ?? 1);
@@ -50,8 +56,8 @@ export function amountsOf(
     const family = name === "atLeast" ? familyOf(node) : undefined;
     const most = family === undefined ? undefined : membersOf(session.participants, family).length;
     const { value, cause } = resolved(amount === "all" ? (most ?? amount) : amount, session, turn);
-    if (value === undefined || !isWhole(value, least[name], most)) {
-      const from = least[name];
+    if (value === undefined || !isWhole(value, MINIMUM[name], most)) {
+      const from = MINIMUM[name];
       const range =
         most === undefined
           ? `, ${from} or more`
@@ -70,7 +76,7 @@ export function amountsOf(
   return found;
 }
 
-/** The delays of a call, in epochs. */
+/** Evaluates the delays that a call adds to its callee's waits, in epochs. */
 export function delaysOf(
   delays: Readonly<Record<string, Delay<AnyAmount>>>,
   session: ScriptSession,
@@ -86,12 +92,12 @@ export function delayOf(delay: Delay<AnyAmount>, session: ScriptSession, turn: n
   return epochsOfDelay(delay, turn, valueOf) * (session.pace ?? 1);
 }
 
-/** The amounts in a delay. */
+/** Returns the leaves of a delay expression. */
 function amountsIn(delay: unknown): readonly unknown[] {
   return typeof delay === "object" ? Object.values({ ...delay }).flatMap(amountsIn) : [delay];
 }
 
-/** The family whose members `atLeast` counts. */
+/** Returns the family whose members the node's `atLeast` counts. */
 function familyOf(node: ScriptNode): string | undefined {
   if ("each" in node) return node.each;
   return node.instruction === "WaitEpochs" ? node.vetoedBy : "from" in node ? node.from : undefined;
@@ -101,7 +107,10 @@ function isWhole(value: number, from: number, to = Number.MAX_SAFE_INTEGER): boo
   return Number.isSafeInteger(value) && value >= from && value <= to;
 }
 
-/** The number that `amount` stands for, if it is one; and what its function threw, if it did. */
+/**
+ * Evaluates one duration or count. `value` is `undefined` if it is not a number, and `cause` is the
+ * error that its function threw, if any.
+ */
 function resolved(
   amount: AnyAmount,
   { params, participants, epochMs = 1000 }: ScriptSession,
@@ -118,7 +127,9 @@ function resolved(
   }
 }
 
-/** Whoever starts a session from plain JavaScript can give anything. */
+/**
+ * Reads a numeric parameter by name. A caller in plain JavaScript may pass any value as `params`.
+ */
 function parameter(name: string, params: unknown): number | undefined {
   if (typeof params !== "object" || params === null) return undefined;
   return numberIn(Object.entries<unknown>({ ...params }).find(([key]) => key === name)?.[1]);
@@ -134,10 +145,10 @@ function reasonFor(amount: AnyAmount, turn: number): string {
   return turn === 0 ? " (from its function)" : ` (from its function, in iteration ${turn})`;
 }
 
-/** Whether a span, a date or a count of the script can depend on the session's params. */
+/** Whether any duration, date or count of the script can depend on the session's params. */
 export function usesParams({ steps, recursions = [], dates }: Script): boolean {
   if (dates !== undefined) return true;
-  const amounts = allNodes(steps).flatMap((node: Written) => [
+  const amounts = allNodes(steps).flatMap((node: Unevaluated) => [
     ...names.map((name) => node[name]),
     ...amountsIn(node.delay),
   ]);
@@ -150,7 +161,7 @@ export function usesParams({ steps, recursions = [], dates }: Script): boolean {
   );
 }
 
-/** Whether the amounts of `node` can be others in each turn. */
-export function hasTurns(node: Written): boolean {
+/** Whether a node's durations or counts can differ between iterations. */
+export function variesByIteration(node: Unevaluated): boolean {
   return names.some((name) => typeof node[name] === "function");
 }

@@ -1,4 +1,7 @@
-/** What the script alone says about the branches of a choice. Computed once, not in each iteration of a loop. */
+/**
+ * Precomputes each branch's first steps and later waits for a choice, so that a loop does not
+ * repeat that work in each iteration.
+ */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { isSamePlace, leading, reachable } from "./frames.ts";
@@ -11,11 +14,17 @@ interface BranchPlan {
   readonly branch: string;
   /** The nodes that the branch can begin with. */
   readonly heads: ScriptBody;
-  /** Lazy: it reads the rest of the script, and the monitor comes to many choices without asking. */
+  /**
+   * Returns the labels of all waits that can follow this branch. It is lazy because it reads the
+   * rest of the script, and the monitor rarely needs it.
+   */
   readonly later: () => ReadonlySet<string>;
 }
 
-/** With the frames that they were made for: a hand-written script may hold one node in two places. */
+/**
+ * Caches the plans of each choice, with the frames that they were computed for, because a
+ * hand-written script may use one node in two places.
+ */
 const plans = new WeakMap<
   Branch,
   { readonly at: Frames; readonly branches: readonly BranchPlan[] }
@@ -37,7 +46,7 @@ export function branchesOf(
   return branches;
 }
 
-/** Labels of all waits, however deep. */
+/** Returns the labels of all waits in a list of nodes, including nested ones. */
 function waitsIn(body: ScriptBody): ReadonlySet<string> {
   return new Set(allNodes(body).flatMap((node) => ("within" in node ? [node.label] : [])));
 }

@@ -1,4 +1,7 @@
-/** How often a role has performed each step. */
+/**
+ * Counts how often a role has performed each step. The count is the iteration in the slot of the
+ * step's next event.
+ */
 import type { ScriptNode } from "../../dsl/projection/script.ts";
 import type { Instruction, Performed } from "./instruction.ts";
 
@@ -14,7 +17,7 @@ export function neededBy(performed: Performed, label: string): number {
   return performed[`need ${label}`] ?? 0;
 }
 
-/** The counts after `node` is done. */
+/** Returns the counts after `node` has been performed. */
 export function counted(
   performed: Performed,
   node: ScriptNode,

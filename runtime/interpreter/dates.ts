@@ -1,4 +1,7 @@
-/** Evaluates the `until` of steps: at the roles of the step, and at those that wait for a later one. */
+/**
+ * Evaluates the `until` dates of steps, both for the step's own roles and for roles that wait for a
+ * later step.
+ */
 import type { AnyAmount, DateDelay, Delay } from "../../dsl/model/amount.ts";
 import { isDate } from "../../dsl/support/built-ins.ts";
 import type { StepDate } from "../../dsl/model/dates.ts";
@@ -9,18 +12,20 @@ import { callAuthor } from "./instruction.ts";
 import type { DatesByName, InterpreterState, Turn } from "./instruction.ts";
 import { commonTurns, iterationContext, turnIn } from "./turns.ts";
 
-/** What a role knows when it evaluates a date. */
+/** The part of the interpreter's state that evaluating a date needs. */
 export type DateScope = Pick<
   InterpreterState,
   "script" | "session" | "facts" | "turns" | "earlierDates"
 >;
 
-/** A role that is not told of a loop's iterations tries the date of each. For a longer loop it sets no limit. */
+/**
+ * A role that cannot count a loop's iterations evaluates the date for each of them, up to this
+ * many. For a longer loop it waits without a limit.
+ */
 const MAX_ITERATIONS = 10_000;
 
 /**
- * The epoch of the date of the step that the role has reached.
- *
+ * Evaluates the date of the step that the role has reached, as an epoch.
  * @throws ProtocolError `Infeasible` if the function throws, or gives no valid date
  */
 export function dateAt(name: string, scope: DateScope): number {
@@ -41,7 +46,10 @@ export function isInTime(epoch: number, date = Infinity): boolean {
   return epoch < date;
 }
 
-/** For a monitor, which follows a role without its values: the date if it depends on none, and else 0. */
+/**
+ * Evaluates a date for the monitor, which follows a role without knowing its values. Returns 0 if
+ * the date reads any of them.
+ */
 export function certainDate(name: string, scope: DateScope): number {
   const date = scope.script.dates?.[name];
   let reads = 0;
@@ -51,7 +59,10 @@ export function certainDate(name: string, scope: DateScope): number {
   return reads === 0 ? epoch : 0;
 }
 
-/** The latest epoch that this date can be, as far as the role knows. A date that it cannot compute counts as past. */
+/**
+ * Returns the latest epoch that a date can be, as far as the role knows. A date that it cannot
+ * compute counts as past.
+ */
 export function latestDate(name: string, scope: DateScope): number {
   const date = scope.script.dates?.[name];
   const { loops = [], atMost } = date ?? {};
@@ -74,7 +85,10 @@ export function latestDate(name: string, scope: DateScope): number {
   return latest;
 }
 
-/** The epoch by which the author of a step can act, if it may be waiting for a date. Otherwise 0. */
+/**
+ * Returns the epoch by which a step's author can act if it may be waiting for a date, and otherwise
+ * 0.
+ */
 export function afterDates(delay: Delay<AnyAmount> | undefined, scope: DateScope): number {
   const ends = datesIn(delay).map(({ date, earlier, plus }) => {
     const epoch = countsIterationsOf(scope.turns, earlier)
@@ -90,7 +104,10 @@ export function datesIn(delay: Delay<AnyAmount> | undefined): readonly DateDelay
   return "date" in delay ? [delay] : "max" in delay ? delay.max.flatMap(datesIn) : [];
 }
 
-/** A role forgets the values of an iteration when the next begins, so it keeps the dates that followed from them. */
+/**
+ * Returns the dates to remember from iterations that are ending. A role discards an iteration's
+ * values when the next begins, so it could not compute them later.
+ */
 export function datesBefore(
   state: DateScope & Pick<InterpreterState, "latest">,
   turns: readonly Turn[],
@@ -111,12 +128,12 @@ function countsIterationsOf(turns: readonly Turn[], loop: string | undefined): b
   return turns.some((turn) => turn.loop === loop && turn.atMost !== undefined);
 }
 
-/** Without the role's loops that the date is not in. */
+/** Restricts a scope to the loops that enclose the date's step. */
 function withinLoops(scope: DateScope, loops: readonly string[]): DateScope {
   return { ...scope, turns: scope.turns.filter(({ loop }) => loops.includes(loop)) };
 }
 
-/** @param replaced fields of the context that are not the role's own */
+/** @param replaced getters that override fields of the date function's context */
 function evaluate(
   date: StepDate | undefined,
   scope: DateScope,

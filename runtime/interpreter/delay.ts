@@ -1,13 +1,16 @@
-/** Evaluates the delay that projection adds to a wait which takes the head's `within`. */
+/**
+ * Evaluates the delay that projection adds to a wait that uses the header's default `within`. The
+ * delay bounds how much later than the receiver the author can reach the step.
+ */
 import type { AnyAmount, Delay } from "../../dsl/model/amount.ts";
 
-/** Keeps a deadline a whole number that can still be added to. */
+/** Caps a delay, so that a deadline computed from it stays a safe integer. */
 const MAX_DELAY = 2 ** 48;
 
 /**
- * An invalid amount counts as none here: the role whose step has it reports it. `afterDates` evaluates the dates.
- *
- * @param valueOf an amount in epochs, in an iteration
+ * Evaluates a delay expression, in epochs. An invalid amount counts as 0, because the role whose
+ * step has it reports the error. Dates count as 0 too: `afterDates` handles them.
+ * @param valueOf evaluates an amount for one iteration
  */
 export function epochsOfDelay(
   delay: Delay<AnyAmount>,

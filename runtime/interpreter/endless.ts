@@ -6,9 +6,11 @@ import { skip, visit } from "./fold.ts";
 import type { Cases } from "./fold.ts";
 import { scriptFacts } from "./script-facts.ts";
 
-/** The labels of those loops, without the loops of called scripts. */
+/**
+ * Returns the labels of a script's streams that have no exit, not counting those of called scripts.
+ */
 export function endlessLoops(script: Script): ReadonlySet<string> {
-  // Another block ends a stream in a race.
+  // A stream inside a race is not endless, because another block can end it.
   const { nodes, raced } = scriptFacts(script);
   return new Set(
     nodes
@@ -42,7 +44,7 @@ function canEnd(body: ScriptBody): boolean {
   return body.every((node) => visit(node, true, PASSES));
 }
 
-/** Whether some path leads past a node. */
+/** For each kind of node, whether some path leads past it. */
 const PASSES: Cases<boolean> = {
   Branch: ({ branches }) => Object.values(branches).some(canEnd),
   Loop: ({ steps }) => canEnd(steps),

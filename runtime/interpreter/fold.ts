@@ -1,6 +1,6 @@
 /**
- * The one way to walk a script's control flow without running it. A walker is a table with a case for each instruction and no
- * default, so a new instruction is a compile error in every walker.
+ * Generic traversal of a script's control flow, without running it. A walker is a table with a case
+ * for each instruction and no default, so a new instruction is a compile error in every walker.
  */
 import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import type { RaceNode, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
@@ -12,12 +12,15 @@ export type NodeOf<K extends Kind> = K extends "Race"
   ? RaceNode
   : Extract<ScriptNode, { readonly instruction: K }>;
 
-/** The case of a branch, loop, fork, race or call decides whether and how to walk the steps inside it. */
+/**
+ * A walker: one handler per kind of node. The handler of a branch, loop, fork, race or call decides
+ * whether and how to walk the steps inside it.
+ */
 export type Cases<State, Result = State> = {
   readonly [K in Kind]: (node: NodeOf<K>, state: State) => Result;
 };
 
-/** Applies the case of one node. */
+/** Calls the walker's handler for one node. */
 export function visit<State, Result>(
   node: ScriptNode,
   state: State,
@@ -31,7 +34,10 @@ export function fold<State>(body: ScriptBody, before: NoInfer<State>, cases: Cas
   return body.reduce((state, node) => visit(node, state, cases), before);
 }
 
-/** The same from the last node to the first, so that each case gets a summary of the steps after its node. */
+/**
+ * Passes a state through the nodes of a list from the last to the first, so that each handler gets
+ * a summary of the steps after its node.
+ */
 export function foldBack<State>(
   body: ScriptBody,
   after: NoInfer<State>,
@@ -40,7 +46,7 @@ export function foldBack<State>(
   return body.reduceRight((state, node) => visit(node, state, cases), after);
 }
 
-/** The case of an instruction that leaves the state as it is. */
+/** A handler that leaves the state unchanged. */
 export function skip<State>(_: ScriptNode, state: State): State {
   return state;
 }

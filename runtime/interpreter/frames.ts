@@ -1,22 +1,25 @@
-/** Where a role stands in its script: a stack of lists, the innermost last. */
+/**
+ * A role's position in its script: a stack of frames, one per nested list of nodes, with the
+ * innermost last.
+ */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import type { StackFrame } from "./instruction.ts";
 
 export type Frames = readonly StackFrame[];
 
-/** The stack of a list that begins. */
+/** Returns a stack that points at the first node of `body`. */
 export function frameOf(body: ScriptBody): Frames {
   return Object.freeze([frameAt(body, 0)]);
 }
 
-/** The current node; `undefined` at the end of the innermost list. */
+/** Returns the current node, or `undefined` at the end of the innermost list. */
 export function nodeOf(frames: Frames): ScriptNode | undefined {
   const top = frames.at(-1);
   return top?.body[top.index];
 }
 
-/** Past the current node. */
+/** Moves past the current node. */
 export function advance(frames: Frames): Frames {
   const top = frames.at(-1);
   return top === undefined
@@ -34,17 +37,19 @@ function frameAt(body: ScriptBody, index: number, loop?: string): StackFrame {
   return loop === undefined ? { body, index } : { body, index, loop };
 }
 
-/** Into a list of the current node. */
+/** Pushes a frame for a list inside the current node, such as a branch or a loop body. */
 export function enter(frames: Frames, body: ScriptBody, loop?: string): Frames {
   return [...frames, frameAt(body, 0, loop)];
 }
 
-/** Out of the innermost list, and past the node that it belongs to. */
+/** Pops the innermost frame, and moves past the node that contains it. */
 export function leave(frames: Frames): Frames {
   return advance(frames.slice(0, -1));
 }
 
-/** At the start of a loop again; `undefined` where none of this label is around. */
+/**
+ * Jumps to the start of the enclosing loop with this label. Returns `undefined` if there is none.
+ */
 export function backTo(frames: Frames, label: string): Frames | undefined {
   const at = frames.findLastIndex(({ loop }) => loop === label);
   const frame = frames[at];
@@ -58,7 +63,10 @@ export function isSamePlace(a: Frames, b: Frames): boolean {
   );
 }
 
-/** Everything that may come once `branch` of the current node is taken: it may lead to a next turn. */
+/**
+ * Returns all nodes that can follow once `branch` of the current node is taken, including those of
+ * later iterations.
+ */
 export function reachable(frames: Frames, branch: ScriptBody): ScriptBody {
   const nodes = [...branch];
   for (const { body, index, loop } of frames.toReversed()) {
@@ -70,7 +78,7 @@ export function reachable(frames: Frames, branch: ScriptBody): ScriptBody {
   return nodes;
 }
 
-/** The nodes that a list may begin with: a loop or a choice begins with what is first inside. */
+/** Returns the nodes that a list can begin with, looking inside a leading loop or choice. */
 export function leading(body: ScriptBody): ScriptBody {
   const [first] = body;
   if (first === undefined) return [];
@@ -79,7 +87,7 @@ export function leading(body: ScriptBody): ScriptBody {
   return [first];
 }
 
-/** The current node and those after it. */
+/** Returns the current node and all nodes after it, in all enclosing lists. */
 export function remaining(frames: Frames): ScriptBody {
   return frames
     .toReversed()

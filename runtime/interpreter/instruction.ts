@@ -1,4 +1,7 @@
-/** What a local script asks of its surroundings, and what they answer. */
+/**
+ * The interpreter's interface: the instructions that a role's script issues, the results that its
+ * driver returns, and the interpreter's state.
+ */
 import type { AnyAccept, Contribution } from "../../dsl/model/action.ts";
 import type { AnyAmount } from "../../dsl/model/amount.ts";
 import type { AnyEvent } from "../../dsl/model/event.ts";
@@ -10,68 +13,108 @@ import type { Participants } from "../../dsl/model/role.ts";
 /** The values that a role knows, by label. @tier advanced */
 export type Facts = Readonly<Record<string, unknown>>;
 
-/** An action of the author's, of any step; the context gives it what it declared. @tier advanced */
+/**
+ * A function of the protocol's author, for any kind of step. At run time it receives the context
+ * that its step declares.
+ * @tier advanced
+ */
 export type Action = (context: never) => unknown;
 
-/** Calls a function of the author's. @tier advanced */
+/**
+ * Calls one of the protocol author's functions with untyped arguments.
+ * @tier advanced
+ */
 export function callAuthor<Answer>(
   action: (...given: never) => Answer,
   ...given: unknown[]
 ): Answer {
-  // The boundary between data and types: what it is given is what its types name.
+  // The DSL's types ensure that the arguments match the function's parameters, which the untyped
+  // script cannot express.
   return action(...(given as never));
 }
 
-/** One turn of a recursion, as it is written. @tier advanced */
+/**
+ * The current iteration of one loop of the choreography.
+ * @tier advanced
+ */
 export interface Turn {
   readonly loop: string;
-  /** Counts from 0. */
+  /** The iteration number, from 0. */
   readonly turn: number;
-  /** Most turns, where the role is told of each; else it cannot count them. */
+  /**
+   * The loop's iteration limit. Absent if this role does not take part in every iteration, and so
+   * cannot count them.
+   */
   readonly atMost?: AnyAmount;
-  /** The role takes none of its steps twice. */
+  /** Set if the role performs none of the loop's steps twice. */
   readonly isOnce?: true;
-  /** What it reads of the turn before: `undefined` in the first. */
+  /**
+   * The previous iteration's values that the loop reads as `last`. They are `undefined` in the
+   * first iteration.
+   */
   readonly last?: Facts;
 }
 
-/** What a role knows when it comes to a step; the author's functions are given it. @tier advanced */
+/**
+ * A role's values and loop iterations when it reaches a step. The context of the step's actions is
+ * built from them.
+ * @tier advanced
+ */
 export interface Knowledge {
   readonly facts: Facts;
-  /** The turns of the recursions around the step, the outermost first. */
+  /** The current iterations of the loops around the step, outermost first. */
   readonly turns: readonly Turn[];
 }
 
-/** How often a role has performed each step: by `write`, `wait` or `call`, and the label. @tier advanced */
+/**
+ * How often a role has performed each step, keyed by the kind (`write`, `wait`, `call` or `race`)
+ * and the label.
+ * @tier advanced
+ */
 export type Performed = Readonly<Record<string, number>>;
 
-/** Which event a wait is for, and what the role knows when it comes to the wait. @tier advanced */
+/**
+ * Describes the event that a wait expects, with the role's knowledge at that wait.
+ * @tier advanced
+ */
 export interface Wanted extends Knowledge {
   readonly label: string;
   /** How often this role has waited at this label before. */
   readonly iteration: number;
-  /** The role that writes it. */
+  /** The role that writes the event. */
   readonly from: string;
   readonly event: AnyEvent;
   readonly accept?: AnyAccept;
-  /** The member of that family whose event it is; all others break a rule by writing one. */
+  /** The one member of the family that is selected to write the event. */
   readonly only?: string;
-  /** It names the events of a collect that count: the value is those. */
+  /**
+   * Set if the event is a pin, which lists the events of a collect that count. The step's value is
+   * then those events.
+   */
   readonly pins?: Pinnable;
   /** The event is sealed to this device. */
   readonly sealed?: true;
   /** The event is for this device alone, in a slot of its own. */
   readonly addressed?: true;
-  /** What was performed before the wait: which turn of an earlier step belongs to it. */
+  /**
+   * The role's step counts before the wait, which identify the matching iteration of each earlier
+   * step.
+   */
   readonly performed: Performed;
 }
 
-/** A collect, in the turn of which a pin names the events that count. @tier advanced */
+/**
+ * The collect that a pin refers to, in the iteration whose events it names.
+ * @tier advanced
+ */
 export interface Pinnable {
   readonly collect: Wanted;
-  /** A pin of fewer contributions breaks a rule. */
+  /** A pin of fewer contributions than this is a violation. */
   readonly atLeast: number;
-  /** A pin of fewer does not count. Higher than `atLeast` if the collect can time out below its quorum. */
+  /**
+   * A pin of fewer contributions than this does not count. Higher than `atLeast` if the collect can
+   * time out below its quorum.
+   */
   readonly quorum: number;
 }
 
@@ -82,11 +125,14 @@ export interface FirstEvent {
   readonly iteration: number;
 }
 
-/** One way on of an external choice. @tier advanced */
+/**
+ * One branch of a choice that another role decides, with the event that announces it.
+ * @tier advanced
+ */
 export interface Alternative {
   readonly branch: string;
   readonly wanted: Wanted;
-  /** Labels of all that this role may wait for once it has taken this way. */
+  /** The labels of all steps that this role may wait for after taking this branch. */
   readonly later: ReadonlySet<string>;
 }
 
@@ -94,21 +140,25 @@ export interface Alternative {
 export type DatesByName = Readonly<Record<string, number>>;
 
 /**
- * How long a wait lasts. Dates are computed on demand, because a monitor follows a script without the values that they read.
+ * The duration of a wait. Dates are functions, because a monitor follows a script without the
+ * values that they read.
  * @tier advanced
  */
 export interface WaitTimes {
   /** Epochs from now. `Infinity` for an interrupt. */
   readonly within: number;
-  /** Gives the epoch at which the wait ends, in place of `within`. */
+  /** Returns the epoch at which the wait ends, replacing `within`. */
   readonly date?: () => number;
-  /** Gives an epoch until which it lasts in any case, because the author may be waiting for a date. */
+  /**
+   * Returns the earliest epoch at which the wait may time out, because the author may be waiting
+   * for a date.
+   */
   readonly notBefore?: () => number;
 }
 
-/** What a wait does at its deadline where it does not fail. */
+/** A wait's duration, which projection may have extended. */
 interface Delayed extends WaitTimes {
-  /** `within` includes time for steps that the author has to wait for. */
+  /** Set if `within` includes time for earlier steps that the author has to wait for. */
   readonly isDelayed?: true;
 }
 
@@ -123,15 +173,25 @@ interface AwaitThreshold extends Absence {
   readonly count: number;
 }
 
-/** A step that can be over before this device has written its own part of it. @tier advanced */
+/**
+ * A step that can end before this device has written its event, such as a quorum collect or an
+ * optional step.
+ * @tier advanced
+ */
 export interface OpenStep extends Pick<FirstEvent, "step" | "iteration">, WaitTimes {
-  /** The collect that it is a part of; none where others wait for this device alone. */
+  /** The collect that the event contributes to. Absent if the others wait for this device alone. */
   readonly wait?: AwaitThreshold;
-  /** What this role may write after it: each label, and how often it has been written. */
+  /**
+   * The slots that this role may write after the step. An event in one of them shows, after a
+   * restart, that the role had moved on.
+   */
   readonly later: readonly Pick<FirstEvent, "step" | "iteration">[];
 }
 
-/** So many of a family end the session by giving up while others sleep. @tier advanced */
+/**
+ * The veto on a sleep: the session aborts if `atLeast` members of the family `by` abort during it.
+ * @tier advanced
+ */
 export interface Veto {
   readonly by: string;
   readonly atLeast: number;
@@ -144,9 +204,13 @@ export interface RaceRun {
   readonly wanted: Wanted;
 }
 
-/** One request of a script. The first is the interpreter's own; most others touch the world. @tier advanced */
+/**
+ * One request from a script to its driver. `Compute` runs the author's code, and most others
+ * involve the ledger or the clock.
+ * @tier advanced
+ */
 export type Instruction =
-  /** Run one of the author's functions. */
+  /** Runs one of the protocol author's functions. */
   | (Knowledge & {
       readonly kind: "Compute";
       readonly label: string;
@@ -159,12 +223,12 @@ export type Instruction =
         | "receiver"
         | "params"
         | "inputs";
-      /** Not called again after a restart. */
+      /** The function's answer is journalled, so it is not called again after a restart. */
       readonly once?: true;
       readonly retry?: Retry;
       /** The value is the payload of a commit point. */
       readonly commits?: true;
-      /** Every device of the session must come to the same value. */
+      /** Every device of the session must compute the same value. */
       readonly isAgreed?: true;
       /** The value is the payload of this event. */
       readonly writes?: {
@@ -172,18 +236,24 @@ export type Instruction =
         readonly iteration: number;
         readonly isSealed: boolean;
       };
-      /** Everyone computes it alike, and so is given nothing that one device has for itself. */
+      /**
+       * The function is a shared computation, so it receives nothing that is specific to one
+       * device.
+       */
       readonly isCommon?: true;
-      /** The value is one of these devices: the one that writes, decides or receives at this step. */
+      /** The devices from which the function selects the step's writer, decider or receiver. */
       readonly names?: readonly string[];
       /** The member of the family that the value is for. */
       readonly to?: string;
-      /** The value is a branch. Where this device has written its first event, it has decided. */
+      /**
+       * For a decision, the first event of each branch. If this device has already written one, it
+       * decided before a restart.
+       */
       readonly firsts?: readonly FirstEvent[];
-      /** The value is for a step that can do without. */
+      /** Set if the step can end without this value. */
       readonly open?: OpenStep;
     })
-  /** Sign an event and append it. */
+  /** Signs an event and appends it to the ledger. */
   | {
       readonly kind: "WriteToLedger";
       readonly label: string;
@@ -192,12 +262,12 @@ export type Instruction =
       readonly event: AnyEvent;
       readonly payload: unknown;
       readonly pins?: Pinnable;
-      /** The device that it is for, which has a slot of its own. */
+      /** The receiving device, for an event with a separate slot per receiver. */
       readonly to?: string;
-      /** The role that alone is to read it; everyone where absent. */
+      /** The role to which the payload is encrypted. Absent if everyone can read it. */
       readonly sealedTo?: string;
     }
-  /** Wait for one event, `within` epochs from now. */
+  /** Waits for one event, for at most `within` epochs. */
   | (Absence & {
       readonly kind: "AwaitEvent";
       readonly wanted: Wanted;
@@ -205,76 +275,82 @@ export type Instruction =
       readonly failover?: true;
     })
   | AwaitThreshold
-  /** Wait for the first event of one of the branches, `within` epochs from now. */
+  /** Waits for the first event of any branch of a choice, for at most `within` epochs. */
   | (Delayed & {
       readonly kind: "AwaitBranch";
       readonly label: string;
       readonly from: string;
-      /** The member of that family that decides. */
+      /** The member of the `from` family that is selected to decide. */
       readonly only?: string;
       readonly alternatives: readonly Alternative[];
     })
-  /** Wait for a role to give the session up, `within` epochs from now. */
+  /** Waits for a role to abort the session, for at most `within` epochs. */
   | (Delayed & {
       readonly kind: "AwaitAbort";
       readonly label: string;
       readonly from: string;
     })
-  /** Ask where the session stands on the ledger. */
+  /** Reads the session's heads, the epoch and this device's next nonce from the ledger. */
   | { readonly kind: "GetLedgerState"; readonly label: string }
-  /** Read the epoch. */
+  /** Reads the current epoch. */
   | { readonly kind: "GetCurrentEpoch"; readonly label: string }
-  /** Sleep. */
+  /** Sleeps for `epochs`, or until a date. */
   | {
       readonly kind: "WaitEpochs";
       readonly label: string;
       readonly epochs: number;
-      /** Gives the epoch at which it ends, in place of `epochs`. */
+      /** Returns the epoch at which the sleep ends, replacing `epochs`. */
       readonly date?: () => number;
       readonly veto?: Veto;
     }
-  /** Run a nested choreography to its end. */
+  /** Runs a nested choreography to its end. */
   | {
       readonly kind: "RunSubProtocol";
       readonly label: string;
       readonly script: Script;
       readonly roles: Readonly<Record<string, string>>;
-      /** Those roles of the callee that are families. */
+      /** The callee's roles that are families. */
       readonly families?: readonly string[];
       readonly params: unknown;
       /** How often this role has called at this label before. */
       readonly iteration: number;
       readonly onAbort?: "absent";
-      /** Epochs to add to the callee's waits, by the labels that lead to each. */
+      /** Epochs to add to the callee's waits, keyed by the path of labels to each wait. */
       readonly delays?: ReadonlyMap<string, number>;
     }
-  /** Look for an event without waiting: of `wanted`, or of the latest turn that there is. */
+  /**
+   * Looks for a step's event without waiting, in the iteration that `wanted` names or else the
+   * latest one present.
+   */
   | {
       readonly kind: "CheckForEvent";
       readonly label: string;
       readonly wanted: Wanted;
-      /** Whether this role has performed the step that it looks at. */
+      /** Whether this role has performed the step that is being checked. */
       readonly isPerformed: boolean;
-      /** All contributions, and not one event. */
+      /** Set if the result is all contributions to a collect, not one event. */
       readonly collected?: true;
     }
-  /** Run all blocks, each from its own first step. */
+  /** Runs the blocks of a parallel step or race concurrently. */
   | {
       readonly kind: "Fork";
       readonly label: string;
       readonly blocks: readonly Step[];
       readonly race?: RaceRun;
     }
-  /** The block of a fork is done. */
+  /** A block of a fork has ended. */
   | { readonly kind: "EndOfBlock" }
-  /** The script is done. */
+  /** The script has ended with a result. */
   | { readonly kind: "Return"; readonly label?: string; readonly result: unknown }
-  /** The script gave up. */
+  /** The script has aborted. */
   | { readonly kind: "Abort"; readonly error: ProtocolError };
 
-/** What the interpreter must know of a session to run a script of it. @tier advanced */
+/**
+ * The session data that the interpreter needs to run a script.
+ * @tier advanced
+ */
 export interface ScriptSession {
-  /** The device that runs the script: which of a family it is. */
+  /** Id of the device that runs the script, which identifies it within its family. */
   readonly self?: string;
   readonly params: unknown;
   readonly participants: Participants;
@@ -282,12 +358,19 @@ export interface ScriptSession {
   readonly epochMs?: number;
 }
 
-/** A list of nodes under way: those of the script, or of a branch, a loop or a block in it. @tier advanced */
+/**
+ * One level of the interpreter's stack: a position in the nodes of the script, or of a branch, loop
+ * or block.
+ * @tier advanced
+ */
 export interface StackFrame {
   readonly body: ScriptBody;
-  /** The current node. While an inner frame runs, it is the node that the inner one belongs to. */
+  /**
+   * The index of the current node. While an inner frame runs, it points at the node that contains
+   * that frame.
+   */
   readonly index: number;
-  /** The label of the loop whose steps these are. */
+  /** The loop's label, if `body` is a loop's body. */
   readonly loop?: string;
 }
 
@@ -295,17 +378,17 @@ export interface StackFrame {
 export interface InterpreterState {
   readonly script: Script;
   readonly session: ScriptSession;
-  /** The innermost is the last. */
+  /** The role's position in the script, with the innermost frame last. */
   readonly frames: readonly StackFrame[];
-  /** The frames around the fork whose block this is; none for the script itself. */
+  /** In a block of a fork, the frames around that fork. Otherwise empty. */
   readonly outer: readonly StackFrame[];
   readonly facts: Facts;
   readonly performed: Performed;
-  /** The turns of the recursions around the current step, the outermost first. */
+  /** The current iterations of the loops around the current step, outermost first. */
   readonly turns: readonly Turn[];
-  /** The latest step that has recursions around it, and their turns. */
+  /** The last step performed inside a loop, with the iterations of the loops around it. */
   readonly latest: { readonly step: string; readonly turns: readonly Turn[] } | undefined;
-  /** For each date in a loop, the latest that it has been in the iterations that are over. */
+  /** For each date inside a loop, its latest value in the finished iterations. */
   readonly earlierDates?: DatesByName | undefined;
   /** How many members of a family the current node has written to. */
   readonly sent: number;
@@ -313,55 +396,73 @@ export interface InterpreterState {
   readonly selected?:
     | { readonly writer?: string; readonly receivers?: readonly string[] }
     | undefined;
-  /** The instruction that was given out and not yet answered; `undefined` before the first. */
+  /** The instruction that awaits its result. `undefined` before the first. */
   readonly pending: Instruction | undefined;
 }
 
-/** A state that waits for the answer to its pending instruction. @tier advanced */
+/**
+ * An instruction, with the interpreter state that waits for its result.
+ * @tier advanced
+ */
 export interface Step {
   readonly state: InterpreterState;
   readonly instruction: Instruction;
 }
 
-/** Where a session of the ledger stands, for this device's next event in it. @tier advanced */
+/**
+ * The ledger's state for one session, as needed for this device's next event in it.
+ * @tier advanced
+ */
 export interface LedgerState {
   readonly epoch: number;
   /** Nonce of this device's next event in the session. */
   readonly nonce: number;
-  /** Hex hashes of the events that no other follows. */
+  /** Hex hashes of the session's latest events, which no other event names as a parent. */
   readonly heads: readonly string[];
 }
 
-/** The answer to an instruction. @tier advanced */
+/**
+ * The driver's answer to an instruction.
+ * @tier advanced
+ */
 export type InstructionResult =
-  /** To `Compute`. */
+  /** Answers `Compute` with the function's result. */
   | { readonly kind: "Computed"; readonly value: unknown }
-  /** To `Compute` for a collect: it was over before the value was there, and nothing is written. */
+  /** Answers `Compute` if the step ended before the value was ready. Nothing is written. */
   | { readonly kind: "Overtaken" }
-  /** To `WriteToLedger`: what the ledger holds, written now or by an earlier run on this device. */
+  /**
+   * Answers `WriteToLedger` with the payload on the ledger, written now or by an earlier run on
+   * this device.
+   */
   | { readonly kind: "Written"; readonly payload: unknown }
-  /** To `WaitEpochs`. */
+  /** Answers `WaitEpochs` when the sleep has ended. */
   | { readonly kind: "Acknowledged" }
-  /** To `AwaitEvent` and `CheckForEvent`, where it can be absent. */
+  /**
+   * Answers `AwaitEvent` and `CheckForEvent`. `event` is `undefined` if an optional event is
+   * absent.
+   */
   | { readonly kind: "Event"; readonly event: Contribution<unknown> | undefined }
-  /** To `AwaitThreshold`, and to `CheckForEvent` of a collect. */
+  /** Answers `AwaitThreshold`, and `CheckForEvent` on a collect. */
   | { readonly kind: "CollectedEvents"; readonly events: readonly Contribution<unknown>[] }
-  /** To `GetLedgerState`. */
+  /** Answers `GetLedgerState`. */
   | { readonly kind: "LedgerState"; readonly state: LedgerState }
-  /** To `GetCurrentEpoch`. */
+  /** Answers `GetCurrentEpoch`. */
   | { readonly kind: "CurrentEpoch"; readonly epoch: number }
-  /** To `RunSubProtocol`. */
+  /** Answers `RunSubProtocol` with the callee's result. */
   | { readonly kind: "SubProtocol"; readonly result: unknown; readonly isAbsent?: true }
-  /** To `AwaitBranch`. */
+  /** Answers `AwaitBranch` with the branch whose first event arrived. */
   | { readonly kind: "Chosen"; readonly branch: string }
-  /** To `Fork`: how each block ended. */
+  /** Answers `Fork` with the final values and step counts of each block. */
   | {
       readonly kind: "Joined";
       readonly blocks: readonly Pick<InterpreterState, "facts" | "performed">[];
-      /** Of a race. `blocks` then has only this one, if the role takes part in it. */
+      /**
+       * The winning block of a race. `blocks` then has only that block, if the role takes part in
+       * it.
+       */
       readonly winner?: string;
     }
-  /** To any instruction; the only answer to `AwaitAbort`. */
+  /** Answers any instruction with a failure. It is the only answer to `AwaitAbort`. */
   | { readonly kind: "Failed"; readonly error: ProtocolError };
 
 /** The instructions that a script ends with. @tier advanced */

@@ -1,10 +1,10 @@
 /**
- * The interpreter of local scripts. It does no I/O and holds no clock: `proceed` takes the answer
- * to the last instruction and gives the next one; whoever drives it performs the instructions, in
- * production or in a simulation (the sans-I/O style of `round-based`'s `StateMachine::proceed`).
+ * The interpreter of local scripts. It does no I/O and has no clock: `proceed` takes the result of
+ * the last instruction and returns the next one. A driver performs the instructions, in production
+ * or in a simulation (the sans-I/O style of `round-based`'s `StateMachine::proceed`).
  *
- * A state is plain frozen data. A script node is one or more instructions: what an event says is
- * computed before it is written.
+ * A state is plain frozen data. A script node yields one or more instructions: for example, a
+ * payload is computed and then written.
  */
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
@@ -30,7 +30,10 @@ import type { Arrival } from "./turns.ts";
 import { delaysOf } from "./amount.ts";
 import { runOf, withoutLosers } from "./race.ts";
 
-/** Starts `script`: its first instruction. @tier advanced */
+/**
+ * Starts a script, and returns its first instruction.
+ * @tier advanced
+ */
 export function start(given: Script, session: ScriptSession): Step {
   const script = fromFormat0(given);
   const nothing = Object.freeze({});
@@ -39,14 +42,14 @@ export function start(given: Script, session: ScriptSession): Step {
   return arrive({ script, session, ...place, ...known, pending: undefined });
 }
 
-/** The next state while it is worked out. `pend` freezes it. */
+/** A mutable copy of the state, used while the next instruction is computed. `pend` freezes it. */
 type Draft = { -readonly [Field in keyof InterpreterState]: InterpreterState[Field] };
 
 /**
- * Takes the answer to the pending instruction and gives the next one. A failure gives `Abort`.
- *
- * @throws ProtocolError `InvalidState` if the script has ended or the answer is not to its
- *   instruction: a driver's mistake, never a peer's
+ * Takes the result of the pending instruction, and returns the next one. A `Failed` result gives
+ * `Abort`.
+ * @throws ProtocolError `InvalidState` if the script has ended or the result does not match the
+ * instruction. That is a bug in the driver, and no peer can cause it
  * @tier advanced
  */
 export function proceed(state: InterpreterState, result: InstructionResult): Step {
@@ -72,18 +75,27 @@ function answer(state: Draft, result: InstructionResult): Step {
   const node = nodeOf(state.frames);
   if (node === undefined) throw misused(state, "the script has no node here");
   if (pending.kind === "Compute" && pending.names !== undefined && result.kind === "Computed") {
-    return named(state, node, pending.purpose === "receiver", pending.names, result.value);
+    return continueWithMember(
+      state,
+      node,
+      pending.purpose === "receiver",
+      pending.names,
+      result.value,
+    );
   }
   if (pending.kind === "Compute" && node.instruction !== "Compute" && result.kind === "Computed") {
     return continueWith(state, node, pending.to, detached(result.value));
   }
   if (node.instruction === "Branch" && result.kind === "Chosen") {
-    return take(state, node, result.branch);
+    return enterBranch(state, node, result.branch);
   }
-  return goOn(learn(state, node, result));
+  return runToInstruction(applyResult(state, node, result));
 }
 
-/** The answer that each kind of instruction takes, beside `Failed`. @tier internal */
+/**
+ * The kind of result that each kind of instruction expects, apart from `Failed`.
+ * @tier internal
+ */
 export const answers = Object.freeze({
   Compute: "Computed",
   WriteToLedger: "Written",
@@ -110,12 +122,15 @@ function pend(state: Draft, instruction: Instruction): Step {
   return { state: Object.freeze(state), instruction };
 }
 
-/** Goes to the next node that asks for something, into loops and out of lists that are done. */
+/**
+ * Advances to the next node that issues an instruction, entering loops and leaving finished lists
+ * on the way.
+ */
 export function arrive(state: InterpreterState): Step {
-  return goOn({ ...state });
+  return runToInstruction({ ...state });
 }
 
-function goOn(at: Draft): Step {
+function runToInstruction(at: Draft): Step {
   for (let goneBack = false; ;) {
     const node = nodeOf(at.frames);
     if (node === undefined) {
@@ -132,7 +147,7 @@ function goOn(at: Draft): Step {
       at.frames = frames;
       goneBack = true;
     } else {
-      return comeTo(node, at);
+      return enterNode(node, at);
     }
   }
 }
@@ -149,8 +164,11 @@ function lost(loop: string, isIdle: boolean) {
   return { code: "InvalidState", what, todo: "Run aura generate" } as const;
 }
 
-/** What the role does at `node`, in the turn to which it belongs. */
-function comeTo(
+/**
+ * Updates the loop iterations on reaching `node`, checks their limits, and issues the node's first
+ * instruction.
+ */
+function enterNode(
   node: Exclude<ScriptNode, { readonly instruction: "Loop" | "Again" }>,
   at: Draft,
 ): Step {
@@ -184,8 +202,8 @@ function fork(
   };
 }
 
-/** Into the branch that was decided on. */
-function take(
+/** Enters the branch that was chosen, or aborts if the choice has no such branch. */
+function enterBranch(
   state: Draft,
   { label, decide, only, branches }: Extract<ScriptNode, { readonly instruction: "Branch" }>,
   branch: unknown,
@@ -195,7 +213,7 @@ function take(
   if (isOne && body !== undefined) {
     if ((decide ?? only) !== undefined) moveTo(state, arrivalAt(state, branch));
     state.frames = enter(state.frames, body);
-    return goOn(state);
+    return runToInstruction(state);
   }
   const what = `the decision of '${label}' is none of its branches: ${Object.keys(branches).join(", ")}`;
   const todo = "Let 'decide' return the first label of a branch";
@@ -203,7 +221,7 @@ function take(
 }
 
 /** Continues the node with the member that `only` or `toOnly` has selected. */
-function named(
+function continueWithMember(
   state: Draft,
   node: ScriptNode,
   isReceiver: boolean,
@@ -231,15 +249,18 @@ function named(
   return ask(state, node);
 }
 
-/** Gives out the node's next instruction, or goes past a node that has none for this device. */
+/** Issues the node's next instruction, or skips a node that has none for this device. */
 function ask(state: Draft, node: Parameters<typeof instructionOf>[0]): Step {
   const next = instructionOf(node, state);
   return next === undefined
-    ? goOn(learn(state, node, { kind: "Acknowledged" }))
+    ? runToInstruction(applyResult(state, node, { kind: "Acknowledged" }))
     : pend(state, next);
 }
 
-/** The next part of a node whose last part computed `value`. */
+/**
+ * Issues a node's next instruction, given the payload, decision or params that it has just
+ * computed.
+ */
 function continueWith(
   state: Draft,
   node: ScriptNode,
@@ -263,7 +284,7 @@ function continueWith(
       });
     }
     case "Branch":
-      return take(state, node, value);
+      return enterBranch(state, node, value);
     case "RunSubProtocol": {
       const { label, script, roles, families, onAbort } = node;
       const iteration = iterationOf(state.performed, "call", label);
@@ -280,15 +301,19 @@ function continueWith(
   }
 }
 
-/** The state after the answer to a node's last instruction: its fact known, the node done. */
-function learn(state: Draft, node: ScriptNode, result: InstructionResult): Draft {
+/**
+ * Applies the result of a node's instruction. If it was the last one, records the node's value and
+ * moves past the node.
+ */
+function applyResult(state: Draft, node: ScriptNode, result: InstructionResult): Draft {
   const { pending } = state;
   state.pending = undefined;
   const isLeft = result.kind === "Overtaken";
   if (node.instruction === "WriteToLedger" && (isLeft || result.kind === "Written")) {
     const writes = writesAt(node, state);
     state.sent = isLeft ? writes : state.sent + 1;
-    // A writer waits like the others for the majority's decision, and for an event that it sent to itself.
+    // Stay at the node if more receivers remain. A writer also waits like the others for a failover
+    // vote, or for an event that it addressed to itself.
     if (state.sent < writes || node.failover || node.addressed) return state;
   }
   const joined = result.kind === "Joined" ? join(state, node, result) : state;
@@ -305,7 +330,7 @@ function learn(state: Draft, node: ScriptNode, result: InstructionResult): Draft
   return state;
 }
 
-/** What each block has learnt and performed beside what was known before all of them. */
+/** Merges the values and step counts that a fork's blocks have added. */
 function join(
   { facts, performed }: InterpreterState,
   node: ScriptNode,
@@ -328,11 +353,11 @@ interface Fact {
   readonly value: unknown;
 }
 
-/** The value that this result makes known under the node's label, if there is one. */
+/** Returns the value that this result records under the current node's label, if any. */
 export function learnt({ state, instruction }: Step, result: InstructionResult): Fact | undefined {
   const node = nodeOf(state.frames);
   const isPart = instruction.kind === "Compute" && instruction.purpose !== "value";
-  // A member of a collect learns all contributions, and not its own alone.
+  // A member's own contribution is not the collect's value, which is the list of all contributions.
   const next = result.kind === "Written" ? nodeAfter(state.frames) : undefined;
   const isShare = next?.instruction === "AwaitThreshold" && next.label === node?.label;
   return node === undefined || isPart || isShare ? undefined : factOf(node, result);
@@ -343,7 +368,7 @@ function factOf(node: ScriptNode, result: InstructionResult): Fact | undefined {
     case "Computed":
       return { value: result.value };
     case "Written":
-      return isOwn(node) ? undefined : { value: result.payload };
+      return yieldsNoValue(node) ? undefined : { value: result.payload };
     case "Event":
       return { value: result.event?.payload };
     case "CollectedEvents":
@@ -363,8 +388,11 @@ function factOf(node: ScriptNode, result: InstructionResult): Fact | undefined {
   }
 }
 
-/** What each member was told is many values, and no fact of this role; nor is what one of it sent to others, or what a majority has yet to count. */
-function isOwn(node: ScriptNode): boolean {
+/**
+ * Whether a write leaves its role no value under the label. That is so if it sends one payload per
+ * receiver, if one member writes for other roles only, or if a failover vote has yet to decide.
+ */
+function yieldsNoValue(node: ScriptNode): boolean {
   if (node.instruction !== "WriteToLedger") return false;
   if (node.failover) return true;
   if (node.only === undefined) return node.toEach !== undefined && node.toOnly === undefined;

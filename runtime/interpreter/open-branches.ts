@@ -10,13 +10,14 @@ import { overrun } from "./turns.ts";
 
 export interface OpenBranch {
   readonly name: string;
-  /** Where the role stands at the branch's first step. */
+  /** The role's position at the branch's first step. */
   readonly first: Place;
 }
 
 /**
- * Empty unless `place` is at a choice. If every branch exceeds the limit, all are open, so that the session fails with
- * that cause and not with a timeout.
+ * Returns the branches that can still end within every loop's limit, or none if `place` is not at a
+ * choice. If no branch can, returns all, so that the session fails on the limit and not with a
+ * timeout.
  */
 export function openBranches(place: Place, session: ScriptSession): readonly OpenBranch[] {
   const node = nodeOf(place.frames);
@@ -80,7 +81,10 @@ function canEnd(first: Place, choice: Place, session: ScriptSession): boolean {
   return false;
 }
 
-/** It says only whether each loop is still in the choice's iteration, so that the search ends. */
+/**
+ * Returns a key for the set of visited positions. It records only whether each loop is still in the
+ * choice's iteration, which keeps the search finite.
+ */
 function keyOf({ frames, latest }: Place, choice: Place): string {
   const areSame = latest?.turns.map(({ turn }, depth) => turn === choice.turns[depth]?.turn);
   return JSON.stringify([frames.map(({ index }) => index), latest?.step, areSame]);

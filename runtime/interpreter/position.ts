@@ -1,8 +1,11 @@
-/** Where a running role stands in its script, with its parallel blocks and calls. */
+/**
+ * A running role's current position in its script, as a tree that includes its parallel blocks and
+ * calls.
+ */
 import type { InterpreterState } from "./instruction.ts";
 
 export class Position {
-  /** Absent until the first instruction. */
+  /** The interpreter's state, absent until the first instruction. */
   state: InterpreterState | undefined;
   /** The positions in the blocks of the current fork, or in the current call. */
   inner: readonly Position[] = [];

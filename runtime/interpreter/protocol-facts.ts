@@ -15,7 +15,7 @@ export interface ProtocolFacts {
   readonly partialWaits: readonly EventWait[];
   /** For each role that has a script, the steps whose events it waits for. */
   readonly awaitedSteps: ReadonlyMap<string, ReadonlySet<string>>;
-  /** The roles without which some wait or call can continue. */
+  /** The roles that some wait or call can continue without. */
   readonly sometimesSkipped: ReadonlySet<string>;
   /** The roles that are awaited, but only by waits that can continue without them. */
   readonly alwaysSkippable: ReadonlySet<string>;

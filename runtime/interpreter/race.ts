@@ -31,8 +31,8 @@ export function runOf(node: RaceNode, { performed, turns }: InterpreterState): R
 }
 
 /**
- * The steps of the blocks that have lost have no values. Their counts move past every slot that a late event can
- * fill, so that the race's next run starts alike on all devices.
+ * Drops the values of a race's losing blocks. Their step counts advance past every slot that a late
+ * event can fill, so that all devices start the race's next run with the same counts.
  */
 export function withoutLosers(
   { facts, performed }: Known,

@@ -1,4 +1,7 @@
-/** Decides whether a step can still happen. In doubt it can: every branch counts as possible, and no loop as exhausted. */
+/**
+ * Decides whether a running role can still reach a step. The analysis is conservative: every branch
+ * counts as possible, and no loop as exhausted.
+ */
 import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/iterations.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -20,10 +23,10 @@ export interface Target {
 export type Place = Pick<InterpreterState, "script" | "frames" | "facts" | "turns" | "latest">;
 
 /**
- * Whether a role can still be asked for this step. It may not know yet that another branch was taken, so a message is also
- * over once a role that cannot do without it has left it behind.
- *
- * @param peers the positions of single roles on the same host
+ * Whether a role may still have to perform this step. The role may not know yet that another branch
+ * was taken, so a message also counts as unreachable once a peer that requires it has moved past
+ * it.
+ * @param peers the positions of the single-device roles on the same host
  */
 export function mayBeAsked(own: Position, peers: readonly Position[], target: Target): boolean {
   const { path } = target;
@@ -34,7 +37,9 @@ export function mayBeAsked(own: Position, peers: readonly Position[], target: Ta
   return mayReach(own, target) && !peers.some(hasPassed);
 }
 
-/** The nodes of a step. Several branches can have its label. */
+/**
+ * Returns the nodes at a path of labels. There can be several, because branches can share a label.
+ */
 export function nodesAt(script: Script, [label, ...rest]: Target["path"]): ScriptBody {
   const nodes = scriptFacts(script).nodes.filter((node) => node.label === label && isStep(node));
   if (rest.length === 0) return nodes;
@@ -86,14 +91,14 @@ function search(starts: readonly Place[], target: Target): boolean {
   return false;
 }
 
-/** The place with its iterations counted, once the role has come to its node. */
+/** Returns the position with its loop iterations updated for arriving at `node`. */
 export function placeAt(node: ScriptNode, place: Place): Place {
   // A member's wait for a collect belongs to the step of its own contribution.
   const isUnderWay = node.instruction === "AwaitThreshold" && place.latest?.step === node.label;
   return isStep(node) && !isUnderWay ? arrivedAt(place, node.label ?? "") : place;
 }
 
-/** For a choice, one place for each branch, in order. */
+/** Returns the positions that can follow a node. For a choice, that is one per branch, in order. */
 export function placesAfter(node: ScriptNode, place: Place): readonly Place[] {
   return visit(node, place, NEXT);
 }
@@ -118,7 +123,7 @@ function intoBlocks(node: NodeOf<"Fork" | "Race">, place: Place): readonly Place
   return [...blocks, ...past(node, place)];
 }
 
-/** The places that can follow a node. */
+/** The successor positions for each kind of node. */
 const NEXT: Cases<Place, readonly Place[]> = {
   Branch: (node, place) =>
     Object.entries(node.branches).map(([label, body]) => ({

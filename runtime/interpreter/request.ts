@@ -1,4 +1,6 @@
-/** What a node of a script asks for when a role comes to it. Part of the interpreter. */
+/**
+ * Translates a script node into the instruction that the interpreter issues when a role reaches it.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { ProtocolErrorInit } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
@@ -28,8 +30,8 @@ import type { Frames } from "./frames.ts";
 import { arrival, commonTurns, turnIn } from "./turns.ts";
 import { longestOf, timesOf } from "./wait-times.ts";
 
-/** Control, which the interpreter performs itself. */
-type Asking = Exclude<ScriptNode, { readonly instruction: "Loop" | "Again" | "Fork" }>;
+/** The nodes that issue an instruction. The interpreter handles loops and forks itself. */
+type IssuingNode = Exclude<ScriptNode, { readonly instruction: "Loop" | "Again" | "Fork" }>;
 type Waiting = Extract<ScriptNode, { readonly instruction: "AwaitEvent" | "AwaitThreshold" }>;
 type Check = Extract<ScriptNode, { readonly instruction: "CheckForEvent" }>;
 type Branch = Extract<ScriptNode, { readonly instruction: "Branch" }>;
@@ -39,8 +41,11 @@ type Absence = Pick<
 >;
 type Computing = Extract<ScriptNode, { readonly instruction: "Compute" }>;
 
-/** `undefined` if the node selects other members, and leaves this one nothing to do. */
-export function instructionOf(node: Asking, state: InterpreterState): Instruction | undefined {
+/**
+ * Returns a node's next instruction, or `undefined` if the node selects other members and leaves
+ * this device nothing to do.
+ */
+export function instructionOf(node: IssuingNode, state: InterpreterState): Instruction | undefined {
   const amounts = amountsOf(node, state.session, turnIn(state));
   if ("what" in amounts) return failed(state, amounts);
   const { within, epochs, atLeast: count } = amounts;
@@ -72,7 +77,7 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
       };
     }
     case "CheckForEvent":
-      return lookOf(node, state);
+      return checkInstruction(node, state);
     case "Branch":
       return choiceOf(node, state);
     case "RunSubProtocol":
@@ -97,7 +102,10 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
 
 type Named = Extract<ScriptNode, { readonly instruction: "WriteToLedger" | "AwaitEvent" }>;
 
-/** Asks for a member of `family`, which every device computes from agreed values. */
+/**
+ * Returns the instruction that selects a member of `family`, which every device computes from
+ * agreed values.
+ */
 function selection(
   purpose: "writer" | "receiver",
   select: Action,
@@ -109,7 +117,10 @@ function selection(
   return { names, ...compute(purpose, label, select, state, { given: agreed }) };
 }
 
-/** This device's part in an event of one author: to select members, to write, to wait, or none. */
+/**
+ * Returns this device's next instruction for a single-author event: select a member, compute the
+ * payload, wait, or nothing.
+ */
 function partFor(node: Named, state: InterpreterState, within: number): Instruction | undefined {
   const { script, session, sent, selected } = state;
   const writer = selected?.writer;
@@ -135,7 +146,10 @@ function partFor(node: Named, state: InterpreterState, within: number): Instruct
   };
 }
 
-/** The wait of a node. The members of the writer's family wait at its write. */
+/**
+ * Returns the node as a wait. A write becomes one for the members of the writer's family that were
+ * not selected.
+ */
 function waitingAt(node: Named, from: string): Waiting {
   if (node.instruction === "AwaitEvent") return node;
   return { within: 0, ...node, instruction: "AwaitEvent", from };
@@ -159,7 +173,7 @@ function absenceAt({ onTimeout, delay }: Waiting): Absence | undefined {
   return { isDelayed: true, ...(onTimeout && { onTimeout }) };
 }
 
-/** The script gives up. */
+/** Returns an `Abort` instruction whose error is located at the current step. */
 export function failed(
   state: InterpreterState,
   error: Omit<ProtocolErrorInit, "where">,
@@ -187,7 +201,10 @@ function placeIn({ script, frames }: InterpreterState, step = nodeOf(frames)?.la
   return { protocol, role, ...present({ step }) };
 }
 
-/** What an action is given beside the session: all that the role knows, or what everyone is given. */
+/**
+ * Builds a `Compute` instruction. A role's own action gets all of the role's values, and a shared
+ * computation only those listed in `given`.
+ */
 function compute(
   purpose: Extract<Instruction, { readonly kind: "Compute" }>["purpose"],
   label: string,
@@ -229,7 +246,7 @@ function compute(
   };
 }
 
-/** All that the role knows, or those facts that everyone is given. */
+/** Returns the values listed in `given`, or all of the role's values if there is no list. */
 function factsFor(given: readonly string[] | undefined, { facts }: Knowledge): Facts {
   if (given === undefined) return facts;
   return Object.fromEntries(
@@ -237,13 +254,19 @@ function factsFor(given: readonly string[] | undefined, { facts }: Knowledge): F
   );
 }
 
-/** As many contributions to a collect as it needs: how many more a device had seen is its own. */
+/**
+ * Returns exactly a quorum of a collect's contributions, because the number of extra ones differs
+ * between devices.
+ */
 function quorumOf(label: string, { facts, performed }: InterpreterState): unknown {
   const events = facts[label];
   return Array.isArray(events) ? events.slice(0, neededBy(performed, label)) : events;
 }
 
-/** The collect that a pin is of, in the turn in which this role has waited for it last. */
+/**
+ * Describes the collect that a pin refers to, in the iteration in which this role last waited for
+ * it.
+ */
 export function pinnableAt(
   label: string | undefined,
   state: InterpreterState,
@@ -297,11 +320,13 @@ function payloadFor(
   return failed(state, { code: "InvalidState", what: `nobody plays the role '${toEach}'`, todo });
 }
 
-/** The current write, where the others can be done without it. */
+/**
+ * Describes the current write if its step can end without it, and otherwise returns `undefined`.
+ */
 function openStepAt(state: InterpreterState, slot: string): OpenStep | undefined {
   const node = nodeOf(state.frames);
   const wait = collectAfter(state);
-  const times = wait ?? lateness(node, state);
+  const times = wait ?? optionalDeadline(node, state);
   if (node?.instruction !== "WriteToLedger" || times === undefined) return undefined;
   const { performed } = state;
   const { label } = node;
@@ -311,13 +336,14 @@ function openStepAt(state: InterpreterState, slot: string): OpenStep | undefined
     iteration: iterationOf(performed, "write", label),
     within: times.within,
     ...present({ wait, date: times.date, notBefore: times.notBefore }),
-    // Found out when asked: only a device that has started again does.
+    // Computed lazily, because only a restarted device needs it.
     get later() {
-      const beside = blocksBeside(frames);
+      const beside = parallelBlocks(frames);
       const once = writesIn(beside);
       const often = writesIn(allNodes(beside).filter(isLoop));
       return [...writesIn(reachable(frames, []))].flatMap((step) => {
-        // A block beside writes it in this turn, too: how often, where it has a loop, is not known here.
+        // A parallel block also writes this step. If it does so in a loop, the number of writes is
+        // unknown, so the step is left out.
         if (often.has(step)) return [];
         const isNow = once.has(step) || step === label;
         return [{ step, iteration: iterationOf(performed, "write", step) + (isNow ? 1 : 0) }];
@@ -326,8 +352,14 @@ function openStepAt(state: InterpreterState, slot: string): OpenStep | undefined
   };
 }
 
-/** When the others go on without what is written at `node`; `undefined` where they do not. */
-function lateness(node: ScriptNode | undefined, state: InterpreterState): WaitTimes | undefined {
+/**
+ * Returns the deadline after which the receivers continue without an optional write, or `undefined`
+ * if the write is required.
+ */
+function optionalDeadline(
+  node: ScriptNode | undefined,
+  state: InterpreterState,
+): WaitTimes | undefined {
   if (node?.instruction !== "WriteToLedger" || node.onTimeout === undefined) return undefined;
   const amounts = amountsOf(node, state.session, turnIn(state));
   return "what" in amounts ? undefined : timesOf(node, state, amounts.within);
@@ -345,8 +377,8 @@ function isLoop({ instruction }: ScriptNode): boolean {
   return instruction === "Loop";
 }
 
-/** What the forks around this place have beside the blocks that it is in. */
-function blocksBeside(frames: Frames): ScriptBody {
+/** Returns the nodes of all blocks that run in parallel with the current position. */
+function parallelBlocks(frames: Frames): ScriptBody {
   const own = new Set(frames.map(({ body }) => body));
   return frames.flatMap(({ body, index }) => {
     const node = body[index];
@@ -357,7 +389,10 @@ function blocksBeside(frames: Frames): ScriptBody {
   });
 }
 
-/** The collect whose part the current write is, where it needs no more than some, or can be missing. */
+/**
+ * Returns the collect that the current write contributes to, if that collect can end without this
+ * device.
+ */
 function collectAfter(state: InterpreterState): OpenStep["wait"] {
   const { frames, session } = state;
   const next = nodeAfter(frames);
@@ -391,8 +426,11 @@ function wantedBy(node: Waiting, state: InterpreterState, at: Knowledge = state)
   };
 }
 
-/** The look is at the latest turn of the step that this role has performed, by writing or waiting. */
-function lookOf(
+/**
+ * Builds the `CheckForEvent` instruction for the latest iteration of the step that this role has
+ * written or waited for.
+ */
+function checkInstruction(
   { label, of, from, event, pins, collected }: Check,
   state: InterpreterState,
 ): Instruction {
@@ -417,27 +455,27 @@ function choiceOf(node: Branch, state: InterpreterState): Instruction {
   const writer = state.selected?.writer;
   if (only && writer === undefined) return selection("writer", only, from, node, state);
   if (decide === undefined || (only && writer !== state.session.self))
-    return offerOf(node, from, state);
+    return awaitBranch(node, from, state);
   return { firsts: firstsOf(node, state), ...compute("branch", label, decide, state, node) };
 }
 
 /**
- * A wait for the first event of any branch, by which the branch is named. A loop that can begin with several events
- * stands under each of them.
+ * Builds the wait for a choice that another device decides. Each branch is named after its first
+ * event, and a loop that can begin with several events appears under each of them.
  */
-function offerOf(node: Branch, from: string, state: InterpreterState): Instruction {
+function awaitBranch(node: Branch, from: string, state: InterpreterState): Instruction {
   const { label, only } = node;
   const alternatives: Alternative[] = [];
   const waits: WaitTimes[] = [];
   let isDelayed = false;
   for (const { branch, heads, later } of branchesOf(node, state)) {
-    const head = heads.find((each) => each.label === branch);
+    const firstStep = heads.find((each) => each.label === branch);
     const isWait =
-      head?.instruction === "AwaitEvent" ||
-      (only !== undefined && head?.instruction === "WriteToLedger");
+      firstStep?.instruction === "AwaitEvent" ||
+      (only !== undefined && firstStep?.instruction === "WriteToLedger");
     if (!isWait) return failed(state, noFirstWait(branch, label));
-    const first = waitingAt(head, from);
-    // Each branch can lead into another iteration, and a delay is of the iteration that the step is in.
+    const first = waitingAt(firstStep, from);
+    // A branch may begin a new iteration, and its delay must be evaluated for that iteration.
     const at = arrival(state, first);
     const amounts = amountsOf(first, state.session, turnIn(first.delay === undefined ? state : at));
     if ("what" in amounts) return failed(state, amounts);
@@ -474,7 +512,10 @@ function noFirstWait(branch: string, label: string): Omit<ProtocolErrorInit, "wh
   return { code: "InvalidState", what, todo: "Run aura generate" };
 }
 
-/** What this device would write first in each branch: where it has, it decided before a restart. */
+/**
+ * Returns the first event that this device would write in each branch. Finding one on the ledger
+ * shows that it decided before a restart.
+ */
 function firstsOf(choice: Branch, state: InterpreterState): readonly FirstEvent[] {
   const firsts: FirstEvent[] = [];
   for (const { branch, heads } of branchesOf(choice, state)) {

@@ -1,4 +1,7 @@
-/** Where a role's script continues in a new segment of a stream. */
+/**
+ * Finds the positions at which a role's script can resume in a new segment of a stream, and resumes
+ * it there.
+ */
 import { present } from "../../dsl/support/defined-fields.ts";
 import { bodiesIn } from "../../dsl/projection/script.ts";
 import type { Script, ScriptBody, Stream } from "../../dsl/projection/script.ts";
@@ -31,7 +34,10 @@ export function isEntry(frames: Frames, { firsts }: Stream): boolean {
   return [...node, ...leading(node)].some(({ label = "" }) => firsts.includes(label));
 }
 
-/** The first step in a segment. `state` has the entry's place, and the values that the iteration reads as `last`. */
+/**
+ * Returns the first instruction of a segment. `state` must hold the entry's position, and the
+ * values that the iteration reads as `last`.
+ */
 export function enterSegment(state: InterpreterState, stream: Stream, index: number): Step {
   const { loop, length } = stream;
   const [step] = state.script.recursions?.find(({ label }) => label === loop)?.ends ?? [];

@@ -1,15 +1,23 @@
-/** A collect with `onTimeout: "absent"` can end below its quorum. A pin of it must not. */
+/**
+ * Prevents a pin of fewer contributions than the quorum, which is possible after a collect with
+ * `onTimeout: "absent"`.
+ */
 import { nodeOf } from "./frames.ts";
 import type { InstructionResult, Pinnable, Step } from "./instruction.ts";
 import { failed, pinnableAt } from "./request.ts";
 
-/** Why these contributions cannot be pinned; `undefined` if they are a quorum. */
+/**
+ * Returns the reason why these contributions cannot be pinned, or `undefined` if they are a quorum.
+ */
 export function pinShortfall(pinned: unknown, { collect, quorum }: Pinnable): string | undefined {
   if (!Array.isArray(pinned) || pinned.length >= quorum) return undefined;
   return `a pin of '${collect.label}' needs ${quorum} contributions, and only ${pinned.length} counted`;
 }
 
-/** The answer for an author about to pin too few: an optional pin is skipped, any other aborts. */
+/**
+ * Returns the result to use instead of computing a pin that is below its quorum. An optional pin is
+ * skipped, and any other aborts.
+ */
 export function shortPin({ state, instruction }: Step): InstructionResult | undefined {
   if (instruction.kind !== "Compute" || instruction.names !== undefined) return undefined;
   const node = nodeOf(state.frames);

@@ -1,4 +1,7 @@
-/** In which turn of which recursion a role is: told by its steps, as the choreography is written. */
+/**
+ * Tracks a role's current iteration of each loop. Iterations are those of the choreography as
+ * written, inferred from the steps that the role performs, because projection may reshape a loop.
+ */
 import type { AnyAmount } from "../../dsl/model/amount.ts";
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/iterations.ts";
@@ -10,17 +13,20 @@ import type { AmountFault } from "./amount.ts";
 import { iterationOf } from "./counts.ts";
 import type { Facts, InterpreterState, ScriptSession, Turn } from "./instruction.ts";
 
-/** What changes when a role comes to a step. */
+/** The parts of the interpreter's state that change when a role reaches a step. */
 export type Arrival = Pick<InterpreterState, "facts" | "turns" | "latest">;
 
-/** Where a role stands that comes to `node`. */
+/** Returns the role's values and iterations on reaching `node`. */
 export function arrival(state: InterpreterState, node: ScriptNode): Arrival {
   return isStep(node) && !isUnderWay(state, node) ? arrivalAt(state, node.label ?? "") : state;
 }
 
 const none: readonly Turn[] = Object.freeze([]);
 
-/** Where a role stands that comes to the step, or decides on the branch, of this label. */
+/**
+ * Returns the role's values and iterations on reaching the step, or deciding on the branch, with
+ * this label.
+ */
 export function arrivalAt(
   state: Pick<InterpreterState, "script" | "facts" | "latest">,
   step: string,
@@ -28,7 +34,7 @@ export function arrivalAt(
   const { script, latest, facts } = state;
   const last = latest?.step;
   const turns = latest?.turns ?? none;
-  const loops = around(script, step);
+  const loops = enclosingLoops(script, step);
   if (loops.length === 0) return { facts, turns: none, latest };
   let known = facts;
   let isNew = false;
@@ -37,7 +43,8 @@ export function arrivalAt(
     if (isNew || last === undefined || !steps.has(last) || before === undefined)
       return turnOf(recursion, 0, {});
     if (!isBeginning || !ends.has(last)) return before;
-    // The recursions in it begin anew, and what the old turn made known ends with it.
+    // A new iteration begins, so inner loops restart and the previous iteration's values are
+    // dropped.
     isNew = true;
     if (againOf(recursion) === undefined) known = without(known, steps);
     return turnOf(recursion, before.turn + 1, facts);
@@ -46,8 +53,8 @@ export function arrivalAt(
 }
 
 /**
- * A converted script can name a pseudo-step for a loop's `Again`. An iteration of such a loop ends there, and its
- * values stay known in the next one.
+ * Returns the pseudo-step for a loop's `Again`, which only a converted format 0 script has. An
+ * iteration of such a loop ends there, and its values stay known in the next one.
  */
 function againOf(
   recursion: (Recursion & { readonly again?: string }) | undefined,
@@ -64,14 +71,20 @@ export function latestAfterAgain(
   return step === undefined ? latest : latest && { ...latest, step };
 }
 
-/** Whether a part of the step is done: it was written to some, or is still to be waited for. */
+/**
+ * Whether the role is partway through the step: it has written to some receivers, or has
+ * contributed to a collect and has yet to wait for it.
+ */
 function isUnderWay({ sent, performed }: InterpreterState, node: ScriptNode): boolean {
   if (sent > 0) return true;
   if (node.instruction !== "AwaitThreshold") return false;
   return iterationOf(performed, "write", node.label) > iterationOf(performed, "wait", node.label);
 }
 
-/** The turns as everyone has them: of those before, with what all agree on. */
+/**
+ * Returns the current iterations as a shared computation sees them, with `last` restricted to
+ * agreed values.
+ */
 export function commonTurns({
   script,
   turns,
@@ -83,7 +96,10 @@ export function commonTurns({
   });
 }
 
-/** `turn` and `last` of the innermost loop. Empty outside loops. */
+/**
+ * Returns the `turn` and `last` fields of an action's context, for the innermost loop. Empty
+ * outside loops.
+ */
 export function iterationContext(turns: readonly Turn[]): Facts {
   const innermost = turns.at(-1);
   // A role that is not notified of each iteration cannot count them.
@@ -100,7 +116,7 @@ function only(facts: Facts, labels: readonly string[]): Facts {
   return Object.freeze(Object.fromEntries(labels.map((label) => [label, facts[label]])));
 }
 
-/** A turn of a recursion; `before` is what was known in the one before it. */
+/** Describes one iteration of a loop. `before` holds the values of the previous iteration. */
 function turnOf({ label, atMost, last, ends }: Recursion, turn: number, before: Facts): Turn {
   return {
     loop: label,
@@ -111,13 +127,16 @@ function turnOf({ label, atMost, last, ends }: Recursion, turn: number, before: 
   };
 }
 
-/** Which turn of the innermost recursion this is; 0 outside of recursions, and where the role cannot count. */
+/**
+ * Returns the iteration number of the innermost loop, or 0 outside loops and if the role cannot
+ * count them.
+ */
 export function turnIn({ turns }: Pick<InterpreterState, "turns">): number {
   const innermost = turns.at(-1);
   return innermost?.atMost === undefined ? 0 : innermost.turn;
 }
 
-/** Why the role cannot go into one of these turns. */
+/** Returns an error description if any current iteration exceeds its loop's `atMost`. */
 export function overrun(
   { turns }: Pick<InterpreterState, "turns">,
   session: ScriptSession,
@@ -147,7 +166,7 @@ function without(facts: Facts, labels: ReadonlySet<string>): Facts {
   return Object.freeze(kept);
 }
 
-/** A recursion around one step. */
+/** A loop that encloses a step, with its labels as sets. */
 interface Enclosing {
   readonly recursion: Recursion;
   readonly steps: ReadonlySet<string>;
@@ -159,8 +178,8 @@ interface Enclosing {
 const found = new WeakMap<Script, Map<string, readonly Enclosing[]>>();
 const sets = new WeakMap<readonly string[], ReadonlySet<string>>();
 
-/** The recursions around a step, the outermost first. */
-function around(script: Script, step: string): readonly Enclosing[] {
+/** Returns the loops around a step, outermost first. */
+function enclosingLoops(script: Script, step: string): readonly Enclosing[] {
   return found.get(script)?.get(step) ?? findAround(script, step);
 }
 

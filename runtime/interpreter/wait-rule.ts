@@ -1,6 +1,6 @@
 /**
- * When a step's wait for events is over. The runtime, the monitor, the model checker and the explorer all take the
- * rule from here; they differ only in what they know about each author.
+ * Decides when a step's wait for events is over. The runtime, the monitor, the model checker and
+ * the explorer share this rule, and differ only in what they know about each author.
  */
 import type { EventWait } from "../../dsl/projection/script.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -12,23 +12,25 @@ export type EventsWait = Extract<Instruction, { readonly kind: "AwaitEvent" | "A
 export interface Quorum {
   /** The devices that may write the step. */
   readonly authors: readonly string[];
-  /** How many of their events are needed. */
+  /** The number of distinct authors whose events are needed. */
   readonly need: number;
   /** Whether the role continues, with the events that it has, if the quorum is not reached. */
   readonly isOptional: boolean;
 }
 
-/** How many authors are in each state. The others are silent so far. */
+/** The number of a step's authors in each state. The rest have not answered yet. */
 export interface Tally {
-  /** Their event was accepted. */
+  /** Authors whose event was accepted. */
   readonly counted: number;
-  /** Their event does not count, and they are not blamed. */
+  /** Authors whose event does not count, but who are not blamed. */
   readonly declined: number;
-  /** They were blamed, or aborted without writing the step. */
+  /** Authors that were blamed, or that aborted without writing the step. */
   readonly absent: number;
 }
 
-/** Holds when at least `least` authors are in one of these states. */
+/**
+ * A condition that ends a wait below its quorum: at least `least` authors are in one of `states`.
+ */
 export interface Shortfall {
   readonly states: readonly (keyof Tally)[];
   readonly least: number;
@@ -76,7 +78,7 @@ export function waitStatus(quorum: Quorum, tally: Tally): "met" | "short" | "ope
   return "open";
 }
 
-/** How many members of a family of this size decide a step with `failover`. */
+/** Returns the majority of a family, which decides a step with `failover`. */
 export function majorityOf({ length }: readonly string[]): number {
   return Math.floor(length / 2) + 1;
 }
@@ -86,7 +88,10 @@ export function dependsOnTiming({ authors, need, isOptional }: Quorum): boolean 
   return isOptional || need < authors.length;
 }
 
-/** Read from the script alone: whether the step can end without some member of its role. With `only`, all but one are silent. */
+/**
+ * Whether, by the script alone, the step can end without some member of its role. That includes a
+ * step with `only`, in which just one member writes.
+ */
 export function isPartial(wait: EventWait): boolean {
   const isQuorum = wait.instruction === "AwaitThreshold" && wait.atLeast !== "all";
   return isQuorum || wait.onTimeout !== undefined || wait.only !== undefined;

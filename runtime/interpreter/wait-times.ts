@@ -1,4 +1,4 @@
-/** How long the wait at a node lasts. Part of the interpreter. */
+/** Computes the duration or end date of the wait at a script node. */
 import type { AnyAmount, Delay } from "../../dsl/model/amount.ts";
 import type { ScriptNode, Timing } from "../../dsl/projection/script.ts";
 import { delayOf } from "./amount.ts";
@@ -27,7 +27,10 @@ export function timesOf(
   return { within, notBefore: () => afterDates(delay, scope) + own };
 }
 
-/** A wait for one of several messages lasts as long as any of them can come. */
+/**
+ * Combines the waits for the branches of a choice into one that lasts as long as any of their
+ * messages can arrive.
+ */
 export function longestOf(waits: readonly WaitTimes[]): WaitTimes {
   const within = Math.max(...waits.map((wait) => wait.within));
   const ends = waits.flatMap(({ date, notBefore }) => date ?? notBefore ?? []);

@@ -1,6 +1,7 @@
 /**
- * The rules of admission, cheapest first and in one order, so that an event has one reason everywhere; and
- * the events that wait for others to lift the reason.
+ * The rules for admitting an event to the ledger, and the buffer of events that may be admitted
+ * later. The rules run cheapest first and in a fixed order, so every replica refuses an event for
+ * the same reason.
  */
 
 import type { Authority } from "../account/authority.ts";
@@ -15,14 +16,17 @@ import type { QuarantineReason } from "./quarantine.ts";
 import { envelopeRefusal, memberRefusal, stepRefusal, unsigned } from "./refusals.ts";
 import { successorIn } from "../account/successor.ts";
 
-/** What became of bytes that were offered to the ledger. @tier advanced */
+/**
+ * The result of appending bytes to a ledger.
+ * @tier advanced
+ */
 export type Admission =
   | { readonly status: "admitted"; readonly event: SignedEvent }
   /** The ledger has the event already. */
   | { readonly status: "known"; readonly event: SignedEvent }
   | { readonly status: "quarantined"; readonly reason: QuarantineReason };
 
-/** A well-formed event, and what it says of the account, if it is about that. */
+/** A well-formed event, with its parsed payload if it is an account event. */
 export interface Candidate {
   readonly event: SignedEvent;
   readonly fact?: AccountFact;
@@ -33,14 +37,14 @@ export interface Refusal {
   readonly detail: string;
 }
 
-/** A refusal that events that are still to come may lift. */
+/** A refusal that depends on the membership. With `mayChange`, later events may lift it. */
 interface AuthorRefusal extends Refusal {
   readonly mayChange: boolean;
 }
 
 /**
- * What is wrong with the event whoever signed it; else what it says of the account, if it is about
- * that.
+ * Applies the admission rules that do not depend on the author. Returns the refusal, or else the
+ * parsed fact of an account event.
  */
 export function objectionTo(
   event: SignedEvent,
@@ -59,7 +63,7 @@ function accountFact(
   const { account, session, authorization, payload, step, iteration } = event;
   if (session !== account) return { reason: "Misplaced", detail: `${type} in session ${session}` };
   const wanted = authorizationOf(type);
-  // All that a guardian says of the account is to which key it can be sealed.
+  // The only account event that a guardian may write is the offer of its sealing key.
   const isOffer = type === "OfferSealingKey" && authorization.kind === "guardian";
   if (authorization.kind !== wanted && !isOffer) {
     const how = wanted === "vote" ? "is voted on" : `is for a ${wanted} to author`;
@@ -73,9 +77,9 @@ function accountFact(
 }
 
 /**
- * Why the event's author has no say in it, as far as is known of the account; else nothing.
- *
- * @param counts whether the event is one of those that count of somebody who has left
+ * Checks an event's author and signature against the known membership. Returns the refusal, or
+ * `undefined` if the event is authorised.
+ * @param counts whether a removed member's event precedes its removal
  */
 export function authorRefusal(
   { event, fact }: Candidate,
@@ -91,7 +95,8 @@ export function authorRefusal(
     }
     const fault = voteFault(event, constitution) ?? successorFault(fact, constitution);
     if (fault !== undefined) return { ...fault, mayChange: false };
-    // What made the account what it is stays so, whoever has left since.
+    // Votes for constitutions stay valid after their author is removed, because the account's
+    // history depends on them.
     if (fact?.type === "AdoptConstitution") return undefined;
   }
   const { members, former } = authority.constitution;
@@ -105,7 +110,10 @@ export function authorRefusal(
   return { reason: "NotAMember", detail: `${author} has left the account`, mayChange: true };
 }
 
-/** Why the event is no vote under the constitution; nothing where it is one. */
+/**
+ * Checks that an event is a validly signed vote under the constitution. Returns the refusal, or
+ * `undefined` if it is.
+ */
 export function voteFault(event: SignedEvent, constitution: Constitution): Refusal | undefined {
   const { author, authorization } = event;
   const voter = constitution.voters.find(({ id }) => id === author);
@@ -125,17 +133,20 @@ function successorFault(fact: AccountFact | undefined, on: Constitution): Refusa
   return fault === undefined ? undefined : { reason: "BadPayload", detail: fault };
 }
 
-/** Most events that wait; the oldest make space. */
+/** The maximum number of pending events. Beyond it, the oldest are evicted. */
 const MAX_WAITING = 1 << 16;
 const MAX_BYTES = 16 * 1024 * 1024;
 
-/** Well-formed events that may yet be admitted: bounded, since anyone can make up an author. */
+/**
+ * The buffer of pending events: well formed, and possibly admissible later. It is bounded, because
+ * anyone can invent an author.
+ */
 export class Waiting {
   readonly #candidates = new Map<string, Candidate>();
   readonly #evicted: (candidate: Candidate) => void;
   #bytes = 0;
 
-  /** @param evicted is told of those that had to make space */
+  /** @param evicted called for each event that is evicted to stay within the limits */
   constructor(evicted: (candidate: Candidate) => void) {
     this.#evicted = evicted;
   }
@@ -144,7 +155,7 @@ export class Waiting {
     return this.#candidates.has(hash);
   }
 
-  /** The oldest first. */
+  /** Returns the pending events, oldest first. */
   events(): readonly SignedEvent[] {
     return [...this.#candidates.values()].map(({ event }) => event);
   }
@@ -161,8 +172,8 @@ export class Waiting {
   }
 
   /**
-   * Makes space. Only after what came last is stored: if that fails, events that it sent here to wait
-   * go back.
+   * Evicts the oldest events until the buffer is within its limits. Call it only after the latest
+   * event is stored, because a failed write readmits the events that it had made pending.
    */
   trim(): void {
     for (const candidate of this.#candidates.values()) {
@@ -180,19 +191,22 @@ export class Waiting {
   }
 }
 
-/** Candidates by whose word they rest on: admitted ones, and those that wait. */
-export class Resting {
+/**
+ * Indexes admitted and pending events by the members and constitutions that their admission depends
+ * on.
+ */
+export class DependentEvents {
   readonly #candidates = new Map<string, Map<string, Candidate>>();
 
   add(candidate: Candidate): void {
     const { event } = candidate;
-    for (const voucher of vouchersOf(event)) {
+    for (const voucher of dependenciesOf(event)) {
       getOrMake(this.#candidates, voucher, () => new Map()).set(event.hash, candidate);
     }
   }
 
   delete({ event }: Candidate): void {
-    for (const voucher of vouchersOf(event)) this.#candidates.get(voucher)?.delete(event.hash);
+    for (const voucher of dependenciesOf(event)) this.#candidates.get(voucher)?.delete(event.hash);
   }
 
   on(voucher: string): readonly Candidate[] {
@@ -200,8 +214,11 @@ export class Resting {
   }
 }
 
-/** Whose word an event is: its author's, and that of whoever had a vote under a constitution. */
-export function vouchersOf({ author, authorization, type }: SignedEvent): readonly string[] {
+/**
+ * Returns the ids that an event's admission depends on: its author, and for a vote its
+ * constitution. A vote for a successor depends only on the constitution.
+ */
+export function dependenciesOf({ author, authorization, type }: SignedEvent): readonly string[] {
   if (authorization.kind !== "vote") return [author];
   const { constitution } = authorization;
   return type === "AdoptConstitution" ? [constitution] : [constitution, author];

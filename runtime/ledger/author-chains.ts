@@ -1,49 +1,64 @@
 /**
- * Each author's events follow one another over all sessions. So one hash says what counts of somebody who has left the
- * account: its last event, with all that came before. Whatever its keys sign later does not follow from there.
+ * Tracks each author's hash chain, which links its events across all sessions through `previous`. A
+ * removal names the member's last valid event, and that hash covers all earlier ones. Anything that
+ * its keys sign later is not in that chain.
  */
 import type { FormerMember } from "../account/constitution.ts";
 import { FORMAT_SESSION } from "../format.ts";
 import { getOrMake } from "../get-or-make.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 
-/** What came before an event: nothing, or its hash; `unknown` where the event is not here. */
+/**
+ * Returns the hash of an event's predecessor: `undefined` for the author's first event, and
+ * `unknown` if the event is not on this replica.
+ */
 export type Before = (hash: string, author: string) => string | undefined | Unknown;
 type Unknown = typeof unknown;
 export const unknown = Symbol("unknown");
 
-interface Trail {
+interface ValidChain {
   readonly last: readonly string[];
   readonly hashes: Set<string>;
-  /** Those to go back to. */
+  /** The earliest hashes reached so far, from which the walk continues when those events arrive. */
   readonly next: string[];
 }
 
-/** The ends of an author's events: one, unless it ran from two states. */
+/**
+ * The ends of an author's hash chain. There is one, unless the author forked, for example by
+ * running from two copies of its state.
+ */
 interface Ends {
   readonly open: Set<string>;
-  /** Those that are followed, and not here yet. */
+  /** Hashes that a known event names as `previous`, but that have not arrived yet. */
   readonly followed: Set<string>;
 }
 
-export class Trails {
+export class AuthorChains {
   readonly #before: Before;
   readonly #isHere: (hash: string) => boolean;
   readonly #eventsOf: (author: string) => readonly SignedEvent[];
   readonly #ends = new Map<string, Ends>();
-  /** Authors of events that were taken back: thousands may go at once, and nobody asks meanwhile. */
+  /**
+   * Authors whose ends must be recomputed after a retraction. That is done lazily, because
+   * thousands of events may be retracted at once.
+   */
   readonly #stale = new Set<string>();
-  readonly #former = new Map<string, Trail>();
+  readonly #former = new Map<string, ValidChain>();
   readonly #undropped: (hash: string | undefined) => string | undefined;
-  /** Events whose successor is archived or expired: they are not ends. */
+  /** Events whose successor is archived or expired, so they are not chain ends. */
   readonly succeeded = new Set<string>();
-  /** The chain length at the ends of an author that has several. Counting it reads the author's whole history. */
+  /**
+   * Caches the chain length at each end of an author that has several, because counting it reads
+   * the author's whole history.
+   */
   readonly lengths = new Map<string, number>();
 
   /**
-   * @param isHere whether the event of a hash counts here, or did before its session was closed
-   * @param eventsOf those of an author's events that are here
-   * @param undropped the nearest event, going back from a hash, that no snapshot has dropped
+   * @param isHere whether the event with this hash is admitted, or was before its session was
+   * closed
+   * @param eventsOf returns an author's admitted events
+   * @param undropped returns the nearest event, going back from a hash, that no snapshot has
+   * dropped
    */
   constructor(
     before: Before,
@@ -57,7 +72,7 @@ export class Trails {
     this.#eventsOf = eventsOf;
   }
 
-  /** The author's events that none of its own follows: the one that most came before is the first. */
+  /** Returns the author's events that have no successor in its chain, longest chain first. */
   ends(author: string): readonly string[] {
     const open = this.endsOf(author).toSorted();
     if (open.length < 2) return open;
@@ -66,34 +81,36 @@ export class Trails {
     return open.toSorted((a, b) => (lengths.get(b) ?? 0) - (lengths.get(a) ?? 0));
   }
 
-  /** As {@link ends}, in no order. */
+  /** Like {@link ends}, but unsorted. */
   endsOf(author: string): readonly string[] {
-    this.#settle();
+    this.#recomputeStale();
     return [...(this.#ends.get(author)?.open ?? [])];
   }
 
-  /** How many events lead to each, itself among them. Where two ways meet, the rest is counted once. */
+  /**
+   * Returns the length of the chain that ends at each hash. A shared prefix is walked only once.
+   */
   #lengthsOf(ends: readonly string[], author: string): ReadonlyMap<string, number> {
     const lengths = new Map(this.lengths);
     for (const end of ends) {
-      const way: string[] = [];
+      const path: string[] = [];
       let hash: string | undefined | Unknown = end;
       for (; typeof hash === "string" && !lengths.has(hash); hash = this.#before(hash, author)) {
-        way.push(hash);
+        path.push(hash);
       }
       let length = typeof hash === "string" ? (lengths.get(hash) ?? 0) : 0;
-      for (const each of way.toReversed()) lengths.set(each, (length += 1));
+      for (const each of path.toReversed()) lengths.set(each, (length += 1));
     }
     return lengths;
   }
 
   add(event: SignedEvent): void {
     const { author, hash, previous } = event;
-    if (standsApart(event)) return;
+    if (isOutsideChain(event)) return;
     if (this.#stale.has(author)) return this.lengths.clear();
     const { open, followed } = getOrMake(this.#ends, author, newEnds);
     if (!followed.delete(hash) && !this.succeeded.has(hash)) open.add(hash);
-    // It fills a gap, so the chain beyond it is longer than was counted.
+    // The event fills a gap, so the cached lengths of the chains through it are too short.
     else for (const end of open) this.lengths.delete(end);
     const before = this.#undropped(previous);
     if (before === undefined) return;
@@ -105,21 +122,24 @@ export class Trails {
     } else if (!this.#isHere(before)) followed.add(before);
   }
 
-  /** Links are known that no event in memory has brought. */
+  /**
+   * Marks all authors' ends for recomputation, after links were learned from a source other than
+   * events in memory.
+   */
   relink(): void {
     for (const author of this.#ends.keys()) this.takeBack(author);
   }
 
-  /** An event of the author was taken back. */
+  /** Marks an author's ends for recomputation, after one of its events was retracted. */
   takeBack(author: string): void {
     this.#stale.add(author);
     this.lengths.clear();
   }
 
-  /** Finds anew what was taken back from. */
-  #settle(): void {
+  /** Recomputes the chain ends of all stale authors. */
+  #recomputeStale(): void {
     for (const author of this.#stale) {
-      const own = this.#eventsOf(author).filter((event) => !standsApart(event));
+      const own = this.#eventsOf(author).filter((event) => !isOutsideChain(event));
       const followed = new Set(own.flatMap(({ previous }) => this.#undropped(previous) ?? []));
       const hashes = own.map(({ hash }) => hash);
       const open = new Set(
@@ -131,7 +151,9 @@ export class Trails {
     this.#stale.clear();
   }
 
-  /** Whether the event is a last one that counts of the member, or came before one. */
+  /**
+   * Whether the event is one of a removed member's last valid events, or precedes one in its chain.
+   */
   counts({ id, last }: FormerMember, hash: string): boolean {
     let trail = this.#former.get(id);
     if (trail === undefined || trail.last.join() !== last.join()) {
@@ -146,15 +168,18 @@ export class Trails {
         next[at] = before;
         before = this.#before(before, id);
       }
-      // At its beginning, or where another has been.
+      // Stop this walk: it has reached the start of the chain, or a hash that was already visited.
       if (before !== unknown) next.splice(at, 1);
     }
     return hashes.has(hash);
   }
 }
 
-/** What made the account what it is counts whoever has left since. */
-export function standsApart({ type }: SignedEvent): boolean {
+/**
+ * Whether an event is outside its author's chain. Votes for constitutions are, because they stay
+ * valid after their author is removed.
+ */
+export function isOutsideChain({ type }: SignedEvent): boolean {
   return type === "AdoptConstitution";
 }
 

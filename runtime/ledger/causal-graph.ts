@@ -1,26 +1,31 @@
-/** Which event of a session follows which, and the order that comes of it. */
+/** The graph of parent links between one session's events, and the causal order that it defines. */
 import type { SignedEvent } from "../event/envelope.ts";
 
 interface Node {
-  /** Nothing where the event is only known as a parent of others. */
+  /** The event, or `undefined` if it is known only as a parent of others. */
   event: SignedEvent | undefined;
-  /** Length of the longest path that leads here. */
+  /** The length of the longest path from a root to this event. */
   depth: number;
   children: Node[];
-  /** The author of all events that follow, directly or not; {@link SEVERAL} where there are more. */
+  /**
+   * The author of all of this event's descendants, or {@link SEVERAL} if they have more than one.
+   */
   followers: string | undefined;
 }
 
-/** Children of an event that is not here begin at depth 0. */
+/** The depth of a missing event, so that its children begin at depth 0. */
 const ABSENT = -1;
-/** No device has such an id. */
+/** Stands for several authors. No device can have this id. */
 const SEVERAL = "*";
 
-/** Events can arrive before their parents, and be taken back before their children. */
+/**
+ * A session's causal graph. Events can arrive before their parents, and be retracted before their
+ * children.
+ */
 export class CausalGraph {
   readonly #nodes = new Map<string, Node>();
   readonly #heads = new SortedSet();
-  /** Those whose depth is to be found anew, and with it that of what follows them. */
+  /** The nodes whose depth must be recomputed, along with that of their descendants. */
   readonly #stale = new Set<Node>();
   readonly #floors: ReadonlyMap<string, number> | undefined;
 
@@ -30,7 +35,7 @@ export class CausalGraph {
   }
 
   depthOf(hash: string): number {
-    if (this.#stale.size > 0) this.#settle();
+    if (this.#stale.size > 0) this.#recomputeDepths();
     return this.#nodes.get(hash)?.depth ?? 0;
   }
 
@@ -39,7 +44,7 @@ export class CausalGraph {
     node.event = event;
     for (const hash of event.parents) {
       const parent = this.#nodeOf(hash);
-      // Most have one child, and a list that is pushed into makes space for 17.
+      // Most events have one child, and pushing into an empty array would allocate space for 17.
       if (parent.children.length === 0) parent.children = [node];
       else parent.children.push(node);
       this.#heads.delete(hash);
@@ -47,7 +52,7 @@ export class CausalGraph {
     node.depth = this.#depthBelow(event);
     if (node.children.length > 0) this.#stale.add(node);
     else this.#heads.add(event.hash);
-    this.#tellParents(event, true);
+    this.#updateFollowers(event, true);
   }
 
   remove(event: SignedEvent): void {
@@ -59,7 +64,7 @@ export class CausalGraph {
     this.#stale.delete(node);
     for (const child of node.children) this.#stale.add(child);
     if (node.children.length === 0) this.#nodes.delete(event.hash);
-    this.#tellParents(event, false);
+    this.#updateFollowers(event, false);
   }
 
   /** Hex hashes of the events that no event names as a parent, ascending. */
@@ -67,16 +72,19 @@ export class CausalGraph {
     return this.#heads.values();
   }
 
-  /** Whether an event of another author follows, directly or not. */
+  /** Whether the event has a descendant by another author. */
   isFollowed({ hash, author }: SignedEvent): boolean {
     const followers = this.#nodes.get(hash)?.followers;
     return followers !== undefined && followers !== author;
   }
 
-  /** Causal order, then hash: a linear extension of "was seen by", the same on every replica. */
+  /**
+   * Sorts events by depth, then by hash. This extends the causal order, and is the same on every
+   * replica.
+   */
   ordered(events: readonly SignedEvent[]): readonly SignedEvent[] {
     if (events.length < 2) return [...events];
-    if (this.#stale.size > 0) this.#settle();
+    if (this.#stale.size > 0) this.#recomputeDepths();
     return events
       .map((event) => ({ event, depth: this.#nodes.get(event.hash)?.depth ?? 0 }))
       .sort((a, b) => a.depth - b.depth || byHash(a.event, b.event))
@@ -101,18 +109,18 @@ export class CausalGraph {
   }
 
   /**
-   * Who follows an event follows its parents too. Each node changes twice at most, so this ends soon.
-   *
-   * @param isHere whether the event has come, so that there may be more followers, or gone
+   * Propagates a change of descendant authors to an event's ancestors. Each node changes at most
+   * twice, which bounds the work.
+   * @param isAdded whether the event was added or removed
    */
-  #tellParents(event: SignedEvent, isHere: boolean): void {
+  #updateFollowers(event: SignedEvent, isAdded: boolean): void {
     const open = [event];
     for (let next = open.pop(); next !== undefined; next = open.pop()) {
-      const more = together(next.author, this.#nodes.get(next.hash)?.followers);
+      const more = mergeAuthors(next.author, this.#nodes.get(next.hash)?.followers);
       for (const hash of next.parents) {
         const parent = this.#nodes.get(hash);
         if (parent === undefined) continue;
-        const followers = isHere ? together(parent.followers, more) : followersOf(parent);
+        const followers = isAdded ? mergeAuthors(parent.followers, more) : followersOf(parent);
         if (followers === parent.followers) continue;
         parent.followers = followers;
         if (parent.event !== undefined) open.push(parent.event);
@@ -128,8 +136,11 @@ export class CausalGraph {
     return depth;
   }
 
-  /** Parents first (Kahn 1962), but only among the stale ones and what follows them. */
-  #settle(): void {
+  /**
+   * Recomputes the depths of the stale nodes and their descendants in topological order (Kahn,
+   * 1962).
+   */
+  #recomputeDepths(): void {
     const open = [...this.#stale];
     this.#stale.clear();
     const before = new Map(open.map((node) => [node, 0]));
@@ -154,12 +165,12 @@ export class CausalGraph {
 
 function followersOf({ children }: Node): string | undefined {
   return children.reduce<string | undefined>(
-    (all, { event, followers }) => together(all, together(event?.author, followers)),
+    (all, { event, followers }) => mergeAuthors(all, mergeAuthors(event?.author, followers)),
     undefined,
   );
 }
 
-function together(one: string | undefined, other: string | undefined): string | undefined {
+function mergeAuthors(one: string | undefined, other: string | undefined): string | undefined {
   if (one === undefined || other === undefined) return one ?? other;
   return one === other ? one : SEVERAL;
 }
@@ -168,7 +179,9 @@ function byHash(a: SignedEvent, b: SignedEvent): number {
   return a.hash < b.hash ? -1 : Number(a.hash > b.hash);
 }
 
-/** A set of texts that is kept in ascending order: a change costs a search, and no sorting. */
+/**
+ * A set of strings kept in ascending order by binary insertion, so that reading it needs no sort.
+ */
 class SortedSet {
   readonly #values: string[] = [];
 
@@ -182,12 +195,12 @@ class SortedSet {
     if (this.#values[at] === value) this.#values.splice(at, 1);
   }
 
-  /** Ascending. */
+  /** Returns the values in ascending order. */
   values(): readonly string[] {
     return [...this.#values];
   }
 
-  /** Where the value is, or belongs. */
+  /** Returns the index at which the value is, or would be inserted. */
   #indexOf(value: string): number {
     let low = 0;
     let high = this.#values.length;

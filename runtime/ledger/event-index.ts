@@ -8,11 +8,11 @@ import { getOrMake } from "../get-or-make.ts";
 import {
   type Admission,
   type Candidate,
-  Resting,
+  DependentEvents,
   Waiting,
   authorRefusal,
   objectionTo,
-  vouchersOf,
+  dependenciesOf,
 } from "./admission.ts";
 import { Closing, type UnclosedSession } from "./closing.ts";
 import type { HashTree } from "./hash-tree.ts";
@@ -21,7 +21,7 @@ import { SessionIndex } from "./session-index.ts";
 import { SharedSet } from "./shared-set.ts";
 import { type ClosedSession, eventOfLeaf, keptOf, leafOf } from "./snapshot.ts";
 import type { Change } from "./topics.ts";
-import { type Before, Trails, rankedEnds, unknown } from "./author-chains.ts";
+import { type Before, AuthorChains, rankedEnds, unknown } from "./author-chains.ts";
 import { History, type Link } from "./archive/history.ts";
 import { grouped } from "./grouped.ts";
 import type { Checkpoint } from "./archive/checkpoint.ts";
@@ -44,10 +44,10 @@ export class EventIndex {
   readonly #here = new Map<string, Candidate>();
   /** Those that their closed session did not have: they only tell what their author wrote before. */
   readonly #late = new Set<string>();
-  readonly #resting = new Resting();
+  readonly #resting = new DependentEvents();
   /** Those that may yet be admitted. */
   readonly #waiting = new Waiting((candidate) => this.#resting.delete(candidate));
-  readonly #trails: Trails;
+  readonly #trails: AuthorChains;
   readonly #sessions = new Map<string, SessionIndex>();
   readonly #closing: Closing;
   readonly #changes: Change[] = [];
@@ -78,7 +78,7 @@ export class EventIndex {
       evict: (events) => this.#evict(events),
     });
     this.#closing = new Closing(this.state);
-    this.#trails = new Trails(
+    this.#trails = new AuthorChains(
       this.#before,
       (hash) => this.#has(hash),
       (author) => this.#resting.on(author).flatMap(({ event }) => this.find(event.hash) ?? []),
@@ -548,7 +548,7 @@ export class EventIndex {
     );
     if (gone.length === 0) return;
     this.history.unarchiveWhere((event) =>
-      vouchersOf(event)
+      dependenciesOf(event)
         .filter((id) => gone.includes(id))
         .some((id) => {
           const former = state.constitution.former.find((member) => member.id === id);

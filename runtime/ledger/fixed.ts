@@ -16,7 +16,7 @@ import { Quarantine, type QuarantineReason, type Quarantined } from "./quarantin
 import { envelopeRefusal, memberRefusal, stepRefusal } from "./refusals.ts";
 import { type Fork, SessionIndex, type Slot } from "./session-index.ts";
 import { type EventListener, EventTopics, type Scope } from "./topics.ts";
-import { Trails, rankedEnds } from "./author-chains.ts";
+import { AuthorChains, rankedEnds } from "./author-chains.ts";
 import { unstored } from "./unstored.ts";
 
 export class FixedLedger implements Ledger {
@@ -31,7 +31,7 @@ export class FixedLedger implements Ledger {
   readonly #sessions = new Map<string, SessionIndex>();
   readonly #quarantine = new Quarantine();
   readonly #topics = new EventTopics();
-  readonly #trails = new Trails(
+  readonly #trails = new AuthorChains(
     (hash, author) => (this.get(hash)?.author === author ? this.get(hash)?.previous : undefined),
     (hash) => this.#events.has(hash),
     (author) => [...this.#events.values()].filter((event) => event.author === author),

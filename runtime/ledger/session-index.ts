@@ -5,7 +5,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { type EventFilter, matches } from "./filter.ts";
 import { equalBytes } from "../crypto/hash.ts";
 import { encode } from "../value/cbor.ts";
-import { standsApart } from "./author-chains.ts";
+import { isOutsideChain } from "./author-chains.ts";
 
 type Events = readonly SignedEvent[];
 
@@ -237,7 +237,7 @@ export class AuthorLog {
    */
   forks(): readonly Fork[] {
     return [...this.#forked].flatMap(([nonce, all]) => {
-      const events = all.filter((event) => !standsApart(event));
+      const events = all.filter((event) => !isOutsideChain(event));
       if (events.length < 2) return [];
       const hashes = Object.freeze(events.map(({ hash }) => hash).sort());
       return Object.freeze({ author: events[0]?.author ?? "", nonce, hashes });

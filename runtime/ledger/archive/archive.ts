@@ -1,4 +1,6 @@
-/** Admitted events that live in immutable segments on disk. Only their index is in memory. */
+/**
+ * The archive: admitted events in immutable segment files on disk. Only their index is in memory.
+ */
 import { boundedCache } from "../../bounded-cache.ts";
 import { fromHex } from "../../crypto/hash.ts";
 import { EVENT_LIMITS, type SignedEvent, readEvent } from "../../event/envelope.ts";
@@ -9,7 +11,10 @@ import type { Unit } from "./finished.ts";
 import { KEY_BYTES, SortedTable } from "./table.ts";
 
 export interface SegmentStore {
-  /** Stores the events durably. `offsets` has the start of each, and then the file's length. */
+  /**
+   * Stores the events durably as a new segment. `offsets` has the start of each event, and then the
+   * file's length.
+   */
   write(events: readonly Uint8Array[]): {
     readonly id: number;
     readonly offsets: readonly number[];
@@ -18,7 +23,7 @@ export interface SegmentStore {
   read(id: number, from: number, to: number): readonly Uint8Array[];
 }
 
-/** The iterations of one account step in a segment. */
+/** The range of iterations that a segment holds for one account step. */
 interface StepRange {
   readonly step: string;
   readonly type: string;
@@ -31,12 +36,12 @@ interface StepRange {
 export interface Segment {
   readonly id: number;
   readonly bytes: number;
-  /** The epoch of its oldest unit that can expire. */
+  /** The epoch of the segment's oldest group of events that can expire. */
   readonly oldest: number;
   readonly steps: readonly StepRange[];
 }
 
-/** A key, then a segment id and a byte range. */
+/** The size of an index row: a key, a segment id and a byte range. */
 const ROW_BYTES = KEY_BYTES + 12;
 const SEGMENT_EVENTS = 1024;
 const CACHED_SESSIONS = 32;
@@ -45,7 +50,7 @@ export class Archive {
   readonly events = new SortedTable(ROW_BYTES);
   readonly sessions = new SortedTable(ROW_BYTES);
   readonly segments = new Map<number, Segment>();
-  /** Absent in a ledger that is only in memory, whose archive stays empty. */
+  /** The segment files. Absent in an in-memory ledger, whose archive stays empty. */
   store: SegmentStore | undefined;
   #loaded = boundedCache<SessionIndex>(CACHED_SESSIONS);
 
@@ -64,7 +69,7 @@ export class Archive {
     return place && this.segments.get(viewOf(place).getUint32(0));
   }
 
-  /** The segments that may hold such account events. */
+  /** Returns the segments that may hold account events matching the filter. */
   matching({
     step,
     type,
@@ -82,7 +87,7 @@ export class Archive {
     return this.#read(id, 0, bytes);
   }
 
-  /** Changes nothing in memory if a write fails. */
+  /** Writes events to new segments and indexes them. If a write fails, the index is unchanged. */
   add(units: readonly Unit[]): void {
     const written = inSegments(units).map((batch) => this.#write(batch));
     this.events.insert(written.flatMap(({ events }) => events));
@@ -90,7 +95,10 @@ export class Archive {
     for (const { segment } of written) this.segments.set(segment.id, segment);
   }
 
-  /** Removes a segment from the index. Its file stays until the next checkpoint. */
+  /**
+   * Removes a segment from the index, and returns its events. Its file stays until the next
+   * checkpoint.
+   */
   take(segment: Segment): readonly SignedEvent[] {
     if (!this.segments.delete(segment.id)) return [];
     const events = this.read(segment).filter(({ hash }) => this.events.has(hash));

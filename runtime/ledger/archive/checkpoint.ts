@@ -2,7 +2,10 @@ import type { Segment } from "./archive.ts";
 
 type Entries<Value> = readonly (readonly [string, Value])[];
 
-/** With the bytes of the events in memory, all that restores a replica without reading its archive or verifying a signature. */
+/**
+ * A replica's saved index. Together with the events in its logs, it restores the replica without
+ * reading the archive or verifying a signature.
+ */
 export interface Checkpoint {
   /** Hash of the constitution under which the events were admitted. */
   readonly constitution: string;
@@ -11,13 +14,16 @@ export interface Checkpoint {
   readonly waiting: readonly string[];
   /** Hashes of the events whose author's next event is archived or expired. */
   readonly succeeded: readonly string[];
-  /** The chain length at each end of an author that has several. */
+  /** For authors with several last events, the length of the hash chain that ends at each. */
   readonly lengths: Entries<number>;
   /** The causal depth of each account event in memory. */
   readonly depths: Entries<number>;
   /** The top levels of the hash tree, by prefix. */
   readonly digests: Entries<Uint8Array>;
   readonly segments: readonly Segment[];
-  /** Archived events, archived sessions, expired events and expired ids. */
+  /**
+   * The index tables as bytes, in this order: archived events, archived sessions, expired events
+   * and expired ids.
+   */
   readonly tables: readonly Uint8Array[];
 }

@@ -1,4 +1,7 @@
-/** Chooses the history that expires, and makes a manifest and its vote. `expiry.ts` has the rules. */
+/**
+ * Chooses the old events to delete, and builds the manifest that lists them and the vote for it.
+ * `expiry.ts` has the rules.
+ */
 import type { AccountPayload } from "../../account/events.ts";
 import { fromHex, joinBytes } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -36,7 +39,10 @@ export function expirable(
   return chosen;
 }
 
-/** Whether this replica holds all that the manifest lists, finished before the epoch. */
+/**
+ * Whether this replica may vote for a manifest: it holds every listed event, and all were finished
+ * before the epoch.
+ */
 export function canExpire(
   history: History,
   manifest: SignedEvent,
@@ -67,7 +73,10 @@ export function manifestFor(events: readonly SignedEvent[]): ManifestPayload {
   };
 }
 
-/** The vote for a manifest: a snapshot that "closes" the manifest's hash under a fixed root. */
+/**
+ * Returns the vote for a manifest, encoded as a snapshot that "closes" the manifest's hash under a
+ * fixed root.
+ */
 export function expiryVote({ hash, iteration }: SignedEvent): AccountPayload<"CommitSnapshot"> {
   return { before: iteration, stateHash: MARK, closed: [{ session: hash, events: MARK }] };
 }

@@ -11,7 +11,7 @@ import { KEY_BYTES } from "./table.ts";
 
 export const MANIFEST = "ExpireEvents";
 export const LEAF_BYTES = 2 * KEY_BYTES;
-/** With a session id for each, so many leaves fit one event. */
+/** The number of leaves that fit in one manifest event, with a session id for each. */
 export const MAX_LEAVES = 640;
 
 export const MARK = labelled("aura/expiry/v1");

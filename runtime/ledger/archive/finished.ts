@@ -1,6 +1,7 @@
 /**
- * Which events are finished: without them, the rest gives the same members, locks, counters, epochs, nonces and chain
- * ends. Membership events and notes are never finished.
+ * Finds the finished events, which can be archived: without them, the rest still gives the same
+ * members, locks, counters, epochs, nonces and chain ends. Membership events and notes are never
+ * finished.
  */
 import { REMEMBERED } from "../../account/counters.ts";
 import { isPayloadOf } from "../../account/events.ts";
@@ -15,10 +16,10 @@ import { manifestVotedFor } from "./expiry.ts";
 
 /** Events that leave memory together: a session, the votes and releases of one token, or a single event. */
 export interface Unit {
-  /** Absent for account events. */
+  /** The id of the unit's session. Absent for account events. */
   readonly session?: string;
   readonly events: readonly SignedEvent[];
-  /** The epoch of its newest event; `MAX_COUNT` if it must never expire. */
+  /** The epoch of the unit's newest event; `MAX_COUNT` if it must never expire. */
   readonly epoch: number;
   readonly hasQuorum?: boolean;
 }
@@ -38,11 +39,14 @@ export interface Replica {
   readonly ends: (author: string) => readonly string[];
   /** Whether the event's predecessor and, in a session, its parents have arrived. */
   readonly isLinked: (event: SignedEvent) => boolean;
-  /** Whether the id is that of an expired session, or the hash that of an applied manifest. */
+  /** Whether `id` is the id of an expired session, or the hash of an applied manifest. */
   readonly isExpired: (id: string) => boolean;
 }
 
-/** Of each author's events in an account step, so many stay. It exceeds the sealing keys that a device keeps. */
+/**
+ * The number of each author's latest events per account step that stay in memory. It exceeds the
+ * number of sealing keys that a device keeps.
+ */
 const LATEST = 10;
 /** Epochs by which a lease or ticket must have run out, to allow for clock skew. */
 const GRACE = 600;
@@ -50,7 +54,7 @@ const GRANT = "GrantOperationLock.";
 const RELEASE = "ReleaseOperationLock.";
 const COUNTER = "Counter.";
 
-/** Oldest first. */
+/** Returns the groups of events that can leave memory, oldest first. */
 export function finishedUnits(replica: Replica, policy: KeepPolicy): readonly Unit[] {
   const pinned = pinnedIn(replica);
   return [...sessionUnits(replica, policy), ...accountUnits(replica, policy)]
@@ -115,7 +119,8 @@ function sessionUnits(
       .map(readRecord);
     const opened = records.find((record) => record.kind === "opened");
     const isCallerFinished = (): boolean => isFinished(opened && callerOf(opened.origin));
-    // A stream leaves its segments behind while it runs, but a restart returns to the last one.
+    // A stream's earlier segments are finished while it still runs, but a restart resumes in the
+    // last one.
     const isLeft =
       isOver(session) && sessions.get(id)?.some(({ type }) => type === CONTINUED) === true;
     if (opened?.session.segment !== undefined) return isLeft || isCallerFinished();

@@ -14,13 +14,13 @@ import { KEY_BYTES, SortedTable } from "./table.ts";
 
 export type Link = Pick<SignedEvent, "hash" | "previous">;
 
-/** The events in memory. None of these calls notifies a subscriber. */
+/** Access to the ledger's in-memory events. None of these calls notifies a subscriber. */
 interface Memory extends Pick<Replica, "state" | "ends" | "isLinked"> {
-  /** In order of arrival. */
+  /** Returns the events in memory, in order of arrival. */
   readonly events: () => readonly SignedEvent[];
   readonly get: (hash: string) => SignedEvent | undefined;
   readonly load: (event: SignedEvent) => void;
-  /** Called once the events are archived or expired. Some may never have arrived. */
+  /** Removes events from memory once they are archived or expired. Some may never have arrived. */
   readonly evict: (events: readonly Link[]) => void;
 }
 
@@ -30,7 +30,7 @@ export class History {
   readonly expired = new SortedTable(LEAF_BYTES);
   /** The ids of expired sessions, and the hashes of applied manifests. */
   readonly expiredIds = new SortedTable(KEY_BYTES);
-  /** In the order of a checkpoint. */
+  /** The index tables, in the order in which a checkpoint stores them. */
   readonly tables = [this.archive.events, this.archive.sessions, this.expired, this.expiredIds];
   /** Manifests in memory that are not applied, by hash. */
   readonly #manifests = new Map<string, SignedEvent>();
@@ -51,7 +51,10 @@ export class History {
     return previous === undefined ? unknown : eventOfLeaf(hash + toHex(previous)).previous;
   }
 
-  /** The archived account events that a query needs: those near its slot, or else all, for their causal order. */
+  /**
+   * Returns the archived account events that a query needs: the segments that hold its slot, or all
+   * segments if the results need their causal order.
+   */
   accountEvents(filter: EventFilter): readonly SignedEvent[] {
     const { archive } = this;
     const near = archive.matching(filter);
@@ -67,7 +70,7 @@ export class History {
       for (const event of this.archive.take(segment)) this.memory.load(event);
   }
 
-  /** Brings back the unit that a new event belongs to. */
+  /** Moves the archived session or token that a new event belongs to back into memory. */
   unarchiveFor({ account, session, step: own, iteration }: SignedEvent): void {
     if (this.archive.segments.size === 0) return;
     if (session !== account) return this.unarchive(this.archive.segmentOf("sessions", session));
@@ -75,13 +78,16 @@ export class History {
       for (const segment of this.archive.matching({ step, iteration })) this.unarchive(segment);
   }
 
-  /** Reads the whole archive. */
+  /** Moves every segment with an affected event back into memory. This reads the whole archive. */
   unarchiveWhere(isAffected: (event: SignedEvent) => boolean): void {
     for (const segment of this.archive.segments.values())
       if (this.archive.read(segment).some(isAffected)) this.unarchive(segment);
   }
 
-  /** After votes were retracted or recounted, earlier ones may determine a lock or a counter again. */
+  /**
+   * Moves archived votes back into memory if they determine a lock or counter again, after later
+   * votes were retracted or recounted.
+   */
   unarchiveNeededVotes(): void {
     const ranges = [...this.archive.segments.values()].flatMap((segment) =>
       segment.steps.map((range) => ({ ...range, segment })),
@@ -95,7 +101,10 @@ export class History {
     return [...this.#manifests.values()].filter(({ hash }) => this.memory.get(hash) !== undefined);
   }
 
-  /** A deletion cannot be undone, so its manifest and votes count even if their authors are removed. */
+  /**
+   * Whether the event is an approved manifest or a vote for a manifest. A deletion cannot be
+   * undone, so these count even if their authors are removed.
+   */
   isPermanent(event: SignedEvent): boolean {
     if (event.type !== MANIFEST) return manifestVotedFor(event) !== undefined;
     return (
@@ -103,7 +112,10 @@ export class History {
     );
   }
 
-  /** Whether a former member's chain can lead through this event to others that still wait. */
+  /**
+   * Whether a removed member's hash chain can lead through this event, which is archived, expired
+   * or permanent, to earlier events that are still pending.
+   */
   bridges(hash = ""): boolean {
     const event = this.memory.get(hash);
     return event === undefined ? this.has(hash) : this.isPermanent(event);

@@ -1,12 +1,15 @@
-/** Chooses the finished history that moves to the archive. Only a stored ledger has one. */
+/** Chooses the finished events that move to the archive. Only a ledger on disk has an archive. */
 import { finishedUnits } from "./finished.ts";
 import type { KeepPolicy, Unit } from "./finished.ts";
 import type { History } from "./history.ts";
 
-/** The latest arrivals stay in memory: more events of their sessions are probably on the way. */
+/**
+ * The number of latest arrivals that stay in memory, because more events of their sessions are
+ * probably on the way.
+ */
 const RECENT = 64;
 
-/** @throws what the store throws; then nothing has moved */
+/** @throws the store's error if a write fails; no event has moved then */
 export function archiveFinished(history: History, policy: KeepPolicy): void {
   const recent = new Set(history.memory.events().slice(-RECENT));
   const units = finished(history, policy).filter(

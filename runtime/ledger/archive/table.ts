@@ -15,7 +15,7 @@ export class SortedTable {
     return this.bytes.length / this.#width;
   }
 
-  /** The rest of the row with this hex key. */
+  /** Returns the bytes after the key in the row with this hex key. */
   get(key: string): Uint8Array | undefined {
     if (key.length !== 2 * KEY_BYTES) return undefined;
     const at = this.#bound(key, 0);
@@ -37,7 +37,10 @@ export class SortedTable {
     return Array.from({ length: this.count(prefix) }, (_, at) => keyOf(this.#row(first + at)));
   }
 
-  /** Skips rows whose key is present. Copies the table, so insert in batches. */
+  /**
+   * Inserts rows, skipping those whose key is present. Each call copies the table, so insert in
+   * batches.
+   */
   insert(rows: readonly Uint8Array[]): void {
     const added = [...new Map(rows.map((row) => [keyOf(row), row]))].filter(
       ([key]) => !this.has(key),
@@ -71,7 +74,10 @@ export class SortedTable {
     return this.bytes.subarray(at * this.#width, (at + 1) * this.#width);
   }
 
-  /** The first row that begins with the prefix or follows it (0), or the first that follows it (1). */
+  /**
+   * Binary search for a hex prefix. Returns the index of its first row if `order` is 0, and the
+   * index after its last row if `order` is 1.
+   */
   #bound(prefix: string, order: 0 | 1): number {
     let low = 0;
     let high = this.size;

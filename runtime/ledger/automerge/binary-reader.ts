@@ -11,7 +11,7 @@ export class BinaryReader {
     this.#bytes = bytes;
   }
 
-  /** Negative after reading past the end. */
+  /** The number of unread bytes. Negative after reading past the end. */
   get remaining(): number {
     return this.#bytes.length - this.#at;
   }
@@ -20,7 +20,7 @@ export class BinaryReader {
     return this.#bytes.subarray(this.#at, (this.#at += length));
   }
 
-  /** Bytes after their length. */
+  /** Reads a length-prefixed byte string. */
   sized(): Uint8Array {
     return this.take(this.unsigned());
   }
@@ -35,7 +35,7 @@ export class BinaryReader {
     return this.list(() => toHex(this.take(HASH_BYTES)));
   }
 
-  /** LEB128. */
+  /** Reads an unsigned LEB128 integer. */
   unsigned(): number {
     let value = 0;
     for (let scale = 1; ; scale *= 0x80) {

@@ -1,6 +1,7 @@
 /**
- * The entries of a ledger's document: bytes in its root, under their hash. They are read from changes, and not only
- * from what the document shows, so that no deletion, overwrite or conflict hides one.
+ * Reads and writes the entries of a ledger's Automerge document: byte strings in its root, keyed by
+ * their hash. Entries are read from the changes, and not only from the current state, so that no
+ * deletion, overwrite or conflict can hide one.
  */
 
 import { isBytes } from "../../../dsl/support/built-ins.ts";
@@ -12,7 +13,7 @@ export interface Entry {
   readonly bytes: Uint8Array;
 }
 
-/** What is used of a change that Automerge has decoded. */
+/** The fields that this module uses of a decoded Automerge change. */
 export interface DecodedChange {
   readonly ops: readonly {
     readonly obj: string;
@@ -21,23 +22,29 @@ export interface DecodedChange {
   }[];
 }
 
-/** Begins the key of the list of a closed session's events. An event's key is its hash alone. */
+/** The key prefix for the list of a closed session's events. An event's key is its hash alone. */
 export const CLOSED = "closed/";
 
-/** Above the longest list that a replica sends. */
+/** The size limit for a closed session's list, above the longest that a replica sends. */
 const MAX_LIST_BYTES = 512 * 1024;
 
 const KEY = /^(?:closed\/)?[0-9a-f]{64}$/;
 
-/** The root, or one of the maps over which format 0 spread the account's own events. */
+/**
+ * Matches the Automerge objects that may hold entries: the root, or one of the maps over which
+ * format 0 spread the account's events.
+ */
 const HOME = /^(?:_root|\d+@0{32})$/;
 
-/** Other keys are the application's. */
+/** Whether a key of the document belongs to the ledger. Other keys are the application's. */
 export function isEntryKey(key: unknown): key is string {
   return typeof key === "string" && KEY.test(key);
 }
 
-/** `undefined` unless the value is the bytes that the key names. */
+/**
+ * Returns the entry for a key and value, or `undefined` unless the value is bytes whose hash
+ * matches the key.
+ */
 export function entryOf(key: string, value: unknown): Entry | undefined {
   if (!isBytes(value) || !fits(key, value)) return undefined;
   return key.endsWith(sha256Hex(value)) ? { key, bytes: new Uint8Array(value) } : undefined;
@@ -58,7 +65,7 @@ export function entriesOf(decode: () => DecodedChange | null | undefined): reado
   });
 }
 
-/** Longer values are not even hashed. */
+/** Checks an entry's key and size, so that an oversized value is not even hashed. */
 function fits(key: string, { length }: { readonly length: number }): boolean {
   return (
     isEntryKey(key) && length <= (key.startsWith(CLOSED) ? MAX_LIST_BYTES : EVENT_LIMITS.maxBytes)
@@ -70,7 +77,7 @@ export function valueAt(root: unknown, key: string): unknown {
   return typeof root === "object" && root !== null ? Reflect.get(root, key) : undefined;
 }
 
-/** Call it inside a change. */
+/** Puts entries into a document's root. Call it inside an Automerge change. */
 export function putEntries(root: unknown, entries: readonly Entry[]): void {
   if (typeof root !== "object" || root === null) throw new TypeError("a document is an object");
   for (const { key, bytes } of entries) Reflect.set(root, key, bytes);

@@ -1,11 +1,14 @@
-/** Automerge on Node, loaded at first use: no module of the runtime imports it. */
+/** Loads Automerge on Node at first use. No module of the runtime imports it statically. */
 
 import { errorMessage } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { requireModule } from "../../platform/node/index.ts";
 import { type DecodedChange, valueAt } from "./entries.ts";
 
-/** What is used of `@automerge/automerge`. Its own declarations would burden every user of the runtime. */
+/**
+ * The part of `@automerge/automerge` that the runtime uses. Importing its own declarations would
+ * burden every user of the runtime.
+ */
 export interface Library {
   isWasmInitialized(): boolean;
   init(): object;
@@ -19,7 +22,10 @@ export interface Library {
 
 let loaded: Library | undefined;
 
-/** `undefined` outside Node, and in a bundle that cannot resolve the package. */
+/**
+ * Returns the Automerge library, or `undefined` outside Node and in a bundle that cannot resolve
+ * the package.
+ */
 export function automerge(): Library | undefined {
   try {
     return load();

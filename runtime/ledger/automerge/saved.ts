@@ -1,4 +1,6 @@
-/** Documents in Automerge's own encodings, read and written by Automerge. */
+/**
+ * Reads and writes ledger events in Automerge's own binary encodings, using the Automerge library.
+ */
 
 import type { SignedEvent } from "../../event/envelope.ts";
 import { CLOSED, entriesOf, putEntries } from "./entries.ts";
@@ -31,7 +33,9 @@ function changesOf(library: Library, saved: Uint8Array): readonly Uint8Array[] {
   return changes;
 }
 
-/** `undefined` if Automerge cannot be loaded. */
+/**
+ * Encodes events as a saved Automerge document. Returns `undefined` if Automerge cannot be loaded.
+ */
 export function savedDocument(events: readonly SignedEvent[]): Uint8Array | undefined {
   const library = automerge();
   if (library === undefined) return undefined;

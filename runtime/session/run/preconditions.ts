@@ -4,7 +4,7 @@ import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
-import { amountsOf, hasTurns } from "../../interpreter/amount.ts";
+import { amountsOf, variesByIteration } from "../../interpreter/amount.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 
 type Planned = Omit<Session, "id" | "account" | "origin">;
@@ -66,7 +66,7 @@ function requireAmounts(
   iterations: number,
 ): void {
   for (const node of body) {
-    const count = hasTurns(node) ? Math.min(iterations, MAX_CHECKED_ITERATIONS) : 1;
+    const count = variesByIteration(node) ? Math.min(iterations, MAX_CHECKED_ITERATIONS) : 1;
     let limit = 0;
     for (let iteration = 0; iteration < count; iteration += 1)
       limit = Math.max(limit, iterationsOf(script, node, session, iteration));

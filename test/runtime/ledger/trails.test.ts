@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { Trails } from "../../../runtime/ledger/author-chains.ts";
+import { AuthorChains } from "../../../runtime/ledger/author-chains.ts";
 import { eventOf } from "./fixtures.ts";
 
 const { previous: _, ...signed } = eventOf();
@@ -15,7 +15,7 @@ function made(name: string, previous?: string): SignedEvent {
 function trailsOf(events: readonly SignedEvent[]) {
   const byHash = new Map(events.map((event) => [event.hash, event]));
   const work = { steps: 0, lists: 0 };
-  const trails = new Trails(
+  const trails = new AuthorChains(
     (hash) => {
       work.steps += 1;
       return byHash.get(hash)?.previous;
