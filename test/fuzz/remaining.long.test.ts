@@ -7,7 +7,7 @@ import { checkGlobal } from "../../dsl/check/check.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { membersOf } from "../../runtime/event/session.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
-import { Course } from "../../runtime/session/finish/ledger-view.ts";
+import { LedgerView } from "../../runtime/session/finish/ledger-view.ts";
 import { trace } from "../../runtime/session/finish/trace.ts";
 import { sessionOn } from "../../runtime/session/journal/opened-session.ts";
 import { CausalPast } from "../../runtime/session/role/causal-past.ts";
@@ -74,7 +74,7 @@ function* faultsOf({
     const later = written.slice(at);
     const isEnd = later.length === 0;
     const env = { ledger: without(ledger, later), session, scripts, past };
-    const course = new Course(env, isEnd || at % 2 === 0 ? choices : undefined);
+    const course = new LedgerView(env, isEnd || at % 2 === 0 ? choices : undefined);
     for (const script of Object.values(scripts))
       for (const device of membersOf(session.participants, script.role)) {
         const next = later.find((event) => event.author === device && isMessage(event));

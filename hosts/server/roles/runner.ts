@@ -9,7 +9,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import { lateRejection, serverEnd } from "../../../runtime/session/finish/server-rule.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
-import { CULPRIT } from "../../../runtime/session/host/stall.ts";
+import { CRASH_LOOP_THRESHOLD } from "../../../runtime/session/host/stall.ts";
 import { sessionOn } from "../../../runtime/session/journal/opened-session.ts";
 import { PRESETS } from "../../../runtime/session/journal/hosting.ts";
 import type { Hosting } from "../../../runtime/session/journal/hosting.ts";
@@ -390,7 +390,8 @@ export class RoleRunner {
         ),
     };
     if (!context.store.isDurable) return { rule, shared, settings: PRESETS.memory };
-    const distrustsCutOff = before.lastTry !== undefined && (before.crashes ?? 0) >= CULPRIT;
+    const distrustsCutOff =
+      before.lastTry !== undefined && (before.crashes ?? 0) >= CRASH_LOOP_THRESHOLD;
     return {
       rule,
       shared,

@@ -1,5 +1,9 @@
 /** A stored session that the server cannot run is stalled: it stays as it is, and is tried again. A failed step waits for the operator instead. */
-import { CULPRIT, crashPause, stallPause } from "../../../runtime/session/host/stall.ts";
+import {
+  CRASH_LOOP_THRESHOLD,
+  crashPause,
+  stallPause,
+} from "../../../runtime/session/host/stall.ts";
 import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import { versionFor } from "../../../runtime/session/open/versions.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
@@ -12,7 +16,7 @@ import { failedReport, takesAnswers } from "./inbox.ts";
 import type { FailedRoles, PlayingRoles } from "./report.ts";
 
 /** One crash is routine. After two, the sessions that were running spread out, so that only the culprit has a third. */
-const SUSPECT = CULPRIT - 1;
+const SUSPECT = CRASH_LOOP_THRESHOLD - 1;
 const SPREAD = { first: 10, max: 10 };
 const RETURN_SECONDS = 5;
 /** An `undo` or `onOrphan` that threw is called again after the time since the session's end, within these bounds. */
@@ -153,7 +157,7 @@ export function takenOver(manifest: Manifest, now: number): Manifest {
   if (lastTry === "undo") return attempted({ ...manifest, crashes, lastTry: "report" });
   if (crashes < SUSPECT) return attempted({ ...manifest, crashes });
   const pause =
-    crashes < CULPRIT
+    crashes < CRASH_LOOP_THRESHOLD
       ? stallPause(session, 0, SPREAD) - SPREAD.first / 2
       : crashPause(session, crashes);
   const place =
@@ -177,7 +181,7 @@ export function isSpreadOut({ stall, crashes, isDone }: Manifest): boolean {
 export function isNewCulprit(manifest: Manifest, before: Manifest | undefined): boolean {
   return (
     isStalled(manifest) &&
-    (manifest.crashes ?? 0) >= CULPRIT &&
+    (manifest.crashes ?? 0) >= CRASH_LOOP_THRESHOLD &&
     manifest.crashes !== before?.crashes
   );
 }
@@ -195,7 +199,8 @@ export function retriedBy(time: number): Change {
 /** A `save` that was cut off must not complete a cancelled session, and an `undo` that ends its process must not run again. */
 export function givenUp(manifest: Manifest, now: number): Manifest {
   const isUnsafe =
-    manifest.saved !== undefined || ((manifest.crashes ?? 0) >= CULPRIT && manifest.isDone);
+    manifest.saved !== undefined ||
+    ((manifest.crashes ?? 0) >= CRASH_LOOP_THRESHOLD && manifest.isDone);
   return retriedBy(now)({
     ...madeDue(manifest, now),
     lastTry: isUnsafe ? "report" : (manifest.lastTry ?? "undo"),

@@ -13,12 +13,18 @@ import { iterationContext } from "../../interpreter/turns.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 interface Call extends Knowledge {
-  /** Unique within the role's session, and the same in every replay. */
+  /**
+   * The name of this call of the action, which is unique within the role's session and the same in
+   * every replay.
+   */
   readonly call: string;
   readonly onDeviceRead?: () => void;
 }
 
-/** For a role's function: the fields of `ActionContext`, and the role's values by label. */
+/**
+ * Builds the context of a role's own function: the fields of `ActionContext`, and the role's values
+ * by label.
+ */
 export function actionContext(
   env: RoleEnv,
   { facts, turns, call, onDeviceRead }: Call,
@@ -27,7 +33,7 @@ export function actionContext(
 ): Facts {
   const { session, script, device, inputs, ledger, time, secret } = env;
   const entropy: ActionContext<unknown, unknown>["entropy"] = (purpose, ...bound) => {
-    // Each iteration has its own streams, so that no nonce is drawn twice.
+    // Each iteration has its own entropy streams, so that no nonce is drawn twice.
     const path = pathOf(turns);
     const stream =
       path === ""
@@ -58,7 +64,10 @@ export function actionContext(
   return Object.assign(withKnown(context, session, { facts, turns }), extra);
 }
 
-/** For a shared computation: the fields of `CommonContext`, and the agreed values by label. */
+/**
+ * Builds the context of a shared computation: the fields of `CommonContext`, and the agreed values
+ * by label.
+ */
 export function commonContext(env: RoleEnv, known: Call): Facts {
   const context = {
     get idempotencyKey() {
@@ -68,7 +77,10 @@ export function commonContext(env: RoleEnv, known: Call): Facts {
   return Object.freeze(withKnown(context, env.session, known));
 }
 
-/** A name-based UUID of version 8 (RFC 9562, section 5.8). That of a shared computation is the same on all devices. */
+/**
+ * Derives a call's idempotency key, a name-based UUID of version 8 (RFC 9562, section 5.8). A
+ * shared computation has the same key on all devices.
+ */
 export function idempotencyKeyOf(
   { session, script, device }: RoleEnv,
   call: string,
@@ -79,10 +91,13 @@ export function idempotencyKeyOf(
   return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
 }
 
-/** A copy that is frozen all the way down is not copied again. */
+/**
+ * A cached copy of each session's params and participants. If it is deeply frozen, contexts share
+ * it without copying again.
+ */
 const copies = new WeakMap<Session, Pick<Session, "params" | "participants">>();
 
-/** Adds the role's values and the session's. */
+/** Adds the role's step values, the session's fields and the loop iteration to a context. */
 function withKnown(
   context: Record<string, unknown>,
   session: Session,
@@ -99,7 +114,10 @@ function withKnown(
   return Object.assign(context, iterationContext(turns));
 }
 
-/** Unambiguous, because loop labels contain neither spaces nor slashes. */
+/**
+ * Encodes the enclosing loops' iterations as text. It is unambiguous, because loop labels contain
+ * neither spaces nor slashes.
+ */
 function pathOf(turns: Knowledge["turns"]): string {
   const repeated = turns.filter(({ isOnce }) => isOnce === undefined);
   return repeated.map(({ loop, turn }) => `${loop} ${turn}`).join("/");

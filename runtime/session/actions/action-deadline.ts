@@ -26,10 +26,15 @@ interface Acting {
   readonly state: InterpreterState | undefined;
 }
 
-/** All attempts of one call have one deadline. */
+/**
+ * The deadline of each action call, keyed by its interpreter state, so that all attempts share it.
+ */
 const deadlines = new WeakMap<InterpreterState, number>();
 
-/** Limits such an action to the date or the `within` of the message that it leads to. */
+/**
+ * Adds a deadline to the wait for an action, if its author must enforce one: the date or the
+ * `within` of the message that the action leads to.
+ */
 export function withActionDeadline(
   watch: Watch<unknown, unknown>,
   env: RoleEnv,
@@ -43,7 +48,8 @@ export function withActionDeadline(
       ? watch
       : untilDate(watch, env, { step, call }, date);
   const isArbiter = env.blocks.get(step.label)?.options.isArbiter === true;
-  // A quorum may do without a family's member, so only a role that waits for the member stalls it.
+  // A quorum may not need a family member, so a member's action is stalled only by a role that
+  // waits for it.
   const isSingle = typeof env.session.participants[env.script.role] === "string";
   const canStall = isSingle && isOwnStep && !isAsk(step.action) && mayStall(env);
   const within = isArbiter || canStall ? nextWithin(env, state) : undefined;
@@ -53,7 +59,7 @@ export function withActionDeadline(
   const kept = (): number => getOrMake(deadlines, state, () => env.keepDeadline(call, proposed));
   return {
     ...watch,
-    // An action that answers at once needs no entry in the journal.
+    // The deadline is journalled lazily, because an action that answers at once needs no entry.
     get deadline() {
       return kept();
     },
@@ -89,7 +95,10 @@ function datePassed(where: ErrorPlace): ProtocolError {
   return new ProtocolError({ code: "Timeout", what, todo: checkBeforeRepeat, where });
 }
 
-/** `undefined` unless only actions lie between here and a required message. At a choice, the slowest branch counts. */
+/**
+ * Returns the receivers' time limit for the role's next required message, or `undefined` unless
+ * only actions precede one. At a choice, the slowest branch counts.
+ */
 function nextWithin({ scripts, time }: RoleEnv, state: InterpreterState): number | undefined {
   const writes = nextWrites(state);
   if (writes.some(({ interrupts }) => interrupts)) return undefined;

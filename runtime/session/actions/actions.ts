@@ -1,8 +1,9 @@
 /**
- * Runs a role's actions durably: after a restart the journalled answer is the fact.
+ * Runs a role's actions durably: after a restart, the role uses the journalled answer.
  *
- * An unsealed payload is not journalled, because the ledger holds it. One that never reached the ledger is computed
- * again, which FROST relies on: a commitment must not outlive its nonces, and those stay in memory.
+ * An unsealed payload is not journalled, because the ledger holds it. A payload that never reached
+ * the ledger is computed again, which FROST relies on: a commitment must not outlive its nonces,
+ * and those stay in memory.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -61,7 +62,7 @@ type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 interface ActionsHooks {
   readonly notices: Notices;
   readonly waits: {
-    /** Ends when the answer is no longer needed. */
+    /** Returns a watch that ends when the action's answer is not needed any more. */
     answerWatch(
       label: string,
       open: OpenStep | undefined,
@@ -70,18 +71,18 @@ interface ActionsHooks {
     hasQuorum(open: OpenStep): Task<boolean>;
     hurry(open: OpenStep): void;
   };
-  /** The role's session and its callers. */
+  /** The ids of the role's session and of its callers. */
   readonly sessions: readonly string[];
   /** Waits until an action may start. Throws if the session has ended. */
   readonly mayAct: (label: string, once: boolean) => Task<void>;
   readonly waitAt: (label: string) => SessionWait;
-  /** The error that the role has aborted with. */
+  /** Returns the error that the role has aborted with, if any. */
   readonly failure: () => ProtocolError | undefined;
-  /** The action computed a value that all devices must agree on. */
+  /** Called when an action has computed a value that all devices must agree on. */
   readonly onAgreed: (call: string, label: string, value: unknown) => void;
-  /** An action with an `undo` is about to be journalled as begun. */
+  /** Called just before an action with an `undo` is journalled as begun. */
   readonly prepareUndo: (key: string, site: Site) => void;
-  /** A `once` action has given a payload. */
+  /** Called when a `once` action has returned a payload. */
   readonly onPayload: (effect: ActionCall, site: Pick<Site, "call" | "to">) => void;
   readonly requestTallies: () => void;
   readonly audience: Audience;
@@ -89,7 +90,10 @@ interface ActionsHooks {
 
 interface Answer {
   readonly value: unknown;
-  /** Why it could not be journalled, if it differs from the answer before the restart. */
+  /**
+   * Set if the answer differs from the one before the restart. It says why that one could not be
+   * journalled.
+   */
   readonly diverged?: string;
 }
 
@@ -97,19 +101,24 @@ interface Answer {
 interface OpenCall {
   readonly step: Compute;
   readonly call: string;
-  /** Absent if the step has an answer already. */
+  /** The interpreter's state at the step. Absent if the step already has an answer. */
   readonly state: InterpreterState | undefined;
   readonly isWritten: boolean;
 }
 
-/** Starts the entry of an answer that is not plain data; its hash follows. */
+/**
+ * The prefix of a journal entry for an answer that is not plain data. The answer's hash follows it.
+ */
 const OPAQUE = "#";
 
 export class Actions {
   readonly #env: RoleEnv;
   readonly #hooks: ActionsHooks;
   readonly #counts = new Map<string, number>();
-  /** A `local` was left out, so the actions that could read it must not run either. */
+  /**
+   * True once a `local` step was skipped, so that later actions that could read its value are
+   * skipped too.
+   */
   #lacksLocal = false;
 
   constructor(env: RoleEnv, hooks: ActionsHooks) {
@@ -117,7 +126,11 @@ export class Actions {
     this.#hooks = hooks;
   }
 
-  /** @param onEffect called with the journal key of a `once` action whose answer the role continues with */
+  /**
+   * Performs a `Compute` instruction: calls the action, or replays its answer.
+   * @param onEffect called with the journal key of a `once` action whose answer the role continues
+   * with
+   */
   *run(
     given: Compute,
     state?: InterpreterState,
@@ -126,14 +139,16 @@ export class Actions {
     const { notices, onAgreed } = this.#hooks;
     const { label, firsts, isAgreed } = given;
     const call = this.#nameCall(given);
-    // A side effect stays one, even if a deployment has dropped the `undo` that made it so.
+    // A call that is journalled as a side effect stays `once`, even if a deployment has removed the
+    // `undo` that made it so.
     const step: Compute = this.#env.effects.all.has(this.#keyOf(call))
       ? { ...given, once: true }
       : given;
     const { computed, rules } = this.#env;
     if (step.writes !== undefined) computed.writing.set(label, step);
     if (isAgreed === true && rules.comparesResults) computed.beforeSharedStep(step);
-    // In a choice by everyone, this role's first write may also follow another branch.
+    // Recover the role's own choice from its first message on the ledger. That does not work for a
+    // choice by everyone, where the same write may follow another branch.
     const decided =
       firsts === undefined || isAgreed === true ? undefined : branchWritten(this.#env, firsts);
     const answer =
@@ -148,7 +163,7 @@ export class Actions {
     }
     const { value, diverged }: Answer = answer;
     if (isAgreed === true) onAgreed(call, label, value);
-    // An observer may rely on an answer that it has heard of.
+    // Notify observers only once the answer is durable, because they may rely on it.
     if (decided === undefined)
       this.#env.secret.journal.whenSynced(() =>
         notices.tell(label, { kind: "computed", ...(diverged !== undefined && { diverged }) }),
@@ -156,7 +171,10 @@ export class Actions {
     return { kind: "Computed", value };
   }
 
-  /** Calls a function again whose answer the caller has from the journal. */
+  /**
+   * Calls an action again during a replay, although the caller already has its answer from the
+   * journal.
+   */
   *repeat(step: Compute, replay: Replay): Task<InstructionResult> {
     try {
       const answer = yield* this.#rerun(step, this.#nameCall(step), replay, "answer");
@@ -170,7 +188,8 @@ export class Actions {
   *#rerun(step: Compute, call: string, replay: Replay, needs: Needs): Task<Answer | undefined> {
     const env = this.#env;
     const { label } = step;
-    // The wait for the backlog must not pass for the end of the replay.
+    // Hold the timeline, which would otherwise mistake the wait for the backlog for the end of the
+    // replay.
     const hold = env.timeline.hold();
     try {
       yield* this.#hooks.mayAct(label, false);
@@ -189,7 +208,10 @@ export class Actions {
     return answer;
   }
 
-  /** Unique within the role's session, and the same in every replay. */
+  /**
+   * Names a call of an action. The name is unique within the role's session, and the same in every
+   * replay.
+   */
   #nameCall({ purpose, label, writes, to = "" }: Compute): string {
     if (writes !== undefined) return `${purpose} ${label} ${writes.iteration} ${to}`;
     const name = `${purpose} ${countedName(this.#env, label)}`;
@@ -198,7 +220,7 @@ export class Actions {
     return `${name} ${count}`;
   }
 
-  /** The journal key of the call's answer. */
+  /** Returns the journal key of a call's answer. */
   #keyOf(call: string): string {
     return `action ${this.#env.session.id} ${call}`;
   }
@@ -231,7 +253,10 @@ export class Actions {
     this.#hooks.onPayload(effect, { call, to: step.to });
   }
 
-  /** `undefined` if the step ended without this device's part. */
+  /**
+   * Gets a call's answer from the journal, a prompt or the action. Returns `undefined` if the step
+   * ended without this device's part.
+   */
   *#answer(step: Compute, call: string, at?: InterpreterState): Task<Answer | undefined> {
     const { secret } = this.#env;
     const { label, open, once, writes, purpose, isCommon, action } = step;
@@ -244,12 +269,14 @@ export class Actions {
     const entry = secret.journal.recovered(key);
     const earlier = this.#earlier(step, entry);
     if (isAsk(action) && at !== undefined) {
-      // A person may have read anything, and is asked only once.
+      // Treat a prompt's answer as derived, because a person may have read any value and is not
+      // asked again.
       this.#env.computed.derived.add(label);
       const asking = this.#ask({ ...step, action }, call, at, state === "written");
       return earlier ?? (yield* this.#unlessSkipped(step, call, asking));
     }
-    // An action that is not called again may have read anything.
+    // Treat a replayed `once` answer as derived, because the action is not called again to show
+    // which values it read.
     if (earlier !== undefined && once === true) this.#env.computed.derived.add(label);
     if (earlier !== undefined && (once === true || purpose === "branch")) return earlier;
     const replay = earlier && replayOf(secret);
@@ -270,15 +297,16 @@ export class Actions {
     if (writes === undefined)
       return yield* this.#record(step, key, value, once === true && isCommon !== true);
     if (once === true) this.#answered(step, call, answer.value);
-    // The wire form, which fixes the defaults that the schema chose.
+    // Journal the wire form, which includes the defaults that the schema chose.
     const wire = yield* encodePayload({ ...writes, label: step.label }, value, this.#env);
     yield* this.#record(step, key, wire);
     return { value: new EncodedPayload(wire) };
   }
 
   /**
-   * A step that has ended without its action or prompt stays so in a replay, although the ledger may not show that end.
-   * Inline code is still called, for its state on `device`.
+   * Runs `calling`, and journals it if the step ends without an answer. A replay then skips the
+   * step too, although the ledger may not show that end. Inline code is still called, to rebuild
+   * its state on `device`.
    */
   *#unlessSkipped(
     step: Compute,
@@ -324,7 +352,10 @@ export class Actions {
     }
   }
 
-  /** An answer that its schema refuses or that cannot be journalled is a failure of the action, which a deployment can correct. */
+  /**
+   * Stalls the session if an answer fails its schema or cannot be journalled, because a deployment
+   * can correct such an action.
+   */
   *#stallIfInvalid({ step, call }: OpenCall, { value }: Answer, attempts: Attempts): Task<void> {
     const { writes, label, action, once } = step;
     const { effects } = this.#env;
@@ -349,10 +380,13 @@ export class Actions {
     });
   }
 
-  /** `undefined` if the step is over, or `attempts` has scheduled another. */
+  /**
+   * Makes one attempt at an action. Returns `undefined` if the step is over, or if `attempts` has
+   * scheduled a retry.
+   */
   *#attempt(wanted: OpenCall, attempts?: Attempts): Task<Answer | undefined> {
     const { step, call } = wanted;
-    yield* this.#awaitTurn(step, call, attempts?.number);
+    yield* this.#awaitTimeline(step, call, attempts?.number);
     const { timeline } = this.#env;
     const block = blockAt(this.#env, step.label);
     if (block === undefined || this.#isPast(step, call))
@@ -362,7 +396,10 @@ export class Actions {
     return answer;
   }
 
-  /** Whether a replay comes to the call again without an answer, although the role may have passed it. */
+  /**
+   * Checks whether an earlier run may already have passed this call: its outcome is journalled, or
+   * it is of a kind that never is.
+   */
   #isPast(step: Compute, call: string): boolean {
     const { journal } = this.#env.secret;
     const key = this.#keyOf(call);
@@ -370,8 +407,11 @@ export class Actions {
     return (journal.recovered(key) ?? journal.recovered(SKIPPED + key)) !== undefined;
   }
 
-  /** A new call starts after the host's replay. In a race, it also follows the timers that ended before it was due. */
-  *#awaitTurn(step: Compute, call: string, attempt = 1): Task<void> {
+  /**
+   * Delays a new call until the host's replay has ended. In a race, it also waits for the timers
+   * that expired before the call was due.
+   */
+  *#awaitTimeline(step: Compute, call: string, attempt = 1): Task<void> {
     const {
       timeline,
       secret: { journal },
@@ -402,10 +442,12 @@ export class Actions {
       this.#intend(step, call);
       yield* secret.journal.flush();
     }
-    // Neither the intent of this action nor the answer of an earlier `once` action may be lost in it.
+    // Flush the host's storage first, so that a crash in this action loses neither its intent nor
+    // an earlier `once` answer.
     if (once === true || effects.device.hasNewAnswer)
       yield* attempting(attempt, stored(effects.device.stored()));
-    // A shared computation has no access to the device. A `once` action is checked again, because the flush takes time.
+    // A shared computation cannot reach the device, so it needs no check. A `once` action is
+    // checked a second time, because the flush took time.
     if ((once === true || isCommon !== true) && !(yield* this.#mayStart(step, state))) {
       const key = this.#keyOf(call);
       if (once === true && !effects.all.has(key)) effects.drop(key);
@@ -415,8 +457,8 @@ export class Actions {
   }
 
   /**
-   * No action starts after the date of its message.
-   *
+   * Checks whether the date of the action's message has passed, after which the action must not
+   * start.
    * @throws ProtocolError `Timeout` if that message is required
    */
   #isPastDate(wanted: OpenCall): boolean {
@@ -454,7 +496,9 @@ export class Actions {
     return false;
   }
 
-  /** For a step that is over. Returns the error if its whole call is. */
+  /**
+   * Skips the action of a step that is over. Returns an error if the whole optional call is over.
+   */
   #skip({ label, open }: Compute): ProtocolError | undefined {
     if (open !== undefined) this.#hooks.waits.hurry(open);
     else if (isCallOver(this.#env)) return callOver(placeOf(this.#env, label));
@@ -462,7 +506,10 @@ export class Actions {
     return undefined;
   }
 
-  /** Inline code without `once` still runs in a late role: it may keep state on `device`, as the built-in protocols do. */
+  /**
+   * Checks whether an action may be skipped once its step is over. Inline code without `once` may
+   * not, because it can keep state on `device`, as the built-in protocols do.
+   */
   #isSkippable({ once, action, open }: Compute): boolean {
     if (open !== undefined && contributionState(this.#env, open) === "written") return false;
     if (once === true || this.#lacksLocal || isAsk(action)) return true;
@@ -471,7 +518,7 @@ export class Actions {
     return open !== undefined && (script.rerun === false || hasPassedSteps(Object.values(scripts)));
   }
 
-  /** Ends when the answer is no longer needed. */
+  /** Returns a watch that ends when the action's answer is not needed any more. */
   #watch({ step, call, state, isWritten }: OpenCall): Watch<unknown, unknown> {
     const { waits } = this.#hooks;
     const { label, open } = step;
@@ -480,7 +527,8 @@ export class Actions {
       call,
       state,
     });
-    // A `local` action that has begun is awaited, but a person may never answer.
+    // A running `local` action is awaited to its end, but a prompt is not, because a person may
+    // never answer.
     const mayEnd = (open !== undefined || isAsk(step.action)) && this.#isSkippable(step);
     if (state === undefined || !mayEnd) return watch;
     const over = (): ProtocolError | "over" | undefined =>
@@ -488,7 +536,10 @@ export class Actions {
     return { ...watch, check: () => watch.check() ?? over() };
   }
 
-  /** An open prompt is no side effect, so a `once` step begins only with its answer. */
+  /**
+   * Shows a prompt and waits for its answer. An open prompt is not a side effect, so a `once` step
+   * begins only with the answer.
+   */
   *#ask(
     step: Question["step"],
     call: string,
@@ -501,7 +552,7 @@ export class Actions {
     if (once === true) env.secret.requireJournal();
     const watch = (): Watch<unknown, unknown> => this.#watch({ step, call, state, isWritten });
     if (!(yield* awaitEarlierStall(env, key, step.label, watch))) return undefined;
-    yield* this.#awaitTurn(step, call);
+    yield* this.#awaitTimeline(step, call);
     if (!(yield* this.#mayStart(step, state))) return undefined;
     if (needsTallies(env, step)) this.#hooks.requestTallies();
     return yield* step.action.asks({
@@ -526,7 +577,7 @@ export class Actions {
     });
   }
 
-  /** The answer before the restart, from the journal or the ledger. */
+  /** Returns the call's answer from before the restart, out of the journal or the ledger. */
   #earlier({ label, writes, to }: Compute, entry: string | undefined): Answer | undefined {
     if (entry !== undefined && !entry.startsWith(OPAQUE))
       return { value: writes === undefined ? restore(entry) : new EncodedPayload(restore(entry)) };
@@ -569,7 +620,7 @@ export class Actions {
     isOverdue = end.status === "over" && end.over === OVERDUE;
     if (isOverdue && row !== undefined) row.isOverdue = true;
     if (isOverdue) attempts?.stall(new Error("the action did not return within its step's time"));
-    // A role that has just failed keeps its first error.
+    // If the role has already aborted, the action's error must not replace the role's first error.
     const isLost = end.status === "threw" && watch.signals.some(({ aborted }) => aborted);
     if (end.status === "threw" && !isLost && attempts?.retries(end.error) === true) {
       if (effect !== undefined) effects.failed(effect, end.error);
@@ -578,7 +629,8 @@ export class Actions {
     if (effect !== undefined && end.status !== "over") {
       if (isLost) effects.late(effect, end, true);
       else effects.ended(effect, end);
-      // The error ends no session if its block loses first.
+      // If the action's block loses its race, the error fails no session, so report it as late
+      // instead.
       if (!isLost && !effects.all.has(effect.key))
         blockAt(this.#env, step.label)?.onLoss(() => effects.late(effect, end, true));
     }
@@ -609,7 +661,10 @@ export class Actions {
       );
   }
 
-  /** A role's own value that follows from a computed one differs whenever that one does. */
+  /**
+   * Marks the step as derived if its action reads a computed value, because it then differs between
+   * devices whenever that value does.
+   */
   #watched({ label, isAgreed }: Compute, context: Facts): Facts {
     const { labels, derived } = this.#env.computed;
     if (labels.size === 0 || isAgreed === true || !this.#env.rules.comparesResults) return context;
@@ -630,7 +685,7 @@ export class Actions {
       ? snapshot
       : OPAQUE + toHex(labelled("aura/journal/opaque/v1", canonicalText(value)));
     if (writes !== undefined && mayVary(writes.event.schema)) {
-      // The schema's reading is journalled with the answer.
+      // Parse the payload here, so that the schema's output is journalled together with the answer.
       const step = to === undefined ? label : addressedStep(label, to);
       yield* readBack({ ...writes, label, step, wire: value }, this.#env);
     }
@@ -642,7 +697,10 @@ export class Actions {
   }
 }
 
-/** What everyone computes follows from agreed values, and is compared with the other devices instead. */
+/**
+ * Checks whether a step's answer is journalled. A shared computation is not: it follows from agreed
+ * values, and is compared with the other devices instead.
+ */
 function isJournalled({ once, writes, purpose, isAgreed }: Compute): boolean {
   if (once === true || writes?.isSealed === true) return true;
   return (purpose === "value" || purpose === "branch") && isAgreed !== true;

@@ -20,8 +20,8 @@ import { nextDate } from "./next-writes.ts";
 import { nextMessages, peersDeadline } from "./peers-deadline.ts";
 
 /**
- * Stands for an action of a contract that a person performs. Each call becomes a prompt in `run.prompts()`. Pass it as
- * the action, or as its `run`; do not call it.
+ * Use `ask` as a contract's action when a person provides the answer. Each call then becomes a
+ * prompt in `run.prompts()`. Pass it as the action, or as its `run`; do not call it.
  * @tier everyday
  */
 export const ask: (context: unknown) => never = /* @__PURE__ */ Object.assign(
@@ -58,7 +58,7 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
   let isShown = false;
   let effect: ValidAnswer | undefined;
   try {
-    // A prompt whose time is over must not show while its deadline waits for earlier ones.
+    // Do not show an expired prompt while its timeout is queued behind earlier timers.
     if (nowOf(env.time) >= endOf(watch) && !isDue(watch))
       yield* env.timeline.awaitTurn("timer", endOf(watch), question.wait);
     const end = yield* waitFor({
@@ -68,7 +68,8 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
       listen: (wake) => open.listen(wake),
       isBusy: () => false,
       isExternal: true,
-      // A step that is over already shows no prompt.
+      // Show the prompt only when the role really waits, so that a step that is already over shows
+      // none.
       onWaiting: (condition) => {
         if (!isShown) progress.show(open.prompt(progress));
         isShown = true;
@@ -80,7 +81,8 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
       closePrompt?.("expired");
       return undefined;
     }
-    // Overdue timers come first. A server holds back those that ended after it had stored the answer.
+    // Let overdue timers fire before the answer is taken. A server holds back those that expired
+    // after it had stored the answer.
     env.timeline.findOverdue();
     yield* env.timeline.awaitTurn("step", Infinity, question.wait);
     if (question.step.once === true) effect = end;
@@ -89,12 +91,16 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
     return end;
   } finally {
     closePrompt?.("withdrawn");
-    // The role undoes or reports an effect whose block loses while it is journalled, so its sender must not do so too.
+    // If the block loses while the answer is being journalled, still accept it. The role undoes or
+    // reports that effect, so the answer's sender must not do so too.
     open.close(block?.isLost === true ? effect : undefined);
   }
 }
 
-/** Neither a lost connection nor a stall keeps a prompt open after its date. A host that stores prompts closes them itself. */
+/**
+ * Returns the prompt's watch, which ignores a lost connection or a stall if the step has a date. A
+ * host that stores prompts closes them itself.
+ */
 function promptWatch(question: Question): Question["watch"] {
   const { watch } = question;
   const { backlog } = watch;
@@ -118,7 +124,7 @@ function messagesAfter({ env, key, idempotencyKey, step, state }: Question): Awa
   };
 }
 
-/** The `deadline` of a prompt that opens now. */
+/** Computes the `deadline` of a prompt that opens at this moment, in milliseconds. */
 export function deadlineOf(question: Question): Prompt["deadline"] {
   const { env, state, epochMs = 1000 } = question;
   const later = laterDeadlines(env, state, nextMessages(state));
@@ -126,7 +132,10 @@ export function deadlineOf(question: Question): Prompt["deadline"] {
   return epoch === Infinity ? undefined : Math.floor(epoch * epochMs);
 }
 
-/** The epoch after which no answer counts, also in an outage or a stall: the step's date, or one at which its block loses. */
+/**
+ * Returns the epoch after which no answer counts, even in an outage or a stall: the step's date, or
+ * the date at which its block loses.
+ */
 export function promptClosesAt(question: Question): number | undefined {
   const { env, step } = question;
   const loss = env.timeline.stalls.losesAt(blockAt(env, step.label)?.ids ?? []);
@@ -134,13 +143,19 @@ export function promptClosesAt(question: Question): number | undefined {
   return date === Infinity ? undefined : date;
 }
 
-/** A `local` step before an optional message has no deadline, and outlasts that message's date. */
+/**
+ * Returns the date that limits the prompt, if any. A `local` step before an optional message has no
+ * deadline, and outlasts that message's date.
+ */
 function ownDate({ state, watch }: Question): number | undefined {
   const date = nextDate(state);
   return date === undefined || watch.deadline === Infinity ? undefined : date();
 }
 
-/** The deadline of an open prompt, which only a stall moves. A host that stores prompts works it out when it does so. */
+/**
+ * Returns a getter for an open prompt's deadline, which only a stall changes. It is computed lazily
+ * on a host that stores prompts.
+ */
 function movingDeadline(question: Question): () => Prompt["deadline"] {
   const { backlog } = question.env;
   const stalled = (): number => stalledTime(backlog?.stallPeriods?.() ?? []);
@@ -167,7 +182,10 @@ class OpenPrompt {
   );
   #kept: ValidAnswer | undefined;
   #wake: (() => void) | undefined;
-  /** Answers are checked in the order in which they were given. */
+  /**
+   * Serialises the checks of answers, so that they run in the order in which the answers were
+   * given.
+   */
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(question: Question) {
@@ -204,14 +222,17 @@ class OpenPrompt {
     return () => (this.#wake = undefined);
   }
 
-  /** @param kept the answer that is stored */
+  /**
+   * Closes the prompt, and fires its signal.
+   * @param kept the answer that was stored, if any
+   */
   close(kept?: ValidAnswer): void {
     this.#kept ??= kept;
     fire(this.#closing);
   }
 
   async #answer(given: unknown): Promise<void> {
-    // A form may change the object while an asynchronous schema runs.
+    // Copy the answer, because a form may mutate it while an asynchronous schema runs.
     const value = mutableCopy(given);
     let valid: ValidAnswer | undefined;
     const check = async (): Promise<void> => {

@@ -1,4 +1,7 @@
-/** How the runtime finds `ask` among actions. The code that prompts comes with `ask`, so only its users load it. */
+/**
+ * Lets the runtime recognise `ask` among actions. The prompting code is attached to `ask`, so only
+ * applications that use it load that code.
+ */
 import type { Instruction, InterpreterState, Facts } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
@@ -6,21 +9,23 @@ import type { Watch } from "../../wait/watch.ts";
 import type { Progress } from "../observe/progress.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
-/** The fields of `ask`, and those that binding adds. */
+/** The properties of the `ask` function, including those that binding it to a step adds. */
 export interface Asks {
-  /** Returns `undefined` if the step ends without an answer. */
+  /**
+   * Shows the prompt, and waits for its answer. Returns `undefined` if the step ends without one.
+   */
   readonly asks: (question: Question) => Task<{ readonly value: unknown } | undefined>;
   /** The role, and the labels of the calls around the step. */
   readonly path?: readonly string[];
-  /** What the context has in place of the params of an earlier version. */
+  /** If set, replaces `params` in the prompt's context, for a session of an earlier version. */
   readonly params?: unknown;
 }
 
-/** Where a role's prompts go, and what their deadlines are counted from. */
+/** The destination of a role's prompts, and the data needed to compute their deadlines. */
 export interface Audience {
   readonly progress: Progress | undefined;
   readonly epochMs: number | undefined;
-  /** The sessions of the calls that the role has completed. */
+  /** Returns the session ids of the calls that the role has completed. */
   readonly callees: () => readonly string[];
 }
 
@@ -32,14 +37,16 @@ export interface Question extends Audience {
   readonly key: string;
   readonly idempotencyKey: string;
   readonly wait: () => SessionWait;
-  /** Ends when the answer is no longer needed. */
+  /** A watch that ends when the answer is not needed any more. */
   readonly watch: Watch<unknown, unknown>;
   readonly context: (signal: () => AbortSignal) => Facts;
   /** Makes a valid answer durable. */
   readonly keep: (answer: unknown, stored: unknown) => Task<unknown>;
 }
 
-/** By a field, so that it survives binding and wrapping. */
+/**
+ * Recognises `ask` by a property instead of by identity, so that it survives binding and wrapping.
+ */
 export function isAsk(code: unknown): code is Asks {
   return typeof code === "function" && "asks" in code;
 }

@@ -1,4 +1,7 @@
-/** The attempts at one call of an action that has `retry` or can stall. Their count and the time of the next are journalled. */
+/**
+ * Tracks the attempts of one call of an action that has `retry` or can stall. The number of
+ * failures and the time of the next attempt are journalled.
+ */
 import * as v from "valibot";
 import { secondsOf } from "../../../dsl/model/duration.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -22,9 +25,12 @@ import { StepStall, hasStalled, isRefusal } from "./step-stall.ts";
 
 const PREFIX = "attempts ";
 const DUE = "due";
-/** Ends the wait for an action that has used up its step's time. */
+/** The result of the wait for an action that has used up its step's time. */
 export const OVERDUE = "overdue";
-/** Without `retryAt`, the step has ended without this action. `since` is the epoch of the first attempt. */
+/**
+ * The journalled retry state. Without `retryAt`, the step has ended without this action. `since` is
+ * the epoch of the first attempt.
+ */
 const stateShape = v.object({
   failures: v.number(),
   retryAt: v.optional(v.number()),
@@ -49,10 +55,13 @@ export class Attempts {
   #state: State = { failures: 0, retryAt: 0 };
   #error: unknown;
   readonly #since: number;
-  /** Set if a failure stalls the session. */
+  /** Set if a failure stalls the session instead of aborting it. */
   readonly #stall: StepStall | undefined;
 
-  /** Returns `undefined` if the action's first error ends the role. Otherwise, call `close` when the call has ended. */
+  /**
+   * Creates the tracker for a call, or returns `undefined` if the action's first error ends the
+   * role. Call `close` when the call has ended.
+   */
   static of(
     env: RoleEnv,
     key: string,
@@ -79,13 +88,16 @@ export class Attempts {
     return this.#stall !== undefined;
   }
 
-  /** The running or next attempt, as the operator sees it. */
+  /** The running or next attempt, as it is shown to the operator. */
   get current(): Attempt {
     const attempt = { step: this.#call.label, attempt: this.number };
     return this.number === 1 ? attempt : { ...attempt, cause: causeOf(this.#error) };
   }
 
-  /** Of the running or next attempt. One that a crash cut off keeps its number. */
+  /**
+   * The number of the running or next attempt, from 1. An attempt that a crash interrupted keeps
+   * its number.
+   */
   get number(): number {
     return this.#state.failures + 1;
   }
@@ -118,16 +130,17 @@ export class Attempts {
     const stall = this.#stall;
     if (stall === undefined) return watch;
     const { check } = watch;
-    // A copy would read the deadline, which journals it.
+    // Mutate the watch, because copying it would read the `deadline` getter, which writes to the
+    // journal.
     return Object.assign(watch, {
       check: () => check() ?? (stall.isOverdue ? OVERDUE : undefined),
     });
   }
 
   /**
-   * Waits for the time of the next attempt, or for the operator. Returns false if the step ends first.
-   *
-   * @param needed makes a watch that ends when the answer is no longer needed
+   * Waits until the next attempt is due, or the operator retries. Returns false if the step ends
+   * first.
+   * @param needed makes a watch that ends when the answer is not needed any more
    * @throws ProtocolError if the session ends first
    */
   *awaitNext(needed: () => Watch<unknown, unknown>, notices: Notices): Task<boolean> {
@@ -146,7 +159,10 @@ export class Attempts {
     this.#stall?.close();
   }
 
-  /** The failures since the latest stall. The operator's retry gives the action all its attempts again. */
+  /**
+   * The number of failures since the latest stall. The operator's retry gives the action all its
+   * attempts again.
+   */
   get #recentFailures(): number {
     return Math.max(0, this.#state.failures - (this.#stall?.attempts ?? 0));
   }
@@ -191,7 +207,10 @@ export class Attempts {
     return end;
   }
 
-  /** A replay that has to compute the answer again gets all attempts. One of a step that was over gets none. */
+  /**
+   * Journals the end of the attempts. After an answer, a replay that must compute it again gets all
+   * attempts. After a step that ended unanswered, it gets none.
+   */
   *end(isAnswered: boolean): Task<void> {
     const { secret } = this.#env;
     const { failures } = this.#state;
@@ -201,7 +220,7 @@ export class Attempts {
     yield* secret.journal.flush();
   }
 
-  /** Gives the error that has ended the attempts the action's last error as its cause. */
+  /** Sets the action's last error as the `cause` of the error that ended the attempts. */
   explain(error: unknown): void {
     if (error instanceof ProtocolError && error.cause === undefined && this.#error !== undefined)
       Reflect.defineProperty(error, "cause", { value: this.#error, configurable: true });
@@ -214,14 +233,14 @@ export class Attempts {
       const isFinal = Boolean(verdict);
       if (!isPromise(verdict)) return isFinal ? "final" : "transient";
       verdict.then(undefined, () => undefined);
-      this.#tellFault("returned a promise");
+      this.#reportFault("returned a promise");
     } catch (cause) {
-      this.#tellFault("threw", cause);
+      this.#reportFault("threw", cause);
     }
     return "unknown";
   }
 
-  #tellFault(fault: string, cause?: unknown): void {
+  #reportFault(fault: string, cause?: unknown): void {
     const error = new ProtocolError({
       code: "InvalidInput",
       what: `retry.isFinal ${fault}, so the action is not tried again`,

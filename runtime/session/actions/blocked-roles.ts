@@ -1,6 +1,6 @@
 /**
- * Finds where each role stops while a message is missing. Its receivers stop at that message and send nothing later, which
- * stops further roles in turn.
+ * Finds where each role blocks while a message is missing. The message's receivers block on it and
+ * send nothing later, which blocks further roles.
  */
 import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { CallingNode, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -17,9 +17,9 @@ export interface Place {
 
 /** The first required step that a role cannot pass. A role has several stops at a choice and in parallel blocks. */
 export interface Stop extends Place {
-  /** The outermost choice around it. */
+  /** The outermost choice around the step. */
   readonly choice?: ScriptNode;
-  /** The optional messages that the role waits for in vain on its way there. */
+  /** The optional messages that the role waits for in vain before it reaches this step. */
   readonly omitted: readonly Place[];
 }
 
@@ -27,15 +27,18 @@ interface Walk {
   readonly unsent: readonly string[];
   /** The paths of all steps that cannot happen. */
   readonly missing: Set<string>;
-  /** The loops whose next iteration is known to be blocked. */
+  /** The loops whose next iteration was known to be blocked at the start of this pass. */
   readonly blockedLoops: ReadonlySet<ScriptNode>;
-  /** Those, and the loops whose `Again` a blocked role has reached since. */
+  /** The `blockedLoops`, plus the loops whose `Again` a blocked role has reached in this pass. */
   readonly foundLoops: Set<ScriptNode>;
   readonly omitted: Place[];
   readonly stops: Stop[];
 }
 
-/** The labels that lead to a step, joined by spaces, as in the keys of a call's `delays`. */
+/**
+ * Returns a step's path: the labels of its calls and its own, joined by spaces, as in the keys of a
+ * call's `delays`.
+ */
 export function pathOf({ node, calls }: Place): string {
   return [...calls, node].map(({ label }) => label).join(" ");
 }
@@ -44,7 +47,10 @@ type StopsByRole = ReadonlyMap<string, readonly Stop[]>;
 
 const knownStops = new WeakMap<ScriptsByRole, Map<string, StopsByRole>>();
 
-/** `unsent` has the paths of the missing messages. The answer is the same in all sessions of a protocol. */
+/**
+ * Returns where each role blocks if the messages with the paths in `unsent` are never sent. The
+ * answer is cached, since it is the same in all sessions of a protocol.
+ */
 export function stopsWithout(unsent: readonly string[], scripts: ScriptsByRole): StopsByRole {
   const byUnsent = getOrMake(knownStops, scripts, () => new Map<string, StopsByRole>());
   return getOrMake(byUnsent, unsent.join("\n"), () => findStops(unsent, scripts));
@@ -100,7 +106,7 @@ function isBlockedAfter(
     WriteToLedger: (node, isBlocked) => step(node, isBlocked, true),
     AwaitEvent: step,
     AwaitThreshold: step,
-    // Another block can win, so a race stops a role only if its arbiter cannot begin it.
+    // Another block can win, so a race blocks a role only if its arbiter cannot begin it.
     Race: (node, isBlocked) => step(node, isBlocked, node.first === around.role),
     Branch: (node, isBlocked) =>
       inside(node, isBlocked, { choice: around.choice ?? node }) || isBlocked,
@@ -110,7 +116,7 @@ function isBlockedAfter(
     Again: ({ label }, isBlocked) => {
       const loop = around.loops.findLast((each) => each.label === label);
       if (isBlocked && loop !== undefined) walk.foundLoops.add(loop);
-      // This path does not lead to the steps after the loop.
+      // A path that repeats the loop does not reach the steps after it.
       return false;
     },
     RunSubProtocol: (node, isBlocked) => {

@@ -24,40 +24,51 @@ import type { Question } from "./asking.ts";
 import { isEmptyEvent } from "./empty-message.ts";
 
 export interface ValidAnswer {
-  /** As it was given. */
+  /** The answer exactly as the person gave it. */
   readonly answer: unknown;
-  /** What the journal holds. */
+  /** The form that is journalled: a payload's wire form, or else the answer itself. */
   readonly stored: unknown;
-  /** What the role continues with. */
+  /** The value that the role continues with. */
   readonly value: unknown;
 }
 
-/** What a step takes: a payload, the name of a branch, or else any plain data. */
+/**
+ * The kind of answer that a step takes: a payload, the name of a branch, or else any plain data.
+ */
 export interface Expected {
   readonly writes?: { readonly event: AnyEvent; readonly isSealed: boolean };
   readonly branches?: readonly string[];
-  /** The `branches` that may be taken now. By default, all. */
+  /** The `branches` that are currently open. Defaults to all. */
   readonly open?: readonly string[] | undefined;
 }
 
-/** In characters. A schema may drop most of a webhook's body, and a `local` step has none. */
+/**
+ * The maximum length of a stored answer, in characters. Payload limits do not suffice: a schema may
+ * drop most of a webhook's body, and a `local` step has no schema.
+ */
 const MAX_SNAPSHOT = 1024 * 1024;
 
 /** An answer as a server stores it until its role runs. */
 export interface CheckedAnswer {
-  /** Its snapshot. */
+  /** The answer, serialised by `snapshotOf`. */
   readonly value: string;
-  /** If its schema may judge it differently later: its wire form, and what the schema made of that. */
+  /**
+   * The answer's wire form and its parsed value. Set only if the schema might parse it differently
+   * later.
+   */
   readonly reading?: string | undefined;
 }
 
 const readingShape = v.object({ wire: v.unknown(), entry: v.string() });
 
-/** Pass it to a prompt's `answer`. The role then takes the stored answer, whatever its schema says by now. */
+/**
+ * Wraps an answer that was validated earlier. If it is passed to a prompt's `answer`, the role
+ * takes it even if its schema would reject it by then.
+ */
 export class AcceptedAnswer {
   readonly checked: CheckedAnswer;
 
-  // `ask` can come from another copy of the package.
+  // Make `instanceof` work across copies of the package, because `ask` can come from another copy.
   static {
     recogniseCopies(this, "AcceptedAnswer");
   }
@@ -67,7 +78,10 @@ export class AcceptedAnswer {
   }
 }
 
-/** @throws ProtocolError `InvalidInput` with `issues` */
+/**
+ * Validates an answer to a prompt, and encodes it.
+ * @throws ProtocolError `InvalidInput` with `issues`
+ */
 export function* checkAnswer(question: Question, answer: unknown): Task<ValidAnswer> {
   if (answer instanceof AcceptedAnswer) return yield* takeAccepted(question, answer.checked);
   const { env, step, state } = question;
@@ -92,7 +106,9 @@ export function* checkAnswer(question: Question, answer: unknown): Task<ValidAns
   return { answer, stored: answer, value: restore(requireSnapshot(answer, where)) };
 }
 
-/** The `branches` of a prompt. */
+/**
+ * Returns the branches that a prompt currently offers, or `undefined` if its step is not a choice.
+ */
 export function branchesAt({ env, step, state }: Question): readonly string[] | undefined {
   if (step.purpose !== "branch") return undefined;
   const open = openBranches(state, state.session).filter((branch) =>
@@ -121,7 +137,7 @@ function* takeAccepted(question: Question, { value, reading }: CheckedAnswer): T
   return { answer, stored: wire, value: new EncodedPayload(wire) };
 }
 
-/** The same check, for an answer that is stored until its role runs. */
+/** Validates an answer like `checkAnswer`, for a server that stores it until its role runs. */
 export function* acceptAnswer(
   expected: Expected,
   answer: unknown,
@@ -147,7 +163,10 @@ export function* acceptAnswer(
   return { value: snapshot, reading: requireSnapshot({ wire, entry }, where) };
 }
 
-/** The value that the receivers would get of an answer that `acceptAnswer` has taken. */
+/**
+ * Returns the value that the receivers would parse from an answer that `acceptAnswer` has
+ * validated.
+ */
 export function* readAnswer(
   writes: NonNullable<Expected["writes"]>,
   answer: unknown,
@@ -163,7 +182,10 @@ function payloadOf(event: AnyEvent, answer: unknown, where: ErrorPlace): unknown
   return {};
 }
 
-/** An empty message drops the answer, but `false` must not pass for consent to send it. */
+/**
+ * Rejects the answer `false` for an empty message. The answer is not sent, so `false` would pass
+ * for consent.
+ */
 function refuseFalse(answer: unknown, where: ErrorPlace): void {
   if (answer !== false) return;
   const todo = "Leave the prompt unanswered to decline, or give the step a schema";
@@ -206,7 +228,7 @@ export function closedBranch(
   return refusal(where, what, `Answer with one of the prompt's branches: ${open.join(", ")}`);
 }
 
-/** For a branch whose first step is no prompt. */
+/** Validates the value given with a branch whose first step is not a prompt, and so takes none. */
 export function requireNoValue(isEmpty: boolean, answer: unknown, where: ErrorPlace): void {
   if (isEmpty) return refuseFalse(answer, where);
   if (answer === undefined) return;
@@ -245,14 +267,18 @@ interface Refused {
   readonly issues?: readonly SchemaIssue[] | undefined;
 }
 
-/** The validator's own messages. They may quote the value, so they stay out of the error's text. */
+/**
+ * Returns the validator's own messages. They may quote the value, so they stay out of the error's
+ * text.
+ */
 export async function issuesOf(
   schema: MaybeZod | undefined,
   answer: unknown,
 ): Promise<AnswerIssue[]> {
   const value = mutableCopy(answer);
   try {
-    // Zod's `validate` can leave a rejected promise unhandled: see `parse.ts`.
+    // Prefer Zod's `safeParseAsync`, because its `validate` can leave a rejected promise unhandled
+    // (see `parse.ts`).
     const refused: Refused | undefined =
       schema?.safeParseAsync === undefined
         ? await schema?.["~standard"].validate(value)
@@ -262,7 +288,7 @@ export async function issuesOf(
       message,
     }));
   } catch {
-    // The error's cause has what the schema threw.
+    // The schema's exception is already the error's `cause`.
     return [];
   }
 }

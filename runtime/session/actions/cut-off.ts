@@ -1,15 +1,24 @@
-/** Recognises an attempt in a race that a restart cut off. Its time has been running since, so it is not repeated before an overdue timer. */
+/**
+ * Recognises an action's attempt in a race that a restart interrupted. Its time has kept running,
+ * so overdue timers fire before it is repeated.
+ */
 import { drive } from "../../task.ts";
 import type { Journal } from "../journal/journal.ts";
 
-/** @param key the journal key of the call's answer */
+/**
+ * Checks whether an earlier run began this attempt.
+ * @param key the journal key of the call's answer
+ */
 export function wasCutOff(journal: Journal, key: string, attempt: number): boolean {
   return journal.recovered(`began ${key}`) === String(attempt);
 }
 
-/** Call when the role has to wait for the attempt. An action that answers at once needs no entry. */
+/**
+ * Journals that an attempt has begun. Call it when the role has to wait, because an action that
+ * answers at once needs no entry.
+ */
 export function recordAttempt(journal: Journal, key: string, attempt: number): void {
   journal.record(`began ${key}`, String(attempt));
-  // If this fails, so does the role's next flush.
+  // A failure can be ignored here, because the role's next flush fails too.
   drive(journal.flush()).catch(() => undefined);
 }

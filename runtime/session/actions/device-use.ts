@@ -1,7 +1,10 @@
-/** Tells whether a function may leave state on `device`. Only reads are observed: a write can hide behind any method. */
+/**
+ * Detects whether a user's function may leave state on `device`, the private inputs. Only reads are
+ * observed, because any method can hide a write.
+ */
 import type { RoleEnv } from "../role/role-env.ts";
 
-/** For one call of an action or an `accept`. */
+/** Tracks the use of `device` by one call of an action or an `accept`. */
 export class DeviceUse {
   readonly #env: RoleEnv;
   readonly #label: string;
@@ -13,12 +16,14 @@ export class DeviceUse {
     this.#label = label;
   }
 
-  /** Whether the call has read `device`, or an earlier run shows that it will. */
+  /** True if the call has read `device`, or an earlier run shows that it will. */
   get mayLeaveState(): boolean {
     return this.#hasRead || this.#env.secret.journal.recovered(this.#key) !== undefined;
   }
 
-  /** Calls the function, whose context calls `onRead`. */
+  /**
+   * Calls the function, passing it the callback that its context must invoke when `device` is read.
+   */
   observe<Value>(call: (onRead: () => void) => Value): Value {
     const value = call(() => this.#noteRead());
     this.#hasReturned = true;
@@ -31,11 +36,12 @@ export class DeviceUse {
 
   #noteRead(): void {
     const { inputs, secret, script, rules } = this.#env;
-    // The built-in protocols, which follow format 1, ask people through `device`, and nobody answers twice.
+    // Ignore format 1 scripts, such as the built-in protocols: they ask people through `device`,
+    // and a person must not be asked twice.
     const isRebuilt = rules.comparesResults && script.rerun !== false && Object(inputs) === inputs;
     if (this.#hasRead || !isRebuilt) return;
     this.#hasRead = true;
-    // A replay could not foresee a read that follows an `await`.
+    // Journal a read that follows an `await`, because a replay could not foresee it.
     if (this.#hasReturned) secret.journal.record(this.#key, "");
   }
 }

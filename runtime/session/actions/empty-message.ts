@@ -1,17 +1,26 @@
-/** A message without a schema. Its role may pass an action, which decides only when it is sent. */
+/**
+ * Empty messages, which have no schema. Their sender may pass an action, which controls only when
+ * the message is sent.
+ */
 import { isPassed } from "../../../dsl/model/contract.ts";
 import type { AnyEvent } from "../../../dsl/model/event.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { hasPassedSteps, having } from "../../monitor/local-types.ts";
 
-/** By the shape of the schema `nothing`, so that it also holds for another copy of this package. */
+/**
+ * Recognises the schema `nothing` by its shape, so that one from another copy of this package
+ * matches too.
+ */
 export function isEmptyEvent({ schema }: AnyEvent): boolean {
   const entries: unknown = Reflect.get(schema, "entries");
   return Reflect.get(schema, "type") === "strict_object" && Object.keys(entries ?? {}).length === 0;
 }
 
-/** Scripts have no mark for it: the generator writes an event named after the step, and `() => ({})`. */
+/**
+ * Recognises the write of an empty message. Scripts do not mark it: the generator emits an event
+ * named after the step, with the payload `() => ({})`.
+ */
 function isEmptyWrite(node: ScriptNode): boolean {
   if (node.instruction !== "WriteToLedger") return false;
   const { label, event, payload } = node;
@@ -19,9 +28,8 @@ function isEmptyWrite(node: ScriptNode): boolean {
 }
 
 /**
- * Whether the role may pass an action for this node, but need not. If the label needs one in another branch or version,
- * the action belongs there.
- *
+ * Checks whether the role may pass an action for this node, but need not. If the same label
+ * requires an action in another branch or version, the action belongs there.
  * @param scripts the role's script, in each version
  */
 export function takesOptionalAction(node: ScriptNode, scripts: readonly Script[]): boolean {
@@ -32,7 +40,7 @@ export function takesOptionalAction(node: ScriptNode, scripts: readonly Script[]
 
 const hasEmptyWrite = /* @__PURE__ */ having(isEmptyWrite);
 
-/** Whether a role can pass any action to these scripts, and so an `undo`. */
+/** Checks whether a role can pass any action to these scripts, and so also an `undo`. */
 export function takesActions(scripts: readonly Script[]): boolean {
   return hasPassedSteps(scripts) || scripts.some(hasEmptyWrite);
 }

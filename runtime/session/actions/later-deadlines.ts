@@ -1,4 +1,7 @@
-/** A role that waits for a step after a prompt can time out before the prompt's receivers do, and so end the session. */
+/**
+ * Finds the deadlines of later steps that also limit a prompt. A role that waits for such a step
+ * can time out before the prompt's receivers do, and so end the session.
+ */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { CallingNode, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -17,8 +20,8 @@ import type { Place, Stop } from "./blocked-roles.ts";
 import { endOfWait, pathsTo, spanOf, withoutOtherBranches } from "./peers-deadline.ts";
 
 /**
- * The epochs at which the roles time out that wait for a later step, in this session and in its callers.
- *
+ * Returns the epochs at which the roles that wait for a later step time out, in this session and in
+ * its callers.
  * @param unsent the paths of the messages that the prompt leads to
  */
 export function laterDeadlines(
@@ -41,7 +44,7 @@ export function laterDeadlines(
     }
     return [...latest.values()];
   });
-  // An estimate that has passed is ignored: its role was offline, and began to wait later.
+  // Ignore an estimate in the past, which means that its role was offline and began to wait later.
   const ahead = ends.filter((end) => end > nowOf(time));
   if (call?.from === undefined) return ahead;
   const { from } = call;
@@ -54,7 +57,8 @@ function endOfStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: stri
   const turn = turnIn(state);
   // The session can continue after an optional call or one member's call has timed out.
   if (calls.some(({ onAbort, each }) => (onAbort ?? each) !== undefined)) return Infinity;
-  // Only the roles of a call know its params.
+  // A deadline that depends on a call's params is unknown here, because only the call's roles know
+  // them.
   if (calls.some(({ script }) => usesParams(script))) return Infinity;
   if ([...omitted, stop].some((each) => hasUnknownEnd(each, each === stop && calls.length === 0)))
     return Infinity;
@@ -73,7 +77,10 @@ function endOfStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: stri
   );
 }
 
-/** Whether the wait has no deadline, or one that depends on a date which `endOfWait` does not evaluate. */
+/**
+ * Checks whether a wait has no deadline, or one that depends on a date that `endOfWait` does not
+ * evaluate.
+ */
 function hasUnknownEnd({ node, calls }: Place, isEvaluated: boolean): boolean {
   const delays = [node, ...calls].flatMap((each) =>
     Object.values("delays" in each ? each.delays : {}),
@@ -82,7 +89,10 @@ function hasUnknownEnd({ node, calls }: Place, isEvaluated: boolean): boolean {
   return "interrupts" in node || delays.flatMap(datesIn).length > 0 || (isDated && !isEvaluated);
 }
 
-/** Whether the ledger shows that the role has only sleeps left before its stop. Otherwise the start of its wait is unknown. */
+/**
+ * Checks that the ledger shows only sleeps left before the role's blocking step. Otherwise the
+ * start of its wait is unknown.
+ */
 function hasReached(env: RoleEnv, { node, calls, choice }: Stop, before: ScriptBody): boolean {
   const raced = new Set(
     before.filter(isRaceNode).flatMap((race) => allNodes<ScriptNode>([race]).slice(1)),
@@ -106,7 +116,10 @@ function hasReached(env: RoleEnv, { node, calls, choice }: Stop, before: ScriptB
   return next === undefined || next === node || (next === choice && "from" in next);
 }
 
-/** How long the role waits at a stop, with the delays that the calls around it add. */
+/**
+ * Returns the epochs that a role waits at a blocking step, including the delays that the enclosing
+ * calls add.
+ */
 function lengthOf(env: RoleEnv, turn: number, { node, calls }: Place, role: string): number {
   const { session, call } = env;
   const delayOf = (...block: readonly string[]): number => {
@@ -125,7 +138,7 @@ function lengthOf(env: RoleEnv, turn: number, { node, calls }: Place, role: stri
     : Math.max(...Array.from(spans, ([block, span]) => span + delayOf(block)));
 }
 
-/** The messages that a role has sent or received in a call. */
+/** Returns the messages that a role has sent or received in a call. */
 function messagesIn(env: RoleEnv, { label, script }: CallingNode): readonly SignedEvent[] {
   const labels = new Set(scriptFacts(script).nodes.map((node) => node.label));
   return ("state" in env.ledger ? calleesOf(env.ledger, env.session.id, label) : [])

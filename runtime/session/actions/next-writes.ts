@@ -6,15 +6,16 @@ import { leading, remaining } from "../../interpreter/frames.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
 
 /**
- * The date of the message that the role's actions lead to. At a choice, the latest, if every message has one. A branch
- * that aborts does not count, because the receivers wait only for the messages.
+ * Returns a getter for the date of the message that the role's current actions lead to. At a choice
+ * it is the latest date, and every message must have one. A branch that aborts does not count,
+ * because receivers wait only for messages.
  */
 export function nextDate(state: InterpreterState): (() => number) | undefined {
   if (state.script.dates === undefined) return undefined;
   const names = nextWrites(state).map(({ until }) => until);
   const dates = names.filter((name) => name !== undefined);
   if (dates.length === 0 || dates.length < names.length) return undefined;
-  // The date may read a value that everyone has yet to compute.
+  // The date is unknown while a shared computation that it may read is still ahead.
   const first = remaining(state.frames).find(
     (node) => node.instruction !== "Compute" || "given" in node,
   );
@@ -22,7 +23,7 @@ export function nextDate(state: InterpreterState): (() => number) | undefined {
   return () => Math.max(...dates.map((name) => dateAt(name, state)));
 }
 
-/** The messages that the role can send next, if only actions lie before them. */
+/** Returns the messages that the role can send next, if only actions precede them. */
 export function nextWrites(state: InterpreterState): readonly EventWrite[] {
   return leading(
     remaining(state.frames).filter(({ instruction }) => instruction !== "Compute"),

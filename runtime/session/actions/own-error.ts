@@ -1,12 +1,13 @@
-/** What peers learn of a `ProtocolError` that a user's function throws. */
+/** Limits the information that peers get from an error thrown by a user's function. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 import { acrossCopies } from "../../../dsl/support/across-copies.ts";
 import { causeOf } from "../journal/cause.ts";
 
 /**
- * Any other reason may come from a session or call that the function ran, and would be false of this session. A peer
- * that read `ServerFull`, for example, would retry and repeat the function's side effects.
+ * The error reasons that are passed on to peers unchanged. Any other may come from a session that
+ * the function ran, and would be false of this one. A peer that read `ServerFull`, for example,
+ * would retry and repeat the function's side effects.
  */
 const KEPT = new Set<ProtocolErrorReason | undefined>([
   "Declined",
@@ -17,7 +18,10 @@ const KEPT = new Set<ProtocolErrorReason | undefined>([
 
 const thrown = acrossCopies("thrown.1", new WeakSet<ProtocolError>());
 
-/** Throws the error again. A `ProtocolError` keeps its code, and usually gets the reason `ActionFailed`. */
+/**
+ * Rethrows the error of a user's function. A `ProtocolError` keeps its code, and usually gets the
+ * reason `ActionFailed`.
+ */
 export function rethrowOwn(cause: unknown): never {
   if (!(cause instanceof ProtocolError)) throw cause;
   thrown.add(cause);
@@ -35,15 +39,16 @@ export function rethrowOwn(cause: unknown): never {
   });
 }
 
-/** False for a `ProtocolError` that the runtime raised itself. */
+/** Checks whether an error came from a user's function, and not from the runtime itself. */
 export function isOwnError(error: unknown): boolean {
   if (!(error instanceof ProtocolError)) return true;
   return [error, error.cause].some((each) => each instanceof ProtocolError && thrown.has(each));
 }
 
 /**
- * The error as another party may read it. A user's function, its answer or this device's storage can put private text
- * into an error, so those keep only their code and reason. Aborts, timeouts and verdicts are meant to be read.
+ * Returns the version of an error that another party may read. A user's function, its answer or
+ * this device's storage can put private text into an error, so those errors keep only their code
+ * and reason. Aborts, timeouts and verdicts are meant to be read.
  */
 export function concealed(error: ProtocolError): ProtocolError {
   const { code, reason } = error;
@@ -51,12 +56,12 @@ export function concealed(error: ProtocolError): ProtocolError {
   return new ProtocolError({ code, reason, what: "its role failed", todo: "" });
 }
 
-/** The text of the application's error behind a role's failure, if there is one. */
+/** Returns the text of the application's error behind a role's failure, if there is one. */
 export function thrownCause(failure: unknown): string | undefined {
   if (!(failure instanceof ProtocolError)) return causeOf(failure);
   const { cause, reason, what } = failure;
   if (thrown.has(failure)) return causeOf(what);
-  // The cause of a cancellation is its reason.
+  // Skip a cancellation's `cause`, which only repeats its reason.
   if (cause !== undefined && cause !== failure.detail) return thrownCause(cause);
   return reason === undefined || reason === "ActionFailed" ? causeOf(what) : undefined;
 }

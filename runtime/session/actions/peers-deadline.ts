@@ -1,7 +1,8 @@
 /**
- * Works out when the peers stop waiting for a role's next message. A peer begins to wait after the last event that it
- * wrote or received, so the deadline follows from the scripts and the ledger. It is thus the same for a choice and the
- * message that follows it, and after a restart. A peer that was busy or offline began later, and waits longer.
+ * Computes when the peers stop waiting for a role's next message. A peer begins to wait after the
+ * last event that it wrote or received, so the deadline follows from the scripts and the ledger. It
+ * is thus the same for a choice and the message that follows it, and after a restart. A peer that
+ * was busy or offline began later, and waits longer.
  */
 import { allNodes, bodiesIn, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { CallingNode, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -28,21 +29,24 @@ import { nodesOf } from "../role/computed.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
 
-/** A peer's wait, after the nodes that it may have performed before. */
+/** A peer's wait, with the nodes that the peer may have performed before it. */
 type Path = readonly [wait: ScriptNode, before: ScriptBody];
 
-/** Where the role stands. */
+/** The position of the sending role, from which its peers' deadlines are computed. */
 interface Position extends Pick<Question, "env"> {
-  /** The events that show when the peer was done with these calls. */
+  /** Returns the events that show when the peer finished these calls. */
   readonly eventsIn: (calls: readonly CallingNode[]) => readonly SignedEvent[];
   readonly turn: number;
-  /** Absent during a replay, when the role knows no dates yet. */
+  /** The role's interpreter state. Absent during a replay, when the role knows no dates yet. */
   readonly state?: InterpreterState | undefined;
-  /** Whether the peer still waits for the events of this slot. */
+  /** Returns true if the peer still waits for this iteration of the step. */
   readonly isAwaited: (label: string, iteration: number) => boolean;
 }
 
-/** For a role that is replaying, and so does not know its next message yet: the first deadline that may be ahead. */
+/**
+ * Returns the earliest deadline that may be ahead, for a role that is replaying and so does not
+ * know its next message yet.
+ */
 export function nextDeadline(env: RoleEnv): number {
   const { ledger, session, script, scripts, device, time } = env;
   const now = nowOf(time);
@@ -66,7 +70,10 @@ export function nextDeadline(env: RoleEnv): number {
   return Math.min(...[...ends, ...inCalls, session.expires ?? Infinity].filter((end) => end > now));
 }
 
-/** In epochs; `Infinity` if nobody waits. */
+/**
+ * Returns the epoch at which the first peer stops waiting for a prompt's message, or `Infinity` if
+ * none waits.
+ */
 export function peersDeadline(question: Question): number {
   const { env, state, watch } = question;
   const labels = nextMessages(state);
@@ -86,12 +93,12 @@ export function peersDeadline(question: Question): number {
   return Math.min(endOf(watch), ...ends);
 }
 
-/** The labels of the messages that the role may send next. */
+/** Returns the labels of the messages that the role may send next. */
 export function nextMessages(state: InterpreterState): readonly string[] {
   return firstWrites(remaining([...state.outer, ...state.frames]));
 }
 
-/** The labels that the role may write first. */
+/** Returns the labels that the role may write first in a list of steps. */
 function firstWrites(body: ScriptBody): readonly string[] {
   const inside = (node: ScriptNode, later: readonly string[]): readonly string[] => {
     const labels = bodiesIn<ScriptNode>(node).flatMap(firstWrites);
@@ -123,7 +130,10 @@ function isWaitFor(labels: readonly string[]): (node: ScriptNode) => boolean {
     labels.includes(node.label ?? "") && "within" in node && node.instruction !== "WriteToLedger";
 }
 
-/** The paths to the wanted nodes of a peer. `earlier` has the nodes that can come before `body`. */
+/**
+ * Finds the wanted nodes in a peer's steps, each with the nodes that can precede it. `earlier` has
+ * the nodes that can precede `body`.
+ */
 export function pathsTo(
   isWanted: (node: ScriptNode) => boolean,
   body: ScriptBody,
@@ -132,7 +142,7 @@ export function pathsTo(
   const none = (): Path[] => [];
   const inside = (node: ScriptNode, before: ScriptBody): Path[] =>
     bodiesIn<ScriptNode>(node).flatMap((inner) => pathsTo(isWanted, inner, before));
-  // An earlier iteration of a loop comes before a wait; a parallel block does not.
+  // An earlier iteration of a loop precedes a wait, but a parallel block does not.
   const parallel = (node: ScriptNode, passed: ScriptBody): Path[] => {
     const blocks = allNodes([node]);
     return inside(node, [...earlier.filter((each) => !blocks.includes(each)), ...passed]);
@@ -163,7 +173,10 @@ export function pathsTo(
   });
 }
 
-/** @param span the length of the wait, if its node alone does not give it */
+/**
+ * Estimates the epoch at which a peer's wait times out.
+ * @param span the length of the wait, if its node alone does not give it
+ */
 export function endOfWait(
   { env, eventsIn, turn, state, isAwaited }: Position,
   [wait, before]: Path,
@@ -188,7 +201,7 @@ export function endOfWait(
   const calls = before.filter((node) => node.instruction === "RunSubProtocol");
   const called = calls.length > 0 ? eventsIn(calls) : [];
   const latest = [...events, ...called].reduce((last, { epoch }) => Math.max(last, epoch), -1);
-  // An author's clock may be ahead of this one.
+  // Cap the time at the present, because an author's clock may be ahead of this device's.
   const heard = latest < 0 ? time.epoch() : Math.min(latest, time.epoch());
   const dated = [
     ...allNodes<ScriptNode>(before.filter(isRaceNode)),
@@ -214,13 +227,14 @@ export function endOfWait(
     state?.script.dates ? deadline - (span ?? delay + own) : start,
     [wait.label ?? ""],
   );
-  // The ledger does not show which outages have counted against an omitted message.
+  // After a skipped optional message, prefer the running wait's own deadline: the ledger does not
+  // show which outages extended the skipped wait.
   const lateness = start > heard ? latenessOf({ awaited, backlog: env.backlog }) : undefined;
   const running = lateness?.endOfWait(session.id, wait.label ?? "");
   return running ?? endOf({ deadline, awaited, backlog: env.backlog });
 }
 
-/** Leaves out the branches of which no message is among these events. */
+/** Removes the nodes of the branches that have no message among these events. */
 export function withoutOtherBranches(
   nodes: ScriptBody,
   events: readonly SignedEvent[],
@@ -236,16 +250,17 @@ export function withoutOtherBranches(
 
 interface PeersPast extends Pick<Position, "env" | "turn" | "state"> {
   readonly peer: string;
-  /** The epoch of its latest events, and their labels. */
+  /** The epoch of the peer's latest events. `sent` has their labels. */
   readonly heard: number;
   readonly sent: readonly string[];
-  /** The nodes without an event of their own whose end the ledger shows. */
+  /** The races and calls, whose end the ledger shows although they have no message of their own. */
   readonly dated: ScriptBody;
 }
 
 /**
- * When the peer was done with the last message among these nodes, and its sleeps since. No event shows that it has given
- * up an optional message to this role.
+ * Returns when the peer finished its last message among these nodes, and its sleeps since. If that
+ * is an optional message to this role, its deadline is used, because no event shows that the peer
+ * skipped it.
  */
 function lastStep(past: PeersPast, nodes: ScriptBody): { start: number; sleeps: ScriptBody } {
   const { env, peer, heard, sent, dated } = past;
@@ -269,7 +284,7 @@ function lastStep(past: PeersPast, nodes: ScriptBody): { start: number; sleeps: 
   return { start: Math.min(now, endOf({ deadline, awaited, backlog: env.backlog })), sleeps };
 }
 
-/** When a peer that begins at `start` has waited out these nodes. */
+/** Returns the epoch at which a peer that begins at `start` has waited out these nodes. */
 function afterWaits(
   { env, turn, state }: Pick<Position, "env" | "turn" | "state">,
   start: number,

@@ -2,10 +2,10 @@
 import type { Facts } from "../../interpreter/instruction.ts";
 
 /**
- * Makes the context of one call invoke `onRead` when one of `labels` is read, directly or from `last`, and freezes it.
- * Only a context that is already frozen is copied, because that costs several times as much as building one.
- *
- * @param withAbsent whether finding that the context lacks a label is a read too
+ * Makes a context call `onRead` when one of `labels` is read, directly or from `last`, and freezes
+ * it. It modifies the context in place unless that is already frozen, because a copy costs several
+ * times as much as building one.
+ * @param withAbsent if true, looking up a label that the context lacks also counts as a read
  */
 export function watchReads(
   context: Facts,
@@ -33,7 +33,10 @@ export function watchReads(
   return Object.freeze(Object.defineProperties(isCopy ? {} : context, fields));
 }
 
-/** `last` omits absent values, and finding a value absent is a read too. */
+/**
+ * Watches reads of `last`, the previous iteration's values. Looking up an absent value counts as a
+ * read too.
+ */
 function watchLast(
   last: Facts,
   labels: ReadonlySet<string>,

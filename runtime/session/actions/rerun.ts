@@ -1,6 +1,7 @@
 /**
- * Calls a function again whose answer the role already has. Its error is ignored. The role waits for it only for a
- * while, unless it may leave state on `device`. If such a call hangs, the session is stalled, and the call is repeated.
+ * Calls a function again during a replay, although the role already has its answer. Errors are
+ * ignored, and the role waits only briefly, unless the function may leave state on `device`. If
+ * such a call hangs, the session is stalled, and the call is repeated.
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -27,15 +28,20 @@ interface Rerun {
 }
 
 /**
- * What the role waits for. Once an optional message has been sent, only `state` on `device` is worth a wait. If its step
- * ended without the first call, `nothing` is.
+ * How long the role waits for a repeated call: for its `answer`; only if it may leave `state` on
+ * `device`, once its optional message has been sent; or for `nothing`, if its step ended without
+ * the first call.
  */
 export type Needs = "answer" | "state" | "nothing";
 
-/** The first limit of a call that the role must wait for. It doubles with each attempt, so that a slow one succeeds. */
+/**
+ * The first time limit of a repeated call that the role must wait for. It doubles with each
+ * attempt, so that a slow call eventually succeeds.
+ */
 const STALL_SECONDS = 60;
 
 /**
+ * Calls an action again during a replay.
  * @returns the new answer, if there is one in time
  * @throws ProtocolError if the session ends meanwhile
  */
@@ -53,13 +59,13 @@ export function* rerunAction(
     for (let attempt = 1; ; attempt += 1) {
       const end = yield* answerOf<unknown, unknown>(run, {
         ...aborted,
-        // The wait is not for events, so it does not last until they are read.
+        // This wait is not for events, so unread events must not extend it.
         backlog: undefined,
         check: () =>
           needs === "nothing" || (needs === "state" && !use.mayLeaveState)
             ? "unneeded"
             : aborted.check(),
-        // It is read after the call, which shows whether the action uses `device`.
+        // A getter, because the limit depends on whether the call turns out to use `device`.
         get deadline() {
           return deadlineOf(rerun, attempt);
         },
@@ -67,7 +73,8 @@ export function* rerunAction(
       });
       if (end.status === "answered") return { value: end.answer };
       if (end.status === "threw") {
-        // The loss of the role's secret is the device's failure, and not the action's.
+        // Do not ignore the loss of the role's secret, which is the device's failure and not the
+        // action's.
         if (end.error instanceof ProtocolError) env.secret.requireJournal();
         return undefined;
       }
@@ -81,7 +88,10 @@ export function* rerunAction(
   }
 }
 
-/** The same for an `accept`. @param stops fire when the role or the step's block stops */
+/**
+ * Calls an `accept` again during a replay, like `rerunAction`.
+ * @param stops fire when the role or the step's block stops
+ */
 export function rerunCheck(
   rerun: Rerun,
   run: () => unknown,
@@ -97,7 +107,8 @@ export function rerunCheck(
       cancel();
       for (const stop of stops) stop.removeEventListener("abort", end);
       resolve();
-      // The role must continue before the timeline takes its long pause for the end of the replay.
+      // Let the role continue before the release, or the timeline would mistake its pause for the
+      // end of the replay.
       void aMoment().then(hold.release);
     };
     const follow = (call: Promise<unknown> | undefined, attempt: number): void => {
@@ -111,7 +122,7 @@ export function rerunCheck(
   });
 }
 
-/** Returns a promise only if the function does. */
+/** Calls a function and swallows its error. Returns a promise only if the function does. */
 function ignoringError(run: () => unknown): Promise<unknown> | undefined {
   try {
     const answer = run();
@@ -128,7 +139,9 @@ function deadlineOf({ env, replay, label, use }: Rerun, attempt: number): number
   return replay.deadlineOf(label, time);
 }
 
-/** Handles a call that has outlasted its limit. Returns whether to make it again. */
+/**
+ * Handles a repeated call that has exceeded its time limit. Returns true if it must be made again.
+ */
 function repeats({ env, replay, label, use }: Rerun, attempt: number, hold: Hold): boolean {
   if (!use.mayLeaveState) {
     replay.outlasted(label);

@@ -1,4 +1,7 @@
-/** Finds the dates at which the other blocks of a step's races end, also before the arbiter has reached their `wait`. */
+/**
+ * Finds the dates at which the other blocks of a step's races end, even before the arbiter has
+ * reached their `wait`.
+ */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { latestDate } from "../../interpreter/dates.ts";
 import type { InterpreterState } from "../../interpreter/instruction.ts";
@@ -8,7 +11,10 @@ import { blockAt } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
 
-/** The first of those dates that the role can compute. The races around its calls count too. */
+/**
+ * Returns the earliest known date at which another block wins a race around the prompt, including
+ * the races around its calls.
+ */
 export function rivalDateOf({ env, state, step }: Question): number | undefined {
   const date = firstRivalDate(env, state, step.label);
   return date === Infinity ? undefined : date;
@@ -18,13 +24,14 @@ function firstRivalDate(env: RoleEnv, state: InterpreterState, label: string): n
   const own = (blockAt(env, label)?.ids ?? [])
     .filter(({ session }) => session === env.session.id)
     .flatMap((block) => datesOfRivals(env, block))
-    // The date may follow from a message of the other block.
+    // The date may depend on a message of the other block, so also use the value that was computed
+    // there.
     .map((name) => Math.max(latestDate(name, state), env.dates.get(name) ?? 0) || Infinity);
   const from = env.call?.from;
   return Math.min(...own, from ? firstRivalDate(from.env, from.state, from.label) : Infinity);
 }
 
-/** The names of the dates of the waits with which the arbiter ends the other blocks. */
+/** Returns the names of the dates in the arbiter's final `wait` of each other block. */
 function datesOfRivals({ scripts }: RoleEnv, { race, block }: BlockId): readonly string[] {
   return Object.values(scripts)
     .flatMap((script) =>

@@ -9,7 +9,10 @@ import type { DeviceUse } from "./device-use.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
-/** Marks a call that answered without reading `device`. Version 0.3 wrote no such entry, so its calls are repeated once. */
+/**
+ * The journal prefix that marks a call that answered without reading `device`. Version 0.3 wrote no
+ * such entry, so its calls are repeated once.
+ */
 const STATELESS = "stateless ";
 
 const REPEAT_CAUSES = {
@@ -22,7 +25,10 @@ export function isSingleCall({ once, retry, commits }: Compute): boolean {
   return once !== true && (retry ?? commits) !== undefined;
 }
 
-/** Call when the action has answered. The entry is durable after the journal's next flush. */
+/**
+ * Journals that an action has answered and need not be called again. The entry is durable after the
+ * journal's next flush.
+ */
 export function noteAnswered(env: RoleEnv, step: Compute, key: string, use: DeviceUse): void {
   if (isSingleCall(step) && env.script.rerun !== false && !use.mayLeaveState)
     env.secret.journal.record(STATELESS + key, "");

@@ -1,4 +1,6 @@
-/** No action or prompt starts for a step that the ledger shows to be over. */
+/**
+ * Detects from the ledger that a step is already over, so that its action or prompt does not start.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
@@ -19,9 +21,8 @@ import { isAsk } from "./asking.ts";
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
 /**
- * Whether nobody can use the action's answer any more.
- *
- * @param hasQuorum whether this device's own wait for the step has its contributions already
+ * Checks whether no role can use the action's answer any more.
+ * @param hasQuorum true if this device's own wait for the step already has its contributions
  */
 export function isStepOver(
   env: RoleEnv,
@@ -40,14 +41,15 @@ export function isStepOver(
     );
   const node = nodeOf(state.frames);
   const family = node?.instruction === "WriteToLedger" ? node.toEach : undefined;
-  // A role writes to the members in order, and can only leave out all that remain.
+  // A role writes to the members in order, and can only skip all the remaining ones together.
   const to = family === undefined ? undefined : addresseesAt(family, state).slice(state.sent);
-  return hasGoneOn(env, label, open.iteration, to, isAsk(step.action));
+  return receiversHavePassed(env, label, open.iteration, to, isAsk(step.action));
 }
 
 /**
- * Whether a prompt needs its receivers' tallies to close at a quorum, of which their next events may tell only days later.
- * Among peers, a member that has asked for them would be awaited at the end.
+ * Checks whether a prompt needs its receivers' tallies to close at a quorum, which their next
+ * events may show only days later. Peers do not ask, because a member that has asked would be
+ * awaited at the end.
  */
 export function needsTallies(env: RoleEnv, { label, open }: Compute): boolean {
   const { hosting, session, script } = env;
@@ -57,7 +59,10 @@ export function needsTallies(env: RoleEnv, { label, open }: Compute): boolean {
   return typeof receiversOf(env, label) === "object" && !isRequested(env);
 }
 
-/** Whether all other players have aborted an optional call. A family's aborts alone end no session. */
+/**
+ * Checks whether all other players have aborted an optional call. This needs its own check, because
+ * a family's aborts alone end no session.
+ */
 export function isCallOver(env: RoleEnv): boolean {
   if (env.call?.isOptional !== true) return false;
   const others = playersOf(env).filter(({ role }) => role !== env.script.role);
@@ -69,8 +74,11 @@ export function callOver(where: ErrorPlace): ProtocolError {
   return new ProtocolError({ code: "Timeout", what, todo: checkBeforeRepeat, where });
 }
 
-/** Whether a receiver of the optional message has continued without it, and none still waits for it. */
-function hasGoneOn(
+/**
+ * Checks that a receiver of the optional message has continued without it, and that none still
+ * waits for it.
+ */
+function receiversHavePassed(
   env: RoleEnv,
   label: string,
   iteration: number,
@@ -88,20 +96,26 @@ function hasGoneOn(
     endOf(env, each).hasReturned ||
     (readsTallies && hasTally(env, each, label, iteration)) ||
     monitor.hasWaited(each, { label, iteration }, heads);
-  // A vote has one outcome for all.
+  // A `failover` vote has one outcome for all, so one receiver that has passed is enough.
   const isAwaited =
     receivers !== "vote" && others.some((each) => !hasPassed(each) && !endOf(env, each).hasEnded);
   return !isAwaited && others.some(hasPassed);
 }
 
-/** A member that acknowledges to a quorum stores its copy even if it is late. An `undo` marks an effect that is wanted only if it counts. */
+/**
+ * Recognises a family member's `local` action that stores a replica, which must run even if the
+ * member is late for the quorum. An action with `undo` is wanted only if it counts.
+ */
 function isReplicaWrite({ session, script }: RoleEnv, { action }: Compute): boolean {
   return (
     typeof session.participants[script.role] !== "string" && !isAsk(action) && !("undo" in action)
   );
 }
 
-/** Whether a `local` comes just before an optional message, and only messages whose receivers have finished could read it. */
+/**
+ * Checks whether a `local` step is useless: it directly precedes an optional message, and only
+ * messages whose receivers have finished could read it.
+ */
 function leadsNowhere(env: RoleEnv, { frames, outer }: InterpreterState): boolean {
   const { body = [], index = 0 } = frames.at(-1) ?? {};
   const end = body.findIndex(
@@ -111,7 +125,7 @@ function leadsNowhere(env: RoleEnv, { frames, outer }: InterpreterState): boolea
     node !== undefined &&
     isEventWrite(node) &&
     node.only === undefined &&
-    hasGoneOn(env, node.label, Infinity);
+    receiversHavePassed(env, node.label, Infinity);
   if (outer.length > 0 || !isOver(body[end])) return false;
   const locals = body.slice(index, end);
   return allNodes(reachable(frames, [])).every((node) => {

@@ -10,7 +10,10 @@ import type { RoleEnv } from "../role/role-env.ts";
 
 const PREFIX = "stall ";
 const RETRIED = "retried";
-/** `waiting` has the session's count of retries at the stall, and the epochs of the first attempt and of the stall. */
+/**
+ * A stall's journal entry. `waiting` has the session's count of retries at the stall, and the
+ * epochs of the first attempt and of the stall.
+ */
 const entryShape = v.object({
   attempts: v.number(),
   waiting: v.optional(
@@ -19,12 +22,18 @@ const entryShape = v.object({
 });
 type Entry = v.InferOutput<typeof entryShape>;
 
-/** Whether the call has stalled in an earlier run. It waits for its retry even if the option has been removed since. */
+/**
+ * Checks whether the call stalled in an earlier run. It then waits for its retry even if
+ * `onFailure` has been removed since.
+ */
 export function hasStalled({ secret }: RoleEnv, key: string): boolean {
   return secret.journal.recovered(PREFIX + key) !== undefined;
 }
 
-/** For a stalled action that a deployment has replaced with `ask`. Returns false if the step ends before the retry. */
+/**
+ * Waits for the retry of a stalled action that a deployment has replaced with `ask`. Returns false
+ * if the step ends first.
+ */
 export function* awaitEarlierStall(
   env: RoleEnv,
   key: string,
@@ -40,7 +49,7 @@ export function* awaitEarlierStall(
   }
 }
 
-/** Whether the application has thrown this to end the session. */
+/** Checks whether the application threw this error deliberately, to end the session. */
 export function isRefusal(thrown: unknown): boolean {
   const reason = thrown instanceof ProtocolError ? thrown.reason : undefined;
   return reason === "Declined" || reason === "Rejected";
@@ -53,7 +62,10 @@ export class StepStall {
   readonly #work: Work;
   #entry: Entry;
 
-  /** Call `close` when the call has ended. */
+  /**
+   * Restores the call's stall from the journal, if it has one. Call `close` when the call has
+   * ended.
+   */
   constructor(env: RoleEnv, key: string, step: string) {
     this.#env = env;
     this.#key = PREFIX + key;
@@ -63,7 +75,7 @@ export class StepStall {
     this.#entry = entry === undefined ? { attempts: 0 } : v.parse(entryShape, JSON.parse(entry));
   }
 
-  /** How many attempts had failed at the latest stall. */
+  /** The number of attempts that had failed at the latest stall. */
   get attempts(): number {
     return this.#entry.attempts;
   }
@@ -72,17 +84,21 @@ export class StepStall {
     return this.#entry.waiting !== undefined;
   }
 
-  /** Whether the action has used up its step's time. */
+  /** True if the action has used up its step's time. */
   get isOverdue(): boolean {
     return this.#env.timeline.stalls.stateOf(this.#work)?.status === "overdue";
   }
 
-  /** From now on, a deadline that the action misses makes it overdue. */
+  /** Registers the call as running, so that a deadline that it misses makes it overdue. */
   watchDeadlines(): void {
     this.#env.timeline.stalls.set(this.#work, { status: "running" });
   }
 
-  /** @param since when the first attempt began. A retry gets back the time since then */
+  /**
+   * Stalls the call: journals the failure, and notifies the host. `since` is the epoch of the first
+   * attempt, from which a retry restores the lost time.
+   * @param since when the first attempt began. A retry gets back the time since then
+   */
   begin(failure: { attempts: number; cause: string; since: number }, thrown: unknown): void {
     const { stalls } = this.#env.timeline;
     const { attempts, cause, since } = failure;
@@ -92,9 +108,8 @@ export class StepStall {
   }
 
   /**
-   * Returns false if the step ends without this call.
-   *
-   * @param needed ends when the call is no longer needed
+   * Waits until the operator retries. Returns false if the step ends without this call.
+   * @param needed a watch that ends when the call is not needed any more
    * @throws ProtocolError if the session ends first
    */
   *awaitRetry(needed: Watch<unknown, unknown>): Task<boolean> {
@@ -119,7 +134,8 @@ export class StepStall {
       });
       if (end instanceof ProtocolError) throw end;
       if (end !== RETRIED) return false;
-      // The host stores the period with this entry, after which no replay finds the stall.
+      // Add the period first, so that the host stores it with this entry. No replay finds the stall
+      // after that.
       addPeriod();
       this.#record({ attempts });
       yield* secret.journal.flush();

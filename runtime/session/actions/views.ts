@@ -1,6 +1,7 @@
 /**
- * Tracks the facts that depend on message timing, and those computed from them. Honest devices can
- * hold different values of these, so a rejection based on one proves nothing about the event's author.
+ * Tracks Views: the values that depend on message timing, and those computed from them. Honest
+ * devices can hold different Views, so a rejection based on one proves nothing about the event's
+ * author.
  */
 import type { AnyAccept, Awaitable, Uncounted, Verdict } from "../../../dsl/model/action.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
@@ -14,14 +15,14 @@ import { watchReads } from "./reads.ts";
 /** A verdict that blames nobody, with an explanation for the error. */
 export interface Explained extends Uncounted {
   readonly explanation: string;
-  /** The author is known to hold another value. */
+  /** True if the author is known to hold a different value. */
   readonly differs?: boolean;
 }
 
 export class Views {
   readonly labels = new Set<string>();
 
-  /** Call after each instruction. */
+  /** Records whether a step's value is a View. Call it after each instruction. */
   record(step: Step): void {
     const node = nodeOf(step.state.frames);
     if (node?.label !== undefined && !("failover" in node) && givesView(step))
@@ -32,7 +33,8 @@ export class Views {
   track(label: string, action: Action): Action {
     const labels = this.labels;
     if (labels.size === 0 || labels.has(label)) return action;
-    // An action that is replayed from the journal is not called, and may have read anything.
+    // Assume a View until the call shows otherwise, because an action replayed from the journal is
+    // not called.
     labels.add(label);
     const tracked = (context: Facts): unknown => {
       let hasRead = false;
@@ -41,13 +43,14 @@ export class Views {
         labels.add(label);
       };
       const given: unknown = callAuthor(action, watchReads(context, labels, onRead, true));
-      // Nor does a call that fails on replay show what the first one read.
+      // Clear the mark only on success, because a call that fails on replay does not show what the
+      // first call read.
       return andThen(isPromise(given) ? Promise.resolve(given) : given, (answer) => {
         if (!hasRead) labels.delete(label);
         return answer;
       });
     };
-    // A passed action has fields, such as the name of its `undo`.
+    // Keep the properties of a passed action, such as the name of its `undo`.
     return Object.assign(tracked, action);
   }
 
@@ -72,7 +75,8 @@ export class Views {
 function givesView({ instruction, state }: Step): boolean {
   const node = nodeOf(state.frames);
   const isWrite = node?.instruction === "WriteToLedger";
-  // The members that get no event hold `undefined`. Within one family, that includes the sender.
+  // A message to selected members is a View, because the others hold `undefined`. Within one
+  // family, that includes the sender.
   if ("toOnly" in (node ?? {}) || (isWrite && node.addressed)) return true;
   switch (instruction.kind) {
     case "AwaitEvent":
@@ -80,7 +84,7 @@ function givesView({ instruction, state }: Step): boolean {
       return dependsOnTiming(quorumOf(instruction, state.session.participants));
     case "Compute":
     case "WriteToLedger":
-      // The author of an optional event knows it, but its receivers may have timed out.
+      // An optional message is a View for its author too, because its receivers may have timed out.
       return isWrite && node.onTimeout !== undefined;
     case "RunSubProtocol":
       return instruction.onAbort !== undefined || "each" in (node ?? {});

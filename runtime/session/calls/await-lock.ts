@@ -1,4 +1,4 @@
-/** Waits for a lock that other roles acquire. `lock-gate.ts` finds the steps that must. */
+/** Waits for a lock that other roles acquire. `lock-gate.ts` finds the steps that need this. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { labelOf } from "../../event/addressed.ts";
 import { membersOf } from "../../event/session.ts";
@@ -14,7 +14,10 @@ import { sessionDuration } from "../role/duration.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { CriticalSection } from "./lock-gate.ts";
 
-/** Waits until this iteration of the section's acquire has succeeded; otherwise returns why not. */
+/**
+ * Waits until this iteration of the section's acquire has succeeded. Returns the error if the
+ * session aborts or times out first.
+ */
 export function* awaitLock(
   section: CriticalSection,
   iteration: number,
@@ -27,7 +30,8 @@ export function* awaitLock(
   const aborted = abortWatch(wait);
   const end = yield* waitFor({
     ...aborted,
-    // The nested session's id depends on params that this role may not know.
+    // Watch the whole ledger, because the acquire's session id depends on params that this role may
+    // not know.
     listen: (wake) => ledger.subscribe(wake),
     check: () => (isAcquired(section, iteration, env) ? "held" : aborted.check()),
     deadline: time.epoch() + sessionDuration(env),

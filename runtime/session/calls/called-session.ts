@@ -1,4 +1,7 @@
-/** The session of a call, whose params stand on replay. */
+/**
+ * Derives the nested session of a call. Params whose schema may vary are journalled, so that a
+ * replay gets the same session.
+ */
 import type { Session } from "../../event/session.ts";
 import { childSession, wiredChild } from "../../origin/child-session.ts";
 import type { Calling } from "../../origin/child-session.ts";
@@ -8,7 +11,10 @@ import { mayVary } from "../../value/varying.ts";
 import { replayOf } from "../journal/replay.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
-/** @throws ProtocolError as {@link childSession} */
+/**
+ * Returns the nested session of a call.
+ * @throws ProtocolError as {@link childSession} does
+ */
 export function calledSession({ session, secret, readings }: RoleEnv, call: Calling): Session {
   const { script, label: step, iteration } = call;
   if (!mayVary(script.params)) return childSession(session, call);

@@ -1,4 +1,6 @@
-/** What a role tracks about its calls: the locks that they took, and the params that derive from sealed values. */
+/**
+ * Tracks a role's calls: the locks that they took, and the params that derive from sealed values.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { WITHHELD_PARAMS } from "../../event/session.ts";
@@ -18,7 +20,7 @@ import { SessionLocks } from "./session-locks.ts";
 /** A nested session to run. */
 export interface CallPlan
   extends Extract<Instruction, { readonly kind: "RunSubProtocol" }>, Pick<Calling, "member"> {
-  /** Replaces the caller's inputs. */
+  /** The callee's private inputs, if they replace the caller's. */
   readonly inputs?: { readonly value: unknown };
   /** Called before the callee's first step. */
   readonly onOpen?: (callee: OpenCallee) => void;
@@ -34,7 +36,7 @@ export type RunCallee = (plan: CallPlan) => Task<InstructionResult>;
 /** The result of an optional call that has failed. */
 export const ABSENT = { kind: "SubProtocol", result: undefined, isAbsent: true } as const;
 
-/** The same, if it failed because a message did not count. */
+/** The result of an optional call that failed because a message did not count. */
 export const UNCOUNTED = { ...ABSENT, isUncounted: true } as const;
 
 export class Calls {
@@ -54,9 +56,9 @@ export class Calls {
   }
 
   /**
-   * The session that a call runs in.
-   *
-   * @param published that session with its params on the ledger
+   * Returns the session that a call runs in. Its id differs from `published` if the params must
+   * stay off the ledger.
+   * @param published the session as it would be with its params on the ledger
    * @throws ProtocolError `InvalidInput` for a release that does not match its acquire
    */
   *callee(calling: Calling, published: Session): Task<{ session: Session; call: CallSite }> {

@@ -16,19 +16,25 @@ type CallNode = Extract<ScriptNode, { readonly instruction: "RunSubProtocol" }>;
 
 export interface CriticalSection {
   readonly acquire: CallNode;
-  /** Steps that occur only after the acquire. */
+  /** The labels of the steps that occur only after the acquire. */
   readonly labels: ReadonlySet<string>;
-  /** Those of them that run at most once per acquire. */
+  /** The subset of `labels` that runs at most once per acquire. */
   readonly unrepeated: ReadonlySet<string>;
 }
 
-/** The critical sections around a step, each with the iteration of its acquire that must have succeeded. */
+/**
+ * Returns the critical sections around a step, each with the iteration of its acquire that must
+ * have succeeded.
+ */
 export type LockGate = (
   state: InterpreterState,
   label: string,
 ) => readonly (readonly [CriticalSection, number])[];
 
-/** `undefined` if the role takes part in every acquire, which is the usual case. */
+/**
+ * Builds a role's lock gate. Returns `undefined` if the role takes part in every acquire, which is
+ * the usual case.
+ */
 export function lockGate(env: RoleEnv): LockGate | undefined {
   const sections = Object.values(env.scripts)
     .flatMap(sectionsOf)

@@ -1,4 +1,7 @@
-/** Devices that compute different parameters for one call wait for each other in two sessions. */
+/**
+ * Diagnoses a call for which devices computed different params, and so waited for each other in two
+ * different sessions.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
 import { recentSessions } from "../../ledger/live.ts";
@@ -8,8 +11,8 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { calledSession } from "./called-session.ts";
 
 /**
- * If the call timed out because a peer made it with different params, an error that names that cause; otherwise
- * `error`.
+ * Returns an error that names the cause if the call timed out because a peer used different params.
+ * Otherwise returns `error`.
  */
 export function explainTimeout(error: ProtocolError, call: Calling, env: RoleEnv): ProtocolError {
   if (error.code !== "Timeout") return error;
@@ -22,8 +25,8 @@ export function explainTimeout(error: ProtocolError, call: Calling, env: RoleEnv
       const record = readRecord(event);
       if (record.kind !== "opened" || record.session.protocol !== call.script.protocol)
         return false;
-      // It is the same call if its params give its session id at this step. They are in wire form, so no schema
-      // applies.
+      // The session belongs to this call if its params derive its id at this step. They are in wire
+      // form, so no schema applies.
       const script = {
         protocol: call.script.protocol,
         digest: call.script.digest,

@@ -14,13 +14,19 @@ export class SealedParams {
   #labels: ReadonlySet<string> | undefined;
   readonly #calls = new Set<string>();
 
-  /** @param hasSealedParams whether this session's own params derive from a sealed value */
+  /**
+   * Starts tracking the calls of one script.
+   * @param hasSealedParams true if this session's own params derive from a sealed value
+   */
   constructor(script: Script, hasSealedParams: boolean) {
     this.#script = script;
     this.#hasSealedParams = hasSealedParams;
   }
 
-  /** Wraps a call's `params` function. It is deterministic, so all players see the same reads. */
+  /**
+   * Wraps a call's `params` function to detect reads of sealed values. The function is
+   * deterministic, so all players see the same reads.
+   */
   track(call: string, params: Action): Action {
     const labels = (this.#labels ??= sealedLabels(this.#script, this.#hasSealedParams));
     this.#calls.delete(call);
@@ -31,13 +37,16 @@ export class SealedParams {
     };
   }
 
-  /** Whether the call's latest params were computed from a sealed value. */
+  /** Checks whether the call's latest params were computed from a sealed value. */
   has(call: string): boolean {
     return this.#calls.has(call);
   }
 }
 
-/** The context fields that hold a sealed value, or the result of a step that had access to one. */
+/**
+ * Returns the context fields that hold a sealed value, or the result of a step that had access to
+ * one.
+ */
 function sealedLabels(script: Script, hasSealedParams: boolean): ReadonlySet<string> {
   const labels = new Set(hasSealedParams ? ["params"] : []);
   const hasAccess = (label: string, given: readonly string[] = [...labels]): boolean => {

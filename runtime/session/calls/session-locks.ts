@@ -4,7 +4,7 @@ import { openedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
-/** Names of the protocols that take and release the account's operation locks. */
+/** The names of the protocols that take and release the account's operation locks. */
 export const TAKE_LOCK = "take-lock";
 export const GIVE_LOCK = "give-lock";
 
@@ -20,7 +20,10 @@ const fields = ["operation", "holder", "token"] as const;
 export class SessionLocks {
   #held: readonly Lock[] = [];
 
-  /** Call when a nested session has returned. */
+  /**
+   * Records the lock that a nested session took or released. Call it when that session has
+   * returned.
+   */
   record(callee: Session, result: unknown): void {
     if (callee.protocol === TAKE_LOCK) this.#held = [...this.#held, lockOf(callee, result)];
     if (callee.protocol !== GIVE_LOCK) return;
@@ -28,7 +31,10 @@ export class SessionLocks {
     this.#held = this.#held.filter((held) => differences(held, released).length > 0);
   }
 
-  /** @throws ProtocolError `InvalidInput` on the releasing device if `callee` would release nothing */
+  /**
+   * Checks that a `giveLock` call matches a held lock.
+   * @throws ProtocolError `InvalidInput` on the releasing device if `callee` would release nothing
+   */
   requireMatch(callee: Session, step: string, caller: RoleEnv): void {
     if (callee.protocol !== GIVE_LOCK) return;
     const { device, script, ledger } = caller;
@@ -51,7 +57,10 @@ export class SessionLocks {
   }
 }
 
-/** Hand-over-hand locking: the device holds the lock already, or released it before a restart. */
+/**
+ * Recognises hand-over-hand locking: the device holds the lock from an earlier session, or released
+ * it before a restart.
+ */
 function isFromEarlierSession(lock: Lock, callee: Session, caller: RoleEnv): boolean {
   const { ledger, device } = caller;
   const granted = ledger.state.lock(String(lock.operation));
@@ -65,7 +74,10 @@ function lockOf({ params, participants }: Session, withToken: unknown): Lock {
   return { operation, holder: participants["holder"], token: fieldOf(withToken, "token") };
 }
 
-/** A user's protocol of the same name may lack a field, or give it another type. */
+/**
+ * Lists the fields in which two locks differ. It skips missing or oddly typed fields, which a
+ * user's protocol of the same name may have.
+ */
 function differences(held: Lock, released: Lock): readonly string[] {
   const isComparable = (value: unknown): boolean => ["string", "number"].includes(typeof value);
   return fields.filter(

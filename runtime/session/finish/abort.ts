@@ -1,4 +1,7 @@
-/** Aborts a role, and tells its waits about all aborts: its own, its callers' and its peers'. */
+/**
+ * Aborts a role, and makes all relevant aborts visible to its waits: its own, its callers' and its
+ * peers'.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { abortedStep } from "../../event/record.ts";
 import { ownEnd } from "../../ledger/role-records.ts";
@@ -30,11 +33,11 @@ interface AbortHooks {
 
 export class RoleAbort {
   readonly env: RoleEnv;
-  /** Of the calling session, whose abort also ends this one. */
+  /** The abort state of the calling session, whose abort also ends this one. */
   readonly caller: RoleAbort | undefined;
   /** The ids of this session and its callers. */
   readonly sessions: readonly string[];
-  /** Each fires when this device stops its role in one of those sessions. */
+  /** Signals that fire when this device stops its role in this session or in a caller. */
   readonly signals: readonly AbortSignal[];
   readonly #hooks: AbortHooks;
   #failure: ProtocolError | undefined;
@@ -53,8 +56,9 @@ export class RoleAbort {
   }
 
   /**
-   * Whether devices that are not running the session must record their ends. They never resume it after the abort of a
-   * single-device role. If a dispensable one has missed their message, nothing else tells roles with side effects of the failure.
+   * Checks whether the abort record must ask devices that are not running the session to record
+   * their ends. They never resume it after the abort of a single-device role. If a dispensable role
+   * has missed their message, nothing else shows the failure to roles with side effects.
    */
   #asksForEnds({ code }: ProtocolError): boolean {
     const { effects, hosting, session, device, script } = this.env;
@@ -85,7 +89,7 @@ export class RoleAbort {
     this.#failure = error;
     this.interrupt();
     const { writer, notices } = this.#hooks;
-    // Nothing may follow a completion.
+    // No record may follow a role's completion.
     if (ownEnd(this.env).isCompleted) return error;
     const { role, abort: event } = this.env.script;
     const step = error.where.step ?? abortedStep(role);
@@ -96,14 +100,15 @@ export class RoleAbort {
       this.#hooks.beforeRecord();
       writer.writeRecord(abortedStep(role), event, record);
     } catch (failure) {
-      // A ledger that refuses this device's events refuses this one too. The caller needs the first error.
+      // Ignore a failed write: a ledger that rejects this device's events rejects this one too, and
+      // the caller needs the first error.
       if (!(failure instanceof ProtocolError)) throw failure;
     }
     notices.tell(step, { kind: "aborted", reason: error.message });
     return error;
   }
 
-  /** The error as the abort record states it, without private text. */
+  /** Returns the error as the abort record states it, without private text. */
   #forPeers(error: ProtocolError): ProtocolError {
     const { env, caller } = this;
     // With any other reason, clients and members would undo steps that may be in a saved result.
@@ -124,7 +129,10 @@ export class RoleAbort {
     fire(this.#hooks.stopped);
   }
 
-  /** An error of a step, with its location. Errors after an abort are only its consequences. */
+  /**
+   * Wraps a step's exception in a `ProtocolError` with its location. After an abort it returns the
+   * first error, because later ones are only consequences.
+   */
   errorAt(label: string, thrown: unknown): ProtocolError {
     if (this.#failure !== undefined) return this.#failure;
     const where = placeOf(this.env, label);
@@ -153,11 +161,13 @@ export class RoleAbort {
   }
 
   /**
+   * Returns the aborts that concern one of this role's waits.
    * @param from the role that is awaited
-   * @param isOptional whether the wait can continue without that role
+   * @param isOptional true if the wait can continue without that role
    */
   aborts(from?: string, isOptional?: boolean): Aborts {
-    // A segment has the roles of its caller, so a device that has left that has left this too.
+    // A stream's segment has the roles of its caller, so an abort in the caller counts in the
+    // segment too.
     const base = this.env.session.segment && this.caller?.aborts(from, isOptional);
     if (base?.decided === true) return base;
     const aborts = this.#hooks.records.aborts(base ?? this.caller?.aborts(), from, isOptional);
@@ -171,7 +181,7 @@ export class RoleAbort {
       : { ...aborts, left, decided };
   }
 
-  /** The part that all waits at this step have in common. */
+  /** Returns the options that all waits at this step share. */
   waitAt(label: string, from?: string): SessionWait {
     const { env, sessions } = this;
     const block = blockAt(env, label);
@@ -190,7 +200,10 @@ export class RoleAbort {
   }
 }
 
-/** Whether the error arose in a sealed step, or in a call or a session whose params may derive from one. */
+/**
+ * Checks whether the error arose in a sealed step, or in a call or session whose params may derive
+ * from one.
+ */
 function mayQuoteSealed({ where }: ProtocolError, { script, call }: RoleEnv): boolean {
   if (call?.hasSealedParams === true) return true;
   const nodes = where.protocol === script.protocol ? nodesOf(script, where.step ?? "") : [];

@@ -1,4 +1,7 @@
-/** Counts a role's completed calls just before its completion, so that a receipt which leaves one out shows that. */
+/**
+ * Records the number of a role's completed calls just before its completion, so that a receipt that
+ * omits one can be detected.
+ */
 import { callsStep } from "../../event/computed.ts";
 import { callSiteOf } from "../../event/session.ts";
 import { allReadComputed } from "../../ledger/format-support.ts";
@@ -12,7 +15,10 @@ interface Caller {
   readonly callees: readonly { readonly env: RoleEnv }[];
 }
 
-/** Writes nothing if a participant runs a release whose monitor would report the record as a fault. */
+/**
+ * Writes the record of the role's calls, unless a participant runs a release whose monitor would
+ * report it as a fault.
+ */
 export function recordCalls({ env, writer, callees }: Caller): void {
   const { ledger, session, script, rules } = env;
   const counts = new Map<string, number>();

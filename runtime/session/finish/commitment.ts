@@ -23,7 +23,10 @@ const SealedHash = event(
   "device",
 );
 
-/** If the hash must be sealed and the session has no keys for that, it is sealed to nobody. */
+/**
+ * Builds the commitment to a result hash. If the hash must be sealed and the session has no sealing
+ * keys, the commitment is empty.
+ */
 export function* commitmentTo(hash: Uint8Array, env: RoleEnv): Task<Commitment> {
   const { script } = env;
   if (env.call?.hasSealedParams !== true && !agreesOnSecrets(script)) return { result: hash };
@@ -31,7 +34,7 @@ export function* commitmentTo(hash: Uint8Array, env: RoleEnv): Task<Commitment> 
   return { sealed: yield* sealToEach(toAllOthers(hash, env), slot, env) };
 }
 
-/** The same content for each other participant. */
+/** Maps every other participant to the same content. */
 export function toAllOthers<T>(content: T, { session, device }: RoleEnv): ReadonlyMap<string, T> {
   const others = Object.values(session.participants)
     .flat()
@@ -39,7 +42,10 @@ export function toAllOthers<T>(content: T, { session, device }: RoleEnv): Readon
   return new Map(others.map((each) => [each, content]));
 }
 
-/** The hash that a peer committed to; `"none"` if it made no commitment, `"unreadable"` if none for this device. */
+/**
+ * Reads the hash that a peer committed to. Returns `"none"` if the peer made no commitment, and
+ * `"unreadable"` if it made none that this device can read.
+ */
 export function* committedHash(
   { payload, step, author: from }: SignedEvent,
   env: RoleEnv,
@@ -51,7 +57,7 @@ export function* committedHash(
   return isBytes(hash) ? hash : "unreadable";
 }
 
-/** Whether a secret can reach the result, or a value that everyone computes. */
+/** Checks whether a secret can reach the result, or a value that everyone computes. */
 function agreesOnSecrets({ steps, recursions = [] }: Script): boolean {
   const nodes = scriptFacts({ steps }).nodes;
   const read = new Set([

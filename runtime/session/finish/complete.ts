@@ -51,17 +51,16 @@ export interface Finishing {
   readonly caller: Finishing | undefined;
   /** The nested sessions that have completed. */
   readonly callees: Finishing[];
-  /** What the outcome rule makes the role wait for. */
+  /** Returns the wait that the outcome rule imposes before the role may complete, if any. */
   readonly hold: () => Hold | undefined;
 }
 
 export interface Hold {
-  /** Peers must know meanwhile that the role's script has returned. */
+  /** True if peers need a record, during the wait, that the role's script has returned. */
   readonly needsRecord: boolean;
   /**
-   * Returns the error if the session fails meanwhile.
-   *
-   * @param onFollowing called when the role waits only for the completion of a required one
+   * Waits until the role may complete. Returns the error if the session fails meanwhile.
+   * @param onFollowing called when the role waits only for the completion of a required role
    */
   readonly wait: (label: string, onFollowing: () => void) => Task<ProtocolError | undefined>;
 }
@@ -82,8 +81,10 @@ export interface CompleteOptions {
 }
 
 /**
- * @throws ProtocolError `Rejected` or `Disagreement` if peers hold other events or values, after aborting the role. If
- *   `save` throws, the role has not ended and can be resumed
+ * Completes a role whose script has returned. If `save` throws, the role has not ended and can be
+ * resumed.
+ * @throws ProtocolError `Rejected` or `Disagreement` if peers hold other events or values, after
+ * aborting the role
  */
 export function* complete(
   role: Finishing,
@@ -111,7 +112,7 @@ export function* complete(
   notices.tellBlame(step);
   if (isRequested(env)) writeNote(role, tallyStep(name));
   recordCalls(role);
-  // Plain text within the schema's limits is its own wire form.
+  // Skip encoding, because plain text within the schema's limits is its own wire form.
   const completion = new EncodedPayload({ role: name, blamed: notices.blamed() });
   writer.writeRecord(completedStep(name), SessionCompleted, completion);
   const checks = caller === undefined ? withCallees(role) : [];
@@ -141,7 +142,10 @@ function* awaitOutcome(
   );
 }
 
-/** A client waits for the server, and a server with an `undo` may in turn ask for the client's confirmation. */
+/**
+ * Runs `task`, and answers requests for this role's confirmation meanwhile. A client waits for the
+ * server, but a server with an `undo` may wait for that confirmation.
+ */
 function* answeringRequests<Result>(
   env: RoleEnv,
   task: Task<Result>,
@@ -156,7 +160,10 @@ function* answeringRequests<Result>(
   }
 }
 
-/** The error, if a required peer has aborted. That ends the session even for a role that has all the events it needs. */
+/**
+ * Returns an error if a required peer has aborted, which ends the session even for a role that has
+ * all the events it needs.
+ */
 export function finalAbort({ env, records }: Finishing, label: string): ProtocolError | undefined {
   const aborts = records.finalAborts();
   return aborts.decided ? abortedError(aborts, placeOf(env, label), []) : undefined;
@@ -178,7 +185,10 @@ function* commit(
   }
 }
 
-/** The error, if peers show in time that they hold other events or values. Silent peers cause none. */
+/**
+ * Exchanges confirmations with the peers. Returns an error if they show in time that they hold
+ * other events or values. A silent peer causes none.
+ */
 function* confirm(
   role: Finishing,
   label: string,
@@ -214,7 +224,8 @@ function* confirm(
         : checks
             .flatMap((check) => check.missing())
             .filter((device) => !endsWithSteps(env) || awaitsCommitment(env, device)),
-    // An offline peer must not turn a finished session into an expired one.
+    // Stop before the expiry, so that an offline peer cannot turn a finished session into an
+    // expired one.
     deadline: Math.min(compareBy, (env.session.expires ?? Infinity) - 1),
   });
   return late ?? checks.flatMap((check) => check.verdict(placeOf(env, label)) ?? [])[0];
@@ -253,7 +264,10 @@ function* awaitPeers(
   return end === "over" ? undefined : end;
 }
 
-/** This role's abort, or an equivocation in the session or one of its calls. */
+/**
+ * Returns this role's abort error, or the error for an equivocation in the session or one of its
+ * calls.
+ */
 function failureOf(role: Finishing, label: string): ProtocolError | undefined {
   return (
     role.abort.failure ??
@@ -261,7 +275,10 @@ function failureOf(role: Finishing, label: string): ProtocolError | undefined {
   );
 }
 
-/** Stays while this role can still veto. Returns the error if the session fails meanwhile. */
+/**
+ * Keeps the role in the session while it can still veto. Returns the error if the session fails
+ * meanwhile.
+ */
 function* stay(
   role: Finishing,
   label: string,
@@ -282,7 +299,7 @@ function writeConfirmed({ env, writer }: Finishing, commitment: Commitment | und
   writer.writeRecord(confirmedStep(role), SessionConfirmed, { role, ...commitment });
 }
 
-/** The role and its completed calls, to any depth. */
+/** Returns the role and its completed calls, to any depth. */
 export function withCallees(role: Finishing): readonly Finishing[] {
   return [role, ...role.callees.flatMap(withCallees)];
 }

@@ -14,7 +14,7 @@ import type { RoleEnv } from "../role/role-env.ts";
 
 interface AgreedEvent {
   readonly event: SignedEvent;
-  /** Peers can object until this epoch. */
+  /** The epoch until which peers can object to the event. */
   readonly deadline: number;
 }
 
@@ -22,7 +22,7 @@ interface AgreedEvent {
 interface Peer {
   readonly device: string;
   readonly role: string;
-  /** Labels of the steps that the role waits for. */
+  /** The labels of the steps that the role waits for. */
   readonly waits: ReadonlySet<string>;
 }
 
@@ -46,7 +46,7 @@ export class Confirmation {
     });
   }
 
-  /** The role continues with these agreed events. Peers can object until `deadline`. */
+  /** Records agreed events that the role continues with. Peers can object until `deadline`. */
   noteAgreed(events: readonly Contribution<unknown>[], deadline: number): void {
     const { ledger, blocks } = this.#env;
     const agreed = events
@@ -61,12 +61,12 @@ export class Confirmation {
     this.#isDue ||= this.#peers.some((peer) => this.#sharedWith(peer, agreed).length > 0);
   }
 
-  /** This device wrote an event, which confirms everything that it has counted. */
+  /** Records that this device wrote an event, which confirms everything that it has counted. */
   noteConfirmed(): void {
     this.#isDue = false;
   }
 
-  /** Whether peers may be waiting for this role's confirmation. */
+  /** True if peers may be waiting for this role's confirmation. */
   get isDue(): boolean {
     return this.#isDue;
   }
@@ -77,7 +77,7 @@ export class Confirmation {
     return open.reduce((latest, { deadline }) => Math.max(latest, deadline), 0);
   }
 
-  /** The devices whose confirmation is still awaited in this epoch. */
+  /** Returns the devices whose confirmation is still awaited in this epoch. */
   missing(epoch: number): readonly string[] {
     const isAwaited = (peer: Peer): boolean =>
       this.#unconfirmed(peer).some(({ deadline }) => deadline > epoch);
@@ -85,7 +85,7 @@ export class Confirmation {
     return [...new Set(open.map(({ device }) => device))];
   }
 
-  /** The agreed events that the peer must also count, and has not confirmed. */
+  /** Returns the agreed events that the peer must also count, and has not confirmed. */
   #unconfirmed(peer: Peer): readonly AgreedEvent[] {
     const { monitor } = this.#env;
     const { device, role } = peer;
@@ -99,7 +99,7 @@ export class Confirmation {
     return shared.filter(({ event }) => !monitor.hasCounted(last, event));
   }
 
-  /** The events that the peer also waits for, and that neither device wrote. */
+  /** Returns the events that the peer also waits for, and that neither device wrote. */
   #sharedWith({ device, waits }: Peer, events: readonly AgreedEvent[]): readonly AgreedEvent[] {
     const self = this.#env.device.id;
     return events.filter(
@@ -107,11 +107,11 @@ export class Confirmation {
     );
   }
 
-  /** The device's events whose past is complete, in order. */
+  /** Returns the device's events whose causal past is complete, in order. */
   #eventsOf(device: string): readonly SignedEvent[] {
     const { ledger, session, past } = this.#env;
     const events = ledger.events({ session: session.id, authors: [device] });
-    // Opening a session is not taking part in it.
+    // The event that opens a session does not show that its author takes part.
     return events.filter((event) => event.step !== openedStep && past.isComplete(event));
   }
 }

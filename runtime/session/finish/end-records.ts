@@ -1,4 +1,4 @@
-/** Decides what a session's aborts mean for one running role. */
+/** Evaluates a session's abort records from the point of view of one running role. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -15,9 +15,11 @@ import { endsWithSteps, isLateCancellation } from "./server-rule.ts";
 export class EndRecords {
   readonly #env: RoleEnv;
   readonly #players: ReadonlySet<string>;
-  /** Cached, because every wait asks after every event. */
+  /**
+   * The abort records that count. They are cached, because every wait reads them after every event.
+   */
   #aborts: readonly SignedEvent[] | undefined;
-  /** Also those whose past is incomplete. */
+  /** All abort records, including those whose causal past is incomplete. */
   #recorded: readonly SignedEvent[] | undefined;
 
   constructor(env: RoleEnv) {
@@ -26,7 +28,7 @@ export class EndRecords {
     this.#players = new Set(Object.values(participants).flat());
   }
 
-  /** Call for each admitted event of the session. */
+  /** Invalidates the cache if necessary. Call it for each admitted event of the session. */
   take({ type, step }: SignedEvent): void {
     const isAbort = type === this.#env.script.abort.name || recordStep(step)?.kind === "aborted";
     // Any event can show that a cancellation came after the last step.
@@ -41,12 +43,12 @@ export class EndRecords {
   }
 
   /**
-   * The devices that have aborted, and whether that ends the session for this role. The abort of a single-device role
-   * ends it for all. A family member's abort only removes that member. A caller's abort ends its callees.
-   *
+   * Returns the devices that have aborted, and whether that ends the session for this role. The
+   * abort of a single-device role ends it for all. A family member's abort only removes that
+   * member. A caller's abort ends its callees.
    * @param outer the aborts of the calling session
    * @param from the role that is awaited
-   * @param isOptional whether the wait can continue without that role
+   * @param isOptional true if the wait can continue without that role
    */
   aborts(outer = NO_ABORTS, from = "", isOptional = false): Aborts {
     const events = this.#validAborts();
@@ -75,8 +77,9 @@ export class EndRecords {
   }
 
   /**
-   * The aborts, decided only if a required peer has ended the session. A device that joins late then fails too, even if
-   * it has every event that it needs. This role's own abort does not count.
+   * Returns the aborts for the check at the role's end, with `decided` set only if a required peer
+   * has aborted. A device that joins late then fails too, even if it has every event that it needs.
+   * This role's own abort does not count.
    */
   finalAborts(): Aborts {
     const isEnd = (event: SignedEvent): boolean =>
@@ -88,8 +91,9 @@ export class EndRecords {
   }
 
   /**
-   * The aborts, if the ledger has this role's own, or one of a single-device role that `stops` it. The abort may have
-   * overtaken earlier events: that is too early to continue without its author, but not too early to stop.
+   * Returns the aborts if the ledger has this role's own, or a single-device role's for which
+   * `stops` is true. The abort's causal past may be incomplete: that is too early to continue
+   * without its author, but not too early to stop.
    */
   recorded(stops: (abort: SignedEvent) => boolean): Aborts | undefined {
     const { monitor } = this.#env;
@@ -104,13 +108,14 @@ export class EndRecords {
     return { by: [end.author], left: [], decided: true, cause: abortCauseOf(end) };
   }
 
-  /** Whether the abort came too late to end the session. */
+  /** Checks whether the abort came too late to end the session. */
   isLate(abort: SignedEvent): boolean {
     return endsWithSteps(this.#env) && isLateCancellation(this.#env, abort);
   }
 
   #validAborts(): readonly SignedEvent[] {
-    // A member's abort ends only a wait that needs it, such as a quorum that has rejected another's message.
+    // Keep a family member's late abort, because it ends only a wait that needs that member, such
+    // as a quorum that rejected another's message.
     this.#aborts ??= this.#recordedAborts().filter(
       (event) => this.#counts(event) && !(this.#isDecisive(event) && this.isLate(event)),
     );
@@ -131,20 +136,23 @@ export class EndRecords {
     return author === device.id && step === abortedStep(script.role);
   }
 
-  /** No role can complete after one of the server's has aborted, so none goes on without the server's optional message. */
+  /**
+   * Recognises the server's abort of the outermost session. No role can complete after it, so none
+   * may treat the server's optional message as merely absent.
+   */
   #isServersEnd({ author }: SignedEvent): boolean {
     const { hosting, session } = this.#env;
     return author === hosting.rule.server && session.origin.kind === "opened";
   }
 
-  /** Whether the abort is of a single-device role. */
+  /** Checks whether the abort belongs to a single-device role. */
   #isDecisive(event: SignedEvent): boolean {
     return this.#env.session.participants[roleOf(event)] === event.author;
   }
 
   /**
-   * No new event may follow a role's completion or abort.
-   *
+   * Checks that the role may write to a slot, because no new event may follow its completion or
+   * abort.
    * @throws ProtocolError `Aborted` if the role has ended and the slot is empty
    */
   requireOpen(step: string, iteration: number, where: ErrorPlace): void {
@@ -162,8 +170,9 @@ export class EndRecords {
   }
 
   /**
-   * An abort counts once its past is complete, so that this device's next event can name it and peers can see why it acted.
-   * Only a completion that the monitor accepts overrides it.
+   * Checks whether an abort counts. Its causal past must be complete, so that this device's next
+   * event can name it and peers can see why it acted. Only a completion that the monitor accepts
+   * overrides it.
    */
   #counts(abort: SignedEvent): boolean {
     const { ledger, session, monitor, past } = this.#env;
@@ -180,7 +189,7 @@ export class EndRecords {
   }
 }
 
-/** The role that an end record belongs to. */
+/** Returns the role that an end record belongs to. */
 function roleOf({ step }: SignedEvent): string {
   return recordStep(step)?.role ?? "";
 }

@@ -8,7 +8,9 @@ import { hasOnceStep, nodesWithin } from "../../monitor/local-types.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { Reader } from "./ledger-view.ts";
 
-/** The labels of the steps that are side effects only because an `undo` was passed for them. */
+/**
+ * Returns the labels of the steps that are side effects only because an `undo` was passed for them.
+ */
 export function passedUndosIn(bound: readonly Script[]): string[] {
   return nodesWithin(bound).flatMap((node) =>
     "isPrivatelyOnce" in node ? (node.label ?? []) : [],
@@ -19,12 +21,16 @@ export function hasClientPassedUndo(env: RoleEnv): boolean {
   return clientsOf(env).some((client) => (passedUndosOf(env, client) ?? []).length > 0);
 }
 
-/** Reads the session as if its clients had no idle steps, wherever no other party must reach the same decision. */
+/**
+ * Returns a view of the session that ignores its clients' idle steps, unless another party must
+ * reach the same decision.
+ */
 export function withoutIdleSteps(env: RoleEnv): Reader {
   const { ledger, session, scripts, past, choices, hosting } = env;
   const { server = "" } = hosting.rule;
   if (rolesPlayedBy(session.participants, server).length === 0) return env;
-  // Each party with side effects in an optional call decides by the peers' table.
+  // Keep idle steps in a call if clients may decide on it, because each party with side effects
+  // there decides by the rule for peers.
   if (session.origin.kind !== "opened" && (env.device.id !== server || mayClientsAct(env)))
     return env;
   const isIdle: Reader["isIdle"] = (device, step) =>
@@ -35,7 +41,7 @@ export function withoutIdleSteps(env: RoleEnv): Reader {
   return { ledger, session, scripts, past, ...(choices && { choices }), isIdle };
 }
 
-/** Whether a client may have a side effect in this session. */
+/** Checks whether a client may have a side effect in this session. */
 function mayClientsAct(env: RoleEnv): boolean {
   return clientsOf(env).some((client) => {
     const roles = rolesPlayedBy(env.session.participants, client);
@@ -55,7 +61,10 @@ function clientsOf({ session, hosting }: RoleEnv): readonly string[] {
     .filter((party) => party !== hosting.rule.server);
 }
 
-/** A client assumes that there are none, because the server's end decides for it. */
+/**
+ * Returns the steps for which a client passes an `undo`, or `undefined` if unknown. On a client the
+ * list is empty, because the server's end decides for it.
+ */
 function passedUndosOf(
   { hosting: { rule } }: RoleEnv,
   client: string,

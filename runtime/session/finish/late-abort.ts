@@ -1,4 +1,6 @@
-/** Records the abort of a role that has already stopped, because its disk refused the record then. */
+/**
+ * Records the abort of a role that has already stopped, if its disk refused the record at the time.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { abortedStep } from "../../event/record.ts";
@@ -12,12 +14,15 @@ import { abortRecord } from "../role/abort-record.ts";
 
 type Participant = Parameters<typeof writeRecordAlone>[0];
 
-/** Whether the script has an `undo`, or is a contract's, to which its role may pass one. */
+/** Checks whether the script has an `undo`, or belongs to a contract whose role may pass one. */
 export function mayUndo(script: Script): boolean {
   return hasUndoSteps(script) || takesActions([script]);
 }
 
-/** Does nothing if the role's end is recorded. @throws ProtocolError `Storage` if the disk still refuses */
+/**
+ * Writes the abort record of a stopped role, unless its end is already recorded.
+ * @throws ProtocolError `Storage` if the disk still refuses
+ */
 export function writeLateAbort(
   participant: Participant,
   script: Script,

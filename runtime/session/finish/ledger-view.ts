@@ -1,4 +1,7 @@
-/** What the ledger shows, at one moment, of a session's messages, choices and calls. */
+/**
+ * A snapshot of a session's messages, choices and calls on the ledger, from which the roles'
+ * progress is computed.
+ */
 import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -19,28 +22,35 @@ export interface Reader extends Pick<
   RoleEnv,
   "ledger" | "session" | "scripts" | "past" | "choices"
 > {
-  /** Whether the session can end without this device's step. */
+  /** Returns true if the session can end without this local step of the device. */
   readonly isIdle?: ((device: string, step: LocalStep) => boolean) | undefined;
 }
 
-/** @param returned a role whose script has returned, although no record may show that yet */
-export function courseOf(env: Reader, returned?: string): Course {
-  // All devices must reach the same decision on an optional call, so that reads the ledger alone.
+/**
+ * Takes a snapshot of a session's progress on the ledger.
+ * @param returned a role whose script has returned, although no record may show that yet
+ */
+export function ledgerViewOf(env: Reader, returned?: string): LedgerView {
+  // Use locally known choices only in the outermost session. All devices must reach the same
+  // decision on an optional call, so that reads the ledger alone.
   const choices = env.choices && env.session.origin.kind === "opened" ? env.choices : undefined;
-  return new Course(env, choices, returned);
+  return new LedgerView(env, choices, returned);
 }
 
-export class Course {
+export class LedgerView {
   readonly env: Reader;
   readonly records: RoleRecords;
-  /** The messages and calls that a role has waited for before its script returned. */
+  /**
+   * The labels of the messages and calls that are over, because a role that waits for them has
+   * returned.
+   */
   readonly over: ReadonlySet<string>;
-  /** The number of events. */
+  /** The number of the session's events. */
   readonly size: number;
   readonly #choices: SharedChoices | undefined;
-  /** By label and iteration. */
+  /** The events with a complete causal past, by label and iteration. */
   readonly #events = new Map<string, Map<number, SignedEvent[]>>();
-  readonly #callees = new Map<string, ReadonlyMap<number, readonly Course[]>>();
+  readonly #callees = new Map<string, ReadonlyMap<number, readonly LedgerView[]>>();
 
   constructor(env: Reader, choices: SharedChoices | undefined, returned?: string) {
     const { ledger, session, scripts, past } = env;
@@ -73,19 +83,19 @@ export class Course {
     );
   }
 
-  /** Tells which local steps of the device count as actions. */
+  /** Returns a predicate for the device's local steps that count as actions. */
   actionsOf(device: string): typeof isAction {
     return (step) => isAction(step) && this.env.isIdle?.(device, step) !== true;
   }
 
-  /** The events of one iteration of a step, by any member of the role. */
+  /** Returns the events of one iteration of a step, by any member of the role. */
   messages(role: string, label: string, iteration: number): readonly SignedEvent[] {
     const members = membersOf(this.env.session.participants, role);
     const events = this.#events.get(label)?.get(iteration) ?? [];
     return events.filter(({ author }) => members.includes(author));
   }
 
-  /** How many iterations of a step there are up to its last event, or up to the last of this device. */
+  /** Counts a step's iterations up to its last event, or up to the last event by `device`. */
   iterations(label: string, device?: string): number {
     let count = 0;
     for (const [iteration, events] of this.#events.get(label) ?? [])
@@ -94,7 +104,7 @@ export class Course {
     return count;
   }
 
-  /** The branch of each iteration of a choice by everyone, as far as they are known. */
+  /** Returns the branch taken in each iteration of a choice by everyone, as far as known. */
   branches(choice: string): readonly string[] {
     const taken = this.#choices?.at(this.env.session.id, choice) ?? [];
     if (taken.length > 0) return taken;
@@ -103,8 +113,8 @@ export class Course {
       .slice(0, 1);
   }
 
-  /** The sessions of a call, by iteration; `undefined` if the ledger cannot list them. */
-  callees(label: string): ReadonlyMap<number, readonly Course[]> | undefined {
+  /** Returns the sessions of a call by iteration, or `undefined` if the ledger cannot list them. */
+  callees(label: string): ReadonlyMap<number, readonly LedgerView[]> | undefined {
     const {
       ledger,
       past,
@@ -114,16 +124,18 @@ export class Course {
     if (!("state" in ledger)) return undefined;
     return getOrMake(this.#callees, label, () => {
       const scripts = calledScripts(this.env.scripts, label);
-      const found = new Map<number, Course[]>();
+      const found = new Map<number, LedgerView[]>();
       for (const { session, iteration } of calleesOf(ledger, id, label))
-        getOrMake(found, iteration, (): Course[] => []).push(
-          new Course({ ledger, past, session, scripts, isIdle }, this.#choices),
+        getOrMake(found, iteration, (): LedgerView[] => []).push(
+          new LedgerView({ ledger, past, session, scripts, isIdle }, this.#choices),
         );
       return found;
     });
   }
 
-  /** Outside a loop, a message that only one branch has shows that branch. */
+  /**
+   * Infers the branch of a choice outside any loop from a sent message that only that branch has.
+   */
   #shownBy({ role, steps }: Script, choice: string): readonly string[] {
     const { nodes, looped, writes } = scriptFacts({ steps });
     const node = nodes.find(({ label }) => label === choice);

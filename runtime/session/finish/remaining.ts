@@ -1,4 +1,7 @@
-/** What a role has left to do after the last message that it is known to have sent, read from its script alone. The peers' table uses this. */
+/**
+ * Computes from a role's script alone which work it has left after its last known message. The
+ * outcome rule for peers uses this (docs/internals/outcomes.md).
+ */
 import { allNodes, bodiesIn, isEventWrite } from "../../../dsl/projection/script.ts";
 import type {
   EventWrite,
@@ -12,13 +15,16 @@ import { fold, foldBack, skip } from "../../interpreter/fold.ts";
 import type { Cases, NodeOf } from "../../interpreter/fold.ts";
 
 export interface Remaining {
-  /** On some path it still sends a message, runs an action of its own, or can be vetoed. */
+  /**
+   * True if, on some path, the role still sends a message, runs an action of its own, or can be
+   * vetoed.
+   */
   readonly mayAct: boolean;
-  /** On every path it still sends a message, or the session aborts. */
+  /** True if, on every path, the role still sends a message or the session aborts. */
   readonly mustSend: boolean;
-  /** On some path it still sends a message. */
+  /** True if, on some path, the role still sends a message. */
   readonly maySend: boolean;
-  /** On every path it still sends a message or runs an action. */
+  /** True if, on every path, the role still sends a message or runs an action. */
   readonly mustAct: boolean;
 }
 
@@ -30,13 +36,14 @@ export const NOTHING: Remaining = {
 };
 export const ACTING: Remaining = { ...NOTHING, mayAct: true, mustAct: true };
 export const SENDING: Remaining = { mayAct: true, maySend: true, mustAct: true, mustSend: true };
-/** Leaves the other alternatives of a choice as they are. */
+/** The summary of an impossible path. It is the neutral element of `either`. */
 export const NO_PATH: Remaining = { ...NOTHING, mustAct: true, mustSend: true };
 
 /**
+ * Summarises the work that a role has left after the messages that it has sent.
  * @param sent the `progressMarks` that the role has sent, oldest first
- * @param over the messages that do not count
- * @param acts tells the local steps that count
+ * @param over the labels of the messages that do not count
+ * @param acts returns true for the local steps that count as actions
  */
 export function remainingAfter(
   { role, steps }: Script,
@@ -49,7 +56,7 @@ export function remainingAfter(
   return walk.afterLast.length === 0 ? whole : either(walk.afterLast);
 }
 
-/** What follows each `again`, by the label of its loop. */
+/** The work that follows each `again`, by the label of its loop. */
 type Loops = ReadonlyMap<string, Remaining>;
 
 /** Summarises a script from its end to its start. */
@@ -115,7 +122,10 @@ class Walk {
     return isArbiter ? SENDING : this.#fork(trailingBlocks(node), next, loops, perhaps);
   }
 
-  /** The blocks advance independently, so each is read from its own last message. */
+  /**
+   * Summarises parallel blocks. They advance independently, so each is read from its own last
+   * message.
+   */
   #fork(
     blocks: readonly ScriptBody[],
     next: Remaining,
@@ -141,7 +151,10 @@ class Walk {
 
 export type LocalStep = NodeOf<"Compute" | "WaitEpochs">;
 
-/** Whether the step can have a side effect or be vetoed. A value that everyone computes has no side effect. */
+/**
+ * Checks whether a local step can have a side effect or be vetoed. A value that everyone computes
+ * has no side effect.
+ */
 export function isAction(node: LocalStep): boolean {
   return node.instruction === "WaitEpochs" ? node.vetoedBy !== undefined : node.given === undefined;
 }
@@ -153,7 +166,10 @@ export function remainingAtAbort(
   return over.has(label) ? NOTHING : { ...SENDING, maySend: instruction === "Abort" };
 }
 
-/** The labels of a role's messages. In a race, the arbiter's record stands for those that it waits for. */
+/**
+ * Returns the labels of a role's messages. In a race, the arbiter's record stands for the messages
+ * that it waits for.
+ */
 export function messagesIn(
   body: ScriptBody,
   role: string,
@@ -186,12 +202,15 @@ export function messagesIn(
   return fold(body, [], cases);
 }
 
-/** The labels of the messages that show how far a role has come. */
+/** Returns the labels of the messages that show how far a role has progressed. */
 export function progressMarks(body: ScriptBody, role: string): readonly string[] {
   return messagesIn(body, role, raceMarks);
 }
 
-/** Nobody waits for these messages after the race, but each shows that the role's steps before the race are done. */
+/**
+ * Returns a role's messages inside a race. Nobody waits for them afterwards, but each shows that
+ * the role's steps before the race are done.
+ */
 function raceMarks(node: RaceNode, role: string): readonly string[] {
   if (node.first === role || trailingBlocks(node).length > 0) return [];
   return allNodes<ScriptNode>([node])

@@ -1,12 +1,13 @@
 /**
- * Compares the devices' agreed values before any of them returns. No static analysis sees every source of difference: a
- * library's version, a locale, a time zone.
+ * Compares the devices' agreed values before any of them returns. No static analysis sees every
+ * source of difference, such as a library's version, a locale or a time zone.
  *
- * The confirmation holds a hash that every release computes alike. It omits the order of Sets and the state of instances,
- * and includes what a role changed in its own copy. So for such values an exact hash precedes it, and wins if both have one.
+ * The confirmation holds a hash that every release computes alike. That hash omits the order of
+ * Sets and the state of instances, and includes a role's changes to its own copy. For such values,
+ * an exact hash is written first, and takes precedence if both devices have one.
  *
- * A false commitment cannot be proved false, so it gets no more power than an abort. Only devices that the session
- * cannot do without can fail the others; any other device that differs fails alone.
+ * A false commitment cannot be proved false, so it gets no more power than an abort. Only required
+ * devices can fail the others. Any other device that differs fails alone.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
@@ -35,10 +36,13 @@ import { committedHashes, writeComputed } from "../send/computed-record.ts";
 import type { EventWriter } from "../send/write.ts";
 import { commitmentTo, committedHash, toAllOthers } from "./commitment.ts";
 
-/** Epochs that a role waits for commitments. A peer that finishes later makes the comparison itself. */
+/**
+ * The number of epochs that a role waits for its peers' commitments. A peer that finishes later
+ * makes the comparison itself.
+ */
 export const COMPARE_WITHIN = 10;
 
-/** A longer line is kept as its hash. */
+/** The maximum length of a recorded value's text. A longer text is replaced by its hash. */
 const MAX_LINE = 128;
 
 interface ResultCheckHooks {
@@ -56,15 +60,18 @@ interface Peer {
 export class ResultCheck {
   readonly #env: RoleEnv;
   readonly #hooks: ResultCheckHooks;
-  /** A line for each value that everyone computed. */
+  /** One line of text for each value that everyone computed. */
   readonly #computed: string[] = [];
-  /** The step of each line. */
+  /** The step label of each line in `#computed`. */
   readonly #labels: string[] = [];
-  /** The same lines with exact descriptions, and one for the result. */
+  /** The hashes of the exact description of each computed value, and finally of the result. */
   readonly #exact: Pick<Description, "text" | "detail">[] = [];
-  /** The steps whose values need an exact hash, and whether that covers them completely. */
+  /**
+   * The steps whose values need an exact hash, each mapped to true if that hash covers the value
+   * completely.
+   */
   readonly #special = new Map<string, boolean>();
-  /** Whether an exact hash was missing at a peer, or differed only in its detail. */
+  /** True if a peer's exact hash was missing, or differed only in its detail. */
   #isInexact = false;
   #hash: Uint8Array = new Uint8Array();
   #peers: readonly Peer[] = [];
@@ -74,7 +81,9 @@ export class ResultCheck {
     this.#hooks = hooks;
   }
 
-  /** Everyone computes this value, or takes this branch. */
+  /**
+   * Records a value that everyone computes, or a branch that everyone takes, for the comparison.
+   */
   note(call: string, label: string, value: unknown): void {
     if (!this.#env.rules.comparesResults) return;
     const line = `${call} = ${canonicalText(value)}`;
@@ -119,7 +128,9 @@ export class ResultCheck {
     else yield* writeComputed(slot, {}, toAllOthers(hashes, env), env, writer);
   }
 
-  /** The steps whose values may differ between devices although the comparison has passed. */
+  /**
+   * Returns the steps whose values may differ between devices although the comparison has passed.
+   */
   uncompared(): readonly string[] {
     const special = [...this.#special].flatMap(([label, isComplete]) =>
       this.#peers.length === 0 || (isComplete && !this.#isInexact) ? [] : label,
@@ -137,8 +148,8 @@ export class ResultCheck {
   }
 
   /**
-   * Starts the comparison. `undefined` if nothing was computed, so that the signed events already settle the result.
-   *
+   * Starts the comparison, and returns this role's commitment. Returns `undefined` if nothing was
+   * computed, because the signed events then determine the result.
    * @throws ProtocolError `InvalidInput` for a result that holds a secret
    */
   *commit(result: unknown, label: string | undefined): Task<Commitment | undefined> {
@@ -153,7 +164,7 @@ export class ResultCheck {
     }
     if (!rules.comparesResults) return undefined;
     if (this.#computed.length === 0 && this.#isOnLedger(result, label)) return undefined;
-    // Sorted, because parallel blocks finish in any order.
+    // Sort the lines, because parallel blocks finish in any order.
     const computed = this.#computed.toSorted().join("\n");
     this.#hash = labelled("aura/session/result/v1", session.id, computed, canonicalText(result));
     this.#env.computed.uncompared.delete(label ?? "");
@@ -176,7 +187,7 @@ export class ResultCheck {
       if (peer.status === "pending") peer.status = yield* this.#statusOf(peer);
   }
 
-  /** Devices whose commitments could still change the verdict. */
+  /** Returns the devices whose commitments could still change the verdict. */
   missing(): readonly string[] {
     const pending = this.#with("pending");
     if (pending.length === 0 || this.#with("differs").some(({ isRequired }) => isRequired))
@@ -190,7 +201,10 @@ export class ResultCheck {
     return hasMajority ? [] : devicesOf(pending).filter((device) => this.#hasTakenPart(device));
   }
 
-  /** The error, if a required device differs; without one to go by, if this device is not in the majority. */
+  /**
+   * Returns a `Disagreement` if a required device differs. If no required device settles it, this
+   * device must be in the majority.
+   */
   verdict(where: ErrorPlace): ProtocolError | undefined {
     const same = this.#with("same");
     const differing = this.#with("differs");
@@ -205,7 +219,8 @@ export class ResultCheck {
 
   *#statusOf({ device, role }: Peer): Task<Peer["status"]> {
     const { monitor } = this.#env;
-    // Only with its causal past, which shows whether an equivocation caused the difference.
+    // Read a record only once its causal past has arrived, which shows whether an equivocation
+    // caused the difference.
     const records = causalRecords(this.#env).endOf(role, device);
     const confirmed = records.confirmation;
     const end = confirmed ?? records.completion;
@@ -216,14 +231,16 @@ export class ResultCheck {
     const { result, touched } = yield* settled(committedHashes(slot, device, this.#env));
     const own = { ...this.#description(), isComplete: true };
     const exact = this.#env.computed.compare(own, result);
-    // A step that fills a cache changes nothing on a device whose role had filled it. Then the final values decide.
+    // If a role has mutated an instance, as by filling a cache, the exact hashes can differ
+    // harmlessly. Compare the final values instead.
     const isBlurred =
       exact === "differs" && (touched !== undefined || this.#env.computed.describer.hasTouched);
     this.#isInexact ||= exact === "unknown" || isBlurred;
     if (typeof result === "string" && !isBlurred) return exact === "differs" ? exact : "same";
     const hash = confirmed === undefined ? "none" : yield* committedHash(confirmed, this.#env);
     if (typeof hash !== "string") return equalBytes(hash, this.#hash) ? "same" : "differs";
-    // The peer's schema left the payload as it was, and this device's did not.
+    // The peer made no commitment because its schema left the payload unchanged, whereas this
+    // device's schema changed it.
     return hash === "none" && this.#computed.length === 0 ? "differs" : "unknown";
   }
 
@@ -238,7 +255,10 @@ export class ResultCheck {
     return events.some(({ step }) => step !== openedStep);
   }
 
-  /** Whether the result is a payload or a collect exactly as signed, or comes from a call, which compares its own. */
+  /**
+   * Checks whether the result needs no comparison: it is a payload or collect exactly as signed, or
+   * comes from a call, which compares its own.
+   */
   #isOnLedger(result: unknown, label: string | undefined): boolean {
     const { ledger, session, script } = this.#env;
     if (label === undefined) return true;
@@ -261,7 +281,9 @@ function devicesOf(peers: readonly Peer[]): readonly string[] {
   return [...new Set(peers.map(({ device }) => device))].sort();
 }
 
-/** Names the devices and never the values, which may be secret. */
+/**
+ * Builds the `Disagreement` error. It names the devices and never the values, which may be secret.
+ */
 export function disagreement(
   device: string,
   others: readonly string[],

@@ -1,4 +1,4 @@
-/** How far each role of a session has come, as the ledger shows it. */
+/** Computes from the ledger how far each role of a session has progressed. */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
@@ -14,32 +14,32 @@ import { isOptionalRole } from "../role/required-roles.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { placeOf } from "../role/role-env.ts";
 import { abortCauseOf } from "../role/abort-record.ts";
-import { courseOf } from "./ledger-view.ts";
-import type { Course, Reader } from "./ledger-view.ts";
+import { ledgerViewOf } from "./ledger-view.ts";
+import type { LedgerView, Reader } from "./ledger-view.ts";
 import { messagesIn, progressMarks, remainingAfter } from "./remaining.ts";
 import { trace } from "./trace.ts";
 import type { Counted } from "./trace.ts";
 
-/** What the ledger shows of one role on one device. */
+/** The progress of one role on one device, according to the ledger. */
 export interface Standing {
   readonly device: string;
   readonly role: string;
   readonly abort: SignedEvent | undefined;
-  /** Absent if the role has also aborted. */
+  /** The role's completion record. Absent if the role has also aborted. */
   readonly completion: SignedEvent | undefined;
   readonly hasEnded: boolean;
-  /** Its script has returned. */
+  /** True if the role's script has returned. */
   readonly hasFinished: boolean;
-  /** It has no message or action left. */
+  /** True if the role has no message or action left. */
   readonly isThrough: boolean;
-  /** It may have a message left. */
+  /** True if the role may have a message left to send. */
   readonly maySend: boolean;
-  /** It has one left on every path. */
+  /** True if the role has a message left to send on every path. */
   readonly mustSend: boolean;
-  /** Its abort shows that the session cannot reach its end. */
+  /** True if the role's abort shows that the session cannot complete. */
   readonly hasFailed: boolean;
   readonly lastMessage: SignedEvent | undefined;
-  /** It may have sent messages in nested sessions, too. */
+  /** True if the role has calls, and so may have sent messages in nested sessions too. */
   readonly hasCalls: boolean;
 }
 
@@ -47,13 +47,16 @@ export interface Role {
   readonly env: RoleEnv;
 }
 
-/** @param script absent if the session can do without the role's steps, so that only its end counts */
-export function standingOf(
+/**
+ * Computes the progress of one role on one device.
+ * @param script absent if the session can do without the role's steps, so that only its end counts
+ */
+export function progressOf(
   env: Reader,
   role: string,
   device: string,
   script?: Script,
-  course?: Course,
+  view?: LedgerView,
   counted: Counted = "needed",
 ): Standing {
   const { ledger, session, past } = env;
@@ -79,16 +82,16 @@ export function standingOf(
     .events(own)
     .filter((event) => marks.has(messageLabel(event.step)) && past.isComplete(event));
   const sent = progress.filter(({ step }) => labels.has(messageLabel(step)));
-  const traced = course && trace(course, script, device, counted);
+  const traced = view && trace(view, script, device, counted);
   const { mayAct, maySend, mustAct, mustSend } =
     traced?.left ??
     remainingAfter(
       script,
       progress.map(({ step }) => messageLabel(step)),
-      course?.over,
-      course?.actionsOf(device),
+      view?.over,
+      view?.actionsOf(device),
     );
-  // A `send` to a family has an event for each member.
+  // A `send` to a family has an event for each member, so it can be partly done.
   const isMidway =
     traced === undefined &&
     writes.some(({ label, toEach, toOnly }) => {
@@ -101,10 +104,12 @@ export function standingOf(
       return latest.length > 0 && latest.length < needed;
     });
   const isThrough = hasFinished || !(mayAct || isMidway);
-  // The message that it timed out on may be the session's last, and its author may have completed.
+  // A timeout alone proves no failure: the awaited message may be the session's last, and its
+  // author may have completed.
   const isTimeout = abort !== undefined && abortCauseOf(abort)?.code === "Timeout";
-  // More of the course may yet show that the role had nothing left.
-  const isCutShort = !isTimeout && (course === undefined || mustAct || isMidway);
+  // With a ledger view, require work on every path, because later events may yet show that the role
+  // had nothing left.
+  const isCutShort = !isTimeout && (view === undefined || mustAct || isMidway);
   const hasFailed = abort !== undefined && !isThrough && (mustSend || isCutShort);
   return {
     ...known,
@@ -117,26 +122,31 @@ export function standingOf(
   };
 }
 
-/** The error that an abort record stands for. */
+/** Builds the error that an abort record stands for. */
 export function abortOf(env: RoleEnv, label: string, record: SignedEvent): ProtocolError {
   const aborts = { by: [record.author], left: [], decided: true, cause: abortCauseOf(record) };
   return abortedError(aborts, placeOf(env, label), []);
 }
 
 /**
- * The roles that may have a message left without which its receiver fails. That includes the members of a family that has not
- * sent enough. A session with a stream has none, because a cancellation is its normal end.
+ * Returns the roles that may still have to send a required message, including the members of a
+ * family that has not sent enough. A session with a stream has none, because a cancellation is its
+ * normal end.
  */
-export function sendersOf(role: Role, course: Course = courseOf(role.env)): readonly Standing[] {
+export function sendersOf(
+  role: Role,
+  view: LedgerView = ledgerViewOf(role.env),
+): readonly Standing[] {
   const { env } = role;
   const scripts = Object.values(env.scripts);
   if (scripts.some(hasStream)) return [];
   return scripts.flatMap((script) => {
     const members = membersOf(env.session.participants, script.role);
     const senders = members
-      .map((device) => standingOf(env, script.role, device, script, course))
+      .map((device) => progressOf(env, script.role, device, script, view))
       .filter(({ maySend }) => maySend);
-    // Another member may fill a quorum. If none can, its receiver aborts.
+    // A member's abort is no failure, because another member may fill the quorum. If none can, the
+    // receiver aborts.
     const isReplaceable = members.length > 1 && isOptionalRole(env, script.role);
     return isReplaceable
       ? senders.map((each) => Object.assign(each, { hasFailed: false }))
@@ -144,7 +154,10 @@ export function sendersOf(role: Role, course: Course = courseOf(role.env)): read
   });
 }
 
-/** The families that wait for these senders. The abort of all of one's members shows that their messages will not come. */
+/**
+ * Returns the families that wait for these senders. If all members of one have aborted, the
+ * senders' messages will not come.
+ */
 export function receivingFamilies(
   { session, scripts }: Reader,
   senders: readonly Pick<Standing, "role">[],
@@ -154,7 +167,7 @@ export function receivingFamilies(
     (role: string) =>
     (node: ScriptNode): boolean => {
       if (isEventWait(node)) return node.onTimeout === undefined && sends(node.from);
-      // Within one family, the receivers wait at the write.
+      // Within one family, the receivers wait at the write node.
       return (
         isEventWrite(node) && node.addressed === true && node.onTimeout === undefined && sends(role)
       );

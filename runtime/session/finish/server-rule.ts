@@ -15,19 +15,22 @@ import type { Hosting } from "../journal/hosting.ts";
 import type { ServerState } from "../journal/hosting.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { abortCauseOf } from "../role/abort-record.ts";
-import { courseOf } from "./ledger-view.ts";
+import { ledgerViewOf } from "./ledger-view.ts";
 import type { Reader } from "./ledger-view.ts";
 import { withoutIdleSteps } from "./idle-steps.ts";
-import { standingOf } from "./role-progress.ts";
+import { progressOf } from "./role-progress.ts";
 
 type Served = Pick<RoleEnv, "ledger" | "session" | "hosting">;
 
-/** Whether the session ends with its last step, and not with the confirmations of its devices. */
+/**
+ * Checks whether the session ends with its last step, and not with the confirmations of its
+ * devices.
+ */
 export function endsWithSteps({ hosting }: Pick<RoleEnv, "hosting">): boolean {
   return hosting.rule.decider === "server";
 }
 
-/** The roles that the server plays. If there are any, the session's outcome is theirs. */
+/** Returns the roles that the server plays. If there are any, their outcome is the session's. */
 export function serverRoles({ session: { participants }, hosting }: Served): readonly string[] {
   return Object.keys(participants).filter((role) => participants[role] === hosting.rule.server);
 }
@@ -36,7 +39,7 @@ export function isServer({ device, hosting }: Pick<RoleEnv, "device" | "hosting"
   return device.id === hosting.rule.server;
 }
 
-/** Whether the server plays every role, so that no other party waits for a record. */
+/** Checks whether the server plays every role, so that no other party waits for a record. */
 export function isServerAlone({ session, hosting }: Served): boolean {
   return Object.values(session.participants).every((player) => player === hosting.rule.server);
 }
@@ -45,7 +48,10 @@ export function serverState({ hosting: { rule } }: Served): ServerState | undefi
   return rule.decider === "server" ? rule.serverState?.() : undefined;
 }
 
-/** The recorded end of the server's roles: their completion, or the error of its clients. A server without a role counts as completed. */
+/**
+ * Returns the recorded outcome of the server's roles: `"completed"`, or the error for its clients.
+ * A server without a role counts as completed.
+ */
 export function serverEnd(env: Served): "completed" | ProtocolError | undefined {
   const roles = rolesPlayedBy(env.session.participants, env.hosting.rule.server ?? "");
   const open = roles.map((role) => endOnServer(env, role)).filter((end) => !end.isCompleted);
@@ -57,7 +63,10 @@ export function serverEnd(env: Served): "completed" | ProtocolError | undefined 
   return cause && serverFailure(cause);
 }
 
-/** A server of an earlier release writes no record if `save` throws. */
+/**
+ * Builds a client's error for a failed server. `cause` may be absent, because a server of an
+ * earlier release writes no record if `save` throws.
+ */
 export function serverFailure(cause?: AbortCause): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
@@ -68,30 +77,36 @@ export function serverFailure(cause?: AbortCause): ProtocolError {
   });
 }
 
-/** Whether no role has a message left, and no single-device role an action. A family member whose messages are not needed may have left instead. */
+/**
+ * Checks that no role has a message left, and no single-device role has an action left. A family
+ * member whose messages are not needed may have aborted instead.
+ */
 export function areStepsOver(env: Reader): boolean {
   const { participants } = env.session;
-  const course = courseOf(env);
+  const view = ledgerViewOf(env);
   return Object.values(env.scripts).every((script) =>
     membersOf(participants, script.role).every((device) => {
-      const { isThrough, maySend, abort } = standingOf(
+      const { isThrough, maySend, abort } = progressOf(
         env,
         script.role,
         device,
         script,
-        course,
+        view,
         "all",
       );
       if (participants[script.role] === device) return isThrough;
       return (
         !maySend ||
-        (abort !== undefined && !standingOf(env, script.role, device, script, course).maySend)
+        (abort !== undefined && !progressOf(env, script.role, device, script, view).maySend)
       );
     }),
   );
 }
 
-/** Whether a client has cancelled after the session's last step, or has then failed in an idle step. That ends only its own run. */
+/**
+ * Checks whether a client cancelled, or failed in an idle step, after the session's last step. Such
+ * an abort ends only the client's own run.
+ */
 export function isLateCancellation(env: RoleEnv, abort: SignedEvent): boolean {
   const { device, hosting, past } = env;
   if ([device.id, hosting.rule.server].includes(abort.author)) return false;
@@ -109,7 +124,10 @@ export function isLateCancellation(env: RoleEnv, abort: SignedEvent): boolean {
   return serverRoles(env).every(hasReturnedBefore) && areStepsOver(reader);
 }
 
-/** The report for a server that has completed, if a client has rejected a message all the same. */
+/**
+ * Returns the error to report if a client rejected a message of a session that the server has
+ * completed.
+ */
 export function lateRejection(
   ledger: Ledger,
   id: string,
@@ -132,7 +150,10 @@ export function lateRejection(
   });
 }
 
-/** A quorum that has rejected a contribution fails for another reason, when no further one comes. */
+/**
+ * Recognises an abort that a rejection caused. A quorum that rejected a contribution fails by a
+ * timeout or a peer's abort instead, but with blame.
+ */
 function isRejection(event: SignedEvent): boolean {
   const cause = abortCauseOf(event);
   if (cause === undefined) return false;
@@ -144,7 +165,10 @@ function isRejection(event: SignedEvent): boolean {
   );
 }
 
-/** Whether to wait for this party's commitment to the result. A client that is offline compares when it returns. */
+/**
+ * Checks whether to wait for this party's commitment to the result. An offline client compares when
+ * it reconnects.
+ */
 export function awaitsCommitment(env: Served, party: string): boolean {
   const { rule } = env.hosting;
   if (rule.decider === "server" && rule.isOffline?.(party) === true) return false;

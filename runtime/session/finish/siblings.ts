@@ -1,4 +1,7 @@
-/** The roles that one host plays in a session have one outcome: none saves or completes while another can still fail. */
+/**
+ * Gives the roles that one host plays in a session a common outcome: none saves or completes while
+ * another can still fail.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { causalRecords } from "../../ledger/role-records.ts";
 import type { Task } from "../../task.ts";
@@ -11,7 +14,10 @@ import { isServer, isServerAlone } from "./server-rule.ts";
 import type { Role } from "./role-progress.ts";
 import { abortOf } from "./role-progress.ts";
 
-/** `returned` roles may still wait for their peers, and `following` ones only for a required role to complete. An error is that of a role that has stopped. */
+/**
+ * A role's progress towards completion. A `returned` role may still wait for its peers, and a
+ * `following` one only for a required role to complete. An error means that the role has stopped.
+ */
 type Stage = "running" | "returned" | "following" | "ready" | { readonly error: unknown };
 
 export class Siblings {
@@ -20,7 +26,7 @@ export class Siblings {
   readonly #changes = new Notifier();
   readonly watch: Notifier["watch"] = this.#changes.watch;
 
-  /** Also if they have failed since. */
+  /** True if the scripts of all the roles have returned, even if some have failed since. */
   get haveReturned(): boolean {
     return this.#returned.size > 0 && this.#returned.size === this.#stages.size;
   }
@@ -35,7 +41,7 @@ export class Siblings {
     this.#changes.notify();
   }
 
-  /** Runs a role, and tells the others if it fails. */
+  /** Runs a role, and notifies the other roles if it fails. */
   *follow<Result>(role: string, task: Task<Result>): Task<Result> {
     this.reach(role, "running");
     try {
@@ -81,7 +87,8 @@ export function* awaitSiblings(
     const { abort: record, completion } = causalRecords(env).endOf(name, device.id);
     if (record !== undefined) return abortOf(env, label, record);
     if (typeof stage === "object") throw stage.error;
-    // An optional role may in turn wait for this one's completion.
+    // Count a following role as ready, because it may be waiting for this required role's
+    // completion.
     const isFollowing = stage === "following" && requiredRoles(role.env).includes(script.role);
     return completion !== undefined || stage === "ready" || isFollowing;
   };
@@ -93,7 +100,8 @@ export function* awaitSiblings(
       (states.every(Boolean) || undefined)
     );
   };
-  // A role with an optional message learns from the record that nobody waits for it.
+  // Write the confirmation only if it has a reader, such as a role that learns from it that nobody
+  // waits for its optional message.
   const isRead = !isServerAlone(env) || others.some((name) => isOptionalRole(env, name));
   if (isRead && check() === undefined) confirm();
   const end = yield* waitFor({

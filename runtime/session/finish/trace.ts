@@ -27,7 +27,7 @@ import { protocolFacts } from "../../interpreter/protocol-facts.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { arrivalAt, turnIn } from "../../interpreter/turns.ts";
 import type { Arrival } from "../../interpreter/turns.ts";
-import type { Course } from "./ledger-view.ts";
+import type { LedgerView } from "./ledger-view.ts";
 import {
   ACTING,
   both,
@@ -42,46 +42,61 @@ import {
 } from "./remaining.ts";
 import type { LocalStep, Remaining } from "./remaining.ts";
 
-/** Which steps count: those that the session needs, or also optional messages and calls. */
+/**
+ * Selects the steps that count as remaining work: only the `needed` ones, or `all`, including
+ * optional messages and calls.
+ */
 export type Counted = "needed" | "all";
 
 interface Traced {
   readonly left: Remaining;
-  /** The role has written an event here, so its earlier steps are done. */
+  /** True if the role has written an event on this path, so that its earlier steps are done. */
   readonly hasWritten: boolean;
 }
 
 interface Path extends Traced, Pick<Arrival, "turns" | "latest"> {
-  /** The next iteration of each step. All iterations after the last known one are alike, so the count stops there. */
+  /**
+   * The next iteration of each step. The count stops at the last known iteration, because all later
+   * ones are alike.
+   */
   readonly counts: Readonly<Record<string, number>>;
-  /** It skips the following nodes, up to the end of the script or of this loop. */
+  /**
+   * Set while the path skips nodes: to the end of the script, or to the end of the loop with this
+   * label.
+   */
   readonly exit?: string | undefined;
 }
 
 const END = "the end";
 const IDLE: Traced = { left: NOTHING, hasWritten: false };
 const START: Path = { ...IDLE, counts: {}, turns: [], latest: undefined };
-/** Unknown choices in a loop can multiply the paths with each iteration. */
+/** Limits the number of paths, which unknown choices in a loop can multiply with each iteration. */
 const MAX_PATHS = 64;
-/** Iterations without any event. A faulty device can give its event any number. */
+/**
+ * Limits the number of iterations without any event, because a Byzantine device can give its event
+ * any iteration number.
+ */
 const MAX_GAP = 1000;
 
-/** `undefined` if no path fits the role's events, or too many do. */
+/**
+ * Computes a role's remaining work from the session's events. Returns `undefined` if no path fits
+ * them, or too many do.
+ */
 export function trace(
-  course: Course,
+  view: LedgerView,
   script: Script,
   device: string,
   counted: Counted,
 ): Traced | undefined {
-  if (course.records.endOf(script.role, device).hasReturned)
+  if (view.records.endOf(script.role, device).hasReturned)
     return { left: NOTHING, hasWritten: true };
-  const tracer = new Tracer(course, script, device, counted);
+  const tracer = new Tracer(view, script, device, counted);
   const facts = scriptFacts(script);
   const writes = facts.writes.filter((node) => !facts.raced.includes(node));
   const paths = tracer
     .body(script.steps, [START])
     .filter((path) =>
-      writes.every((node) => iterationAt(node, path) >= course.iterations(node.label, device)),
+      writes.every((node) => iterationAt(node, path) >= view.iterations(node.label, device)),
     );
   if (tracer.isCut || paths.length === 0) return undefined;
   return {
@@ -92,12 +107,12 @@ export function trace(
 
 class Tracer {
   isCut = false;
-  readonly #course: Course;
+  readonly #view: LedgerView;
   readonly #script: Script;
   readonly #device: string;
   readonly #counted: Counted;
   readonly #acts: (node: LocalStep) => boolean;
-  /** The waits of all roles that can end without some message. */
+  /** The waits, of all roles, that can end without some message. */
   readonly #partial: readonly EventWait[];
   readonly #known = new Map<string, number>();
   readonly #cases: Cases<Path, Path | readonly Path[]> = {
@@ -121,13 +136,13 @@ class Tracer {
     CheckForEvent: skip,
   };
 
-  constructor(course: Course, script: Script, device: string, counted: Counted) {
-    this.#course = course;
+  constructor(view: LedgerView, script: Script, device: string, counted: Counted) {
+    this.#view = view;
     this.#script = script;
     this.#device = device;
     this.#counted = counted;
-    this.#acts = course.actionsOf(device);
-    this.#partial = protocolFacts(course.env.scripts).partialWaits;
+    this.#acts = view.actionsOf(device);
+    this.#partial = protocolFacts(view.env.scripts).partialWaits;
   }
 
   body(body: ScriptBody, from: readonly Path[]): readonly Path[] {
@@ -147,7 +162,7 @@ class Tracer {
     return this.isCut ? [] : distinct;
   }
 
-  /** Counts the turns as the interpreter does, because a quorum can depend on them. */
+  /** Counts loop iterations as the interpreter does, because a quorum can depend on them. */
   #arrive(path: Path, step: string): Path {
     const { turns, latest } = arrivalAt(
       { script: this.#script, facts: {}, latest: path.latest },
@@ -173,12 +188,12 @@ class Tracer {
   }
 
   #abort(node: NodeOf<"Abort" | "AwaitAbort">, path: Path): Path {
-    return { ...followedBy(path, remainingAtAbort(node, this.#course.over)), exit: END };
+    return { ...followedBy(path, remainingAtAbort(node, this.#view.over)), exit: END };
   }
 
   #pastMessage(node: EventWrite | EventWait, path: Path): Path {
-    const known = getOrMake(this.#known, node.label, () => this.#course.iterations(node.label));
-    this.isCut ||= known > this.#course.size + MAX_GAP;
+    const known = getOrMake(this.#known, node.label, () => this.#view.iterations(node.label));
+    this.isCut ||= known > this.#view.size + MAX_GAP;
     return past(node, path, known);
   }
 
@@ -187,9 +202,9 @@ class Tracer {
     const {
       env: { session },
       over,
-    } = this.#course;
+    } = this.#view;
     const iteration = iterationAt(node, path);
-    const events = this.#course.messages(this.#script.role, label, iteration);
+    const events = this.#view.messages(this.#script.role, label, iteration);
     const own = events.filter(({ author }) => author === this.#device).length;
     const next = followedBy(this.#pastMessage(node, path), NOTHING, own > 0);
     if (own >= eventsAt(node, session) || (own === 0 && over.has(label))) return next;
@@ -204,28 +219,31 @@ class Tracer {
   }
 
   #quorumAt(node: ScriptNode, path: Path): number {
-    const amounts = amountsOf(node, this.#course.env.session, turnIn(path));
+    const amounts = amountsOf(node, this.#view.env.session, turnIn(path));
     return Math.max("atLeast" in amounts ? amounts.atLeast : 0, 1);
   }
 
   #sharedChoice(node: NodeOf<"Branch">, path: Path): readonly Path[] {
-    const known = this.#course.branches(node.label);
+    const known = this.#view.branches(node.label);
     const taken = known[iterationAt(node, path)];
     return (taken === undefined ? Object.keys(node.branches) : [taken]).flatMap((name) =>
       this.#take(node, name, past(node, path, known.length)),
     );
   }
 
-  /** The branch whose first message comes first. That of another branch belongs to a later iteration. */
+  /**
+   * Follows the branch whose first message was sent earliest. The first message of another branch
+   * belongs to a later iteration.
+   */
   #choice(node: NodeOf<"Branch">, path: Path): readonly Path[] {
     const branches = Object.entries(node.branches).map(([name, body]) => ({
       name,
-      firsts: leading(body).flatMap((head) =>
-        isEventWrite(head) || isEventWait(head)
-          ? this.#course.messages(
-              "from" in head ? head.from : this.#script.role,
-              head.label,
-              iterationAt(head, path),
+      firsts: leading(body).flatMap((firstStep) =>
+        isEventWrite(firstStep) || isEventWait(firstStep)
+          ? this.#view.messages(
+              "from" in firstStep ? firstStep.from : this.#script.role,
+              firstStep.label,
+              iterationAt(firstStep, path),
             )
           : [],
       ),
@@ -239,7 +257,7 @@ class Tracer {
 
   #isBefore(one: SignedEvent, other: SignedEvent): boolean {
     if (one.author === other.author) return one.nonce < other.nonce;
-    return this.#course.env.past.isBefore(one.hash, other.hash);
+    return this.#view.env.past.isBefore(one.hash, other.hash);
   }
 
   #loop({ label, steps, atMost }: NodeOf<"Loop">, first: Path): readonly Path[] {
@@ -259,11 +277,14 @@ class Tracer {
     return ends;
   }
 
-  /** The arbiter's record stands for the steps that it waits for. Another role may have further ones in the winner. */
+  /**
+   * Follows a race. The arbiter's record stands for the steps that it waits for, but another role
+   * may have further steps in the winning block.
+   */
   #race(node: RaceNode, path: Path): Path {
     const { first, blocks, trailing = [] } = node;
     const iteration = iterationAt(node, path);
-    const [record] = this.#course.messages(first, wonStep(node.label), iteration);
+    const [record] = this.#view.messages(first, wonStep(node.label), iteration);
     const next = past(node, path, record === undefined ? 0 : Infinity);
     if (first === this.#script.role)
       return record ? followedBy(next, NOTHING, true) : { ...followedBy(path, SENDING), exit: END };
@@ -273,18 +294,22 @@ class Tracer {
         const steps = blocks[name] ?? [];
         // Without a loop, a step's iteration is that of its race.
         const sent = messagesIn(steps, this.#script.role).filter(
-          (label) => node.stride === 1 && this.#course.iterations(label, this.#device) > iteration,
+          (label) => node.stride === 1 && this.#view.iterations(label, this.#device) > iteration,
         );
         return remainingAfter({ ...this.#script, steps }, sent, undefined, this.#acts);
       });
-    // Also in a block that lost. Each earlier run of the race has used at most `stride` iterations.
+    // A message in a losing block counts too. Each earlier run of the race has used at most
+    // `stride` iterations.
     const hasWritten = allNodes<ScriptNode>([node])
       .filter(isEventWrite)
-      .some(({ label }) => this.#course.iterations(label, this.#device) > iteration * node.stride);
+      .some(({ label }) => this.#view.iterations(label, this.#device) > iteration * node.stride);
     return followedBy(next, perhaps(both(left)), record !== undefined && hasWritten);
   }
 
-  /** An event in one block says nothing about the steps of another. */
+  /**
+   * Follows parallel blocks separately, because an event in one block says nothing about the steps
+   * of another.
+   */
   #fork({ blocks }: NodeOf<"Fork">, path: Path): readonly Path[] {
     let joined: readonly Path[] = [{ ...path, ...IDLE }];
     for (const block of Object.values(blocks))
@@ -307,7 +332,7 @@ class Tracer {
 
   #call(node: CallingNode, path: Path): Path {
     const { label, script, onAbort } = node;
-    const callees = this.#course.callees(label);
+    const callees = this.#view.callees(label);
     if (callees === undefined)
       return onAbort === undefined ? followedBy(path, perhaps(SENDING)) : path;
     const iteration = iterationAt(node, path);
@@ -322,7 +347,7 @@ class Tracer {
       parts.some(({ hasWritten }) => hasWritten),
     );
     if (onAbort !== undefined && this.#counted === "needed") return next;
-    const isOver = this.#course.over.has(label);
+    const isOver = this.#view.over.has(label);
     const mayFail = (onAbort ?? node.each) !== undefined;
     const open = parts.filter(({ hasAborted }) => !(mayFail && hasAborted));
     const left = both(open.map((part) => part.left));
@@ -338,10 +363,10 @@ class Tracer {
   }
 
   #partIn(
-    callee: Course,
+    callee: LedgerView,
     script: Script,
     device: string,
-  ): Traced & { readonly callee: Course; readonly hasAborted: boolean } {
+  ): Traced & { readonly callee: LedgerView; readonly hasAborted: boolean } {
     const { left = perhaps(SENDING), hasWritten = false } =
       trace(callee, script, device, this.#counted) ?? {};
     const hasAborted = callee.records.endOf(script.role, device).abort !== undefined;
@@ -354,7 +379,7 @@ class Tracer {
     };
   }
 
-  #hasMessageLeft(callee: Course): boolean {
+  #hasMessageLeft(callee: LedgerView): boolean {
     const { scripts, session } = callee.env;
     return Object.values(scripts).some((script) =>
       membersOf(session.participants, script.role).some(
@@ -364,7 +389,10 @@ class Tracer {
   }
 }
 
-/** A `send` to a family has an event for each member, except the sender. */
+/**
+ * Returns the number of events that a write produces. A `send` to a family has one for each member,
+ * except the sender.
+ */
 function eventsAt({ toEach, toOnly, addressed }: EventWrite, { participants }: Session): number {
   if (toEach === undefined || toOnly !== undefined) return 1;
   return membersOf(participants, toEach).length - (addressed ? 1 : 0);
@@ -378,7 +406,10 @@ function iterationAt({ instruction, label }: ScriptNode, { counts }: Path): numb
   return counts[`${instruction} ${label}`] ?? 0;
 }
 
-/** @param known how many iterations of the node the ledger shows */
+/**
+ * Advances the path's iteration count for a node, up to the number of known iterations.
+ * @param known the number of the node's iterations that the ledger shows
+ */
 function past(node: ScriptNode, path: Path, known: number): Path {
   const next = iterationAt(node, path) + 1;
   return next > known

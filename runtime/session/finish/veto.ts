@@ -1,6 +1,6 @@
 /**
- * A veto is a cancellation, and a completed role cannot cancel. So a role that may veto another
- * role's cooldown stays in the session until that cooldown is over.
+ * Keeps a role that may veto another role's cooldown in the session until that cooldown is over. A
+ * veto is a cancellation, and a completed role cannot cancel.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -23,10 +23,16 @@ import { waitFor } from "../../wait/watch.ts";
 import { sessionDuration } from "../role/duration.ts";
 import type { RoleAbort } from "./abort.ts";
 
-/** How long a silent sleeper can be vetoed in a session without `expires`: a week of one-second epochs. */
+/**
+ * The longest wait for a silent sleeping role in a session without `expires`: a week of one-second
+ * epochs.
+ */
 const MAX_STAY = 7 * 24 * 60 * 60;
 
-/** The vetoes against this role's cooldown. One that it passed before a restart stays passed. */
+/**
+ * Returns the vetoes against this role's cooldown. There are none against a cooldown that it passed
+ * before a restart.
+ */
 export function vetoesAgainst(label: string, level: RoleAbort, family: string): Aborts {
   const vetoes = vetoesIn(level, family);
   if (vetoes.left.length === 0) return vetoes;
@@ -40,7 +46,10 @@ export function vetoesAgainst(label: string, level: RoleAbort, family: string): 
   return isOver ? { ...vetoes, left: [] } : vetoes;
 }
 
-/** Aborts by members of `family`, including those who finished this call and cancelled in a caller. */
+/**
+ * Returns the aborts by members of `family`, including members that finished this call and
+ * cancelled in a caller.
+ */
 function vetoesIn(level: RoleAbort, family: string): Aborts {
   const own = level.aborts(family);
   const {
@@ -55,21 +64,20 @@ function vetoesIn(level: RoleAbort, family: string): Aborts {
 
 /** One device's cooldown, which this role may veto. */
 interface Cooldown {
-  /** This role, in the session or call that has the cooldown. */
+  /** This role's abort state in the session or call that has the cooldown. */
   readonly level: RoleAbort;
   readonly node: ScriptNode;
   readonly device: string;
   readonly role: string;
-  /** Steps that the device writes only when the cooldown cannot come any more. */
+  /** The steps that the sleeping device writes only once the cooldown is behind it. */
   readonly laterSteps: ReadonlySet<string>;
 }
 
 /**
- * Waits until no other role's cooldown can be vetoed by this one.
- *
+ * Waits until this role cannot veto any other role's cooldown any more.
  * @param levels the root session and its finished calls
- * @param failure why the session has ended, if it has
- * @returns the reason if the session was cancelled or vetoed meanwhile
+ * @param failure returns the session's error, if it has ended
+ * @returns the error if the session was cancelled or vetoed meanwhile
  */
 export function* stayForVetoes(
   levels: readonly RoleAbort[],
@@ -106,7 +114,8 @@ export function* stayForVetoes(
   };
   const onTime = yield* stay(() => cooldowns, after("cooldowns", duration));
   if (onTime !== "over") return onTime;
-  // No deadline bounds a sleeper's actions or downtime. Once one sleeper has passed, a veto is too late anyway.
+  // Keep waiting, because no deadline bounds a sleeping device's actions or downtime. Once one
+  // sleeper has passed the cooldown, a veto is too late anyway.
   const notPassed = (): readonly Cooldown[] => {
     const passed = cooldowns.filter(hasPassed);
     return cooldowns.filter(
@@ -139,7 +148,9 @@ function stepsAfter(label: string, script: Pick<Script, "steps">): ReadonlySet<s
   );
 }
 
-/** Labels of the writes that the step `label` can follow, or run in parallel with. */
+/**
+ * Returns the labels of the writes that can precede the step `label`, or run in parallel with it.
+ */
 function writesBefore(
   label: string,
   body: ScriptBody,
@@ -193,7 +204,7 @@ function hasPassed({ level, device, role, laterSteps }: Omit<Cooldown, "node">):
     .some(({ step }) => laterSteps.has(step) || laterSteps.has(labelOf(step)));
 }
 
-/** The sleeper's records in the root session. */
+/** Returns the sleeping role's end records in the root session. */
 function sleeperEnd({ level, device, role }: Pick<Cooldown, "level" | "device" | "role">): RoleEnd {
   const { ledger, session, call } = level.env;
   return level.caller === undefined
@@ -201,7 +212,10 @@ function sleeperEnd({ level, device, role }: Pick<Cooldown, "level" | "device" |
     : sleeperEnd({ level: level.caller, device, role: call?.roles[role] ?? role });
 }
 
-/** The sleeper decides whether vetoes came in time, so they count here only once it has aborted. */
+/**
+ * Returns the veto error for a cooldown. The sleeping role decides whether vetoes came in time, so
+ * they count here only once it has aborted.
+ */
 function vetoOf(cooldown: Cooldown, wait: SessionWait): ProtocolError | undefined {
   if (hasPassed(cooldown) || sleeperEnd(cooldown).abort === undefined) return undefined;
   const { level, node } = cooldown;

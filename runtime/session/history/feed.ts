@@ -1,4 +1,7 @@
-/** Follows a ledger for one reader of `run.history()`. It gives out each message once, and keeps its `status` current. */
+/**
+ * Follows a ledger for one reader of `run.history()`. It yields each message once, and keeps its
+ * `status` current.
+ */
 import type { HistoryEntry, MessageStatus } from "../../../dsl/application/history.ts";
 import { CONTINUED } from "../../event/continued.ts";
 import type { Message } from "./message.ts";
@@ -8,17 +11,20 @@ import type { HistorySource } from "./reader.ts";
 interface Shown {
   reader: HistoryReader;
   message: Message;
-  /** It stays once the ledger has dropped the message. */
+  /** The last known status, which remains after the ledger has dropped the message. */
   status: MessageStatus;
 }
 
 export class HistoryFeed {
   readonly #onEvent: () => void;
-  /** By hash. */
+  /** The messages already yielded, by event hash. */
   readonly #shown = new Map<string, Shown>();
   #reader: HistoryReader | undefined;
   #unsubscribe: (() => void) | undefined;
-  /** A role has left a segment of a stream, which the ledger will drop. */
+  /**
+   * True if a role has left a stream's segment since the last review. The ledger will drop that
+   * segment.
+   */
   #hasLeftSegment = false;
 
   constructor(onEvent: () => void) {

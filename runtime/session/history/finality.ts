@@ -1,4 +1,7 @@
-/** Whether the race blocks and the optional calls around a message still let it count. */
+/**
+ * Determines whether a message is final, or was or may yet be discarded with a race block or an
+ * optional call around it.
+ */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
 import { lostStep, wonStep } from "../../event/race.ts";
@@ -20,7 +23,7 @@ export function finalityOf(message: Message): Finality {
   return all.has("provisional") ? "provisional" : "settled";
 }
 
-/** Its finality in each race of its own session. */
+/** Returns a message's finality in each race of its own session. */
 export function inOwnRaces({ event, scope, races }: Message): readonly Finality[] {
   return races.map((site) => inRace(scope, site, scope.positions.get(event.hash) ?? Infinity));
 }
@@ -36,7 +39,10 @@ function inCallers(scope: HistoryScope): readonly Finality[] {
   ];
 }
 
-/** A collector that has its quorum aborts the other members' sessions, even one that its member has completed. */
+/**
+ * Returns the finality of an optional call. Aborts come first, because a collector with its quorum
+ * aborts even a session that its member has completed.
+ */
 function inOptionalCall(scope: HistoryScope): Finality {
   const { ledger, session, caller } = scope;
   const { status } = ledger.state.session(session.id) ?? {};
@@ -63,7 +69,10 @@ function inRace(scope: HistoryScope, site: RaceSite, position: number): Finality
   return hasEndedIn(scope, site) ? "settled" : "discarded";
 }
 
-/** Whether an `abort` step of this block has ended the session, so that the block has decided its race. */
+/**
+ * Checks whether an `abort` step in this block ended the session, which decides the race for the
+ * block.
+ */
 function hasEndedIn(
   { ledger, session, scripts }: HistoryScope,
   { race, block }: RaceSite,
@@ -88,7 +97,7 @@ function hasEndedIn(
   });
 }
 
-/** The run of a race that was open at this position in the history. */
+/** Returns the iteration of a race that was open at this position in the history. */
 function runAt(scope: HistoryScope, { race, block }: RaceSite, position: number): number {
   const { ledger, session, scripts, positions } = scope;
   if (!isRepeated(scripts, race.label)) return 0;
@@ -100,7 +109,10 @@ function runAt(scope: HistoryScope, { race, block }: RaceSite, position: number)
   return next?.iteration ?? (rulings.at(-1)?.iteration ?? -1) + 1;
 }
 
-/** Whether every device in the role has aborted it. A role that leaves a stream may record that only where it began. */
+/**
+ * Checks whether every device in the role has aborted. A role that leaves a stream may record that
+ * only in the session where the stream began.
+ */
 export function hasAborted(scope: HistoryScope, role: string): boolean {
   const { ledger, session, caller } = scope;
   const records = recordsIn(ledger, session.id);

@@ -17,7 +17,7 @@ export interface Receiver extends ReceivingRole {
   readonly devices: readonly string[];
 }
 
-/** Its roles are named as in its own session. */
+/** An event read as a message. Its roles have the names of its own session, which may be a call. */
 export interface Message {
   readonly event: SignedEvent;
   readonly scope: HistoryScope;
@@ -25,11 +25,14 @@ export interface Message {
   readonly role: string;
   readonly turn: number;
   readonly receivers: readonly Receiver[];
-  /** The races of its own session that it is in. */
+  /** The races around the message, within its own session. */
   readonly races: readonly RaceSite[];
 }
 
-/** Call after the scope has followed the event. It is `undefined` for a record, and for a step that is not its author's. */
+/**
+ * Reads an event as a message, after the scope has followed it. Returns `undefined` for a record,
+ * or for a step that is not its author's.
+ */
 export function messageOf(event: SignedEvent, scope: HistoryScope): Message | undefined {
   const { session, scripts } = scope;
   const label = labelOf(event.step);
@@ -41,7 +44,7 @@ export function messageOf(event: SignedEvent, scope: HistoryScope): Message | un
       .map((node) => ({ role, node })),
   );
   const to = addresseeOf(event.step);
-  // The votes on a step with `failover` also begin with its label.
+  // Exclude the votes on a step with `failover`, whose step names also begin with its label.
   if (written === undefined || (to === undefined && event.step !== label)) return undefined;
   const receivers = Object.values(scripts).flatMap((script) => {
     const receiving = receivingRole(script, label);
@@ -55,7 +58,10 @@ export function messageOf(event: SignedEvent, scope: HistoryScope): Message | un
   return { event, scope, ...written, turn, receivers, races };
 }
 
-/** The races around a stream are decided in the session in which it begins. */
+/**
+ * Returns the races around a step, except those around its stream, which are decided in the session
+ * where the stream begins.
+ */
 function racesInside({ scripts, session }: HistoryScope, label: string): readonly RaceSite[] {
   const outer = session.segment ? racesAround(scripts, session.segment.loop) : [];
   return racesAround(scripts, label).filter(({ race }) => !outer.some((at) => at.race === race));
@@ -65,7 +71,10 @@ function callTurn({ caller, session }: HistoryScope): number {
   return caller === undefined || session.segment ? 0 : caller.iteration;
 }
 
-/** The value of an unsealed message. A refinement that reads a clock or a database does not judge it again. */
+/**
+ * Parses an unsealed message's value. A refinement that reads a clock or a database cannot reject
+ * it a second time.
+ */
 export async function valueOf({ event, node, scope }: Message): Promise<Parsed> {
   if (node.pins === undefined)
     return awaited(readPayload(node.event, event.payload, parseAccepted));

@@ -4,8 +4,9 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 
 /**
- * By time, but never before an event that the author had seen or written. No event names a parent in another session.
- * Within one epoch a caller's events come first, since those that follow the call also follow their author's end of it.
+ * Sorts events by time, but never before an event that their author had seen or written. Parents do
+ * not cross sessions. Within one epoch a caller's events come first, since those that follow the
+ * call also follow their author's end of it.
  */
 export function inHistoryOrder(
   ledger: Ledger,
@@ -19,7 +20,10 @@ export function inHistoryOrder(
   );
 }
 
-/** Skips the author's events in unrelated sessions, as long as their time does not settle the order. */
+/**
+ * Finds the author's previous event among `all`. It skips events of unrelated sessions within the
+ * same epoch, where time does not settle the order.
+ */
 function previousAmong(ledger: Ledger, event: SignedEvent, all: ReadonlySet<string>): string {
   let hash = event.previous ?? "";
   while (!all.has(hash)) {

@@ -1,4 +1,7 @@
-/** Finds where an author stood when it wrote an event, among the states that the monitor has reached for it. */
+/**
+ * Finds an author's position in its script when it wrote an event, among the states that the
+ * monitor has reached for it.
+ */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -23,7 +26,10 @@ interface Candidate extends Pick<Place, "races"> {
   readonly state: InterpreterState;
 }
 
-/** The monitor lets a role take a repeated choice's branches in any order. A running role takes the one that was sent first. */
+/**
+ * Narrows the monitor to the branch whose message was sent first, as a running role does. The
+ * monitor alone allows a repeated choice's branches in any order.
+ */
 export function inDecidersOrder(world: SeenWorld, ledger: Ledger, session: string): SeenWorld {
   const branches: SeenWorld["branches"] = ({ alternatives }) => {
     const events = alternatives.map(({ wanted }) => ledger.get(world.witness(wanted) ?? ""));
@@ -38,14 +44,17 @@ export function inDecidersOrder(world: SeenWorld, ledger: Ledger, session: strin
   return { ...world, branches };
 }
 
-/** Whether `only` selects the decider of a choice in a loop. */
+/** Checks whether `only` selects the decider of a choice in a loop. */
 export function hasChangingDecider(script: Script): boolean {
   return scriptFacts(script).looped.some(
     (node) => node.instruction === "Branch" && node.only !== undefined,
   );
 }
 
-/** The monitor lets `only` select any member. The decider of a choice is the one who has sent its next message first. */
+/**
+ * Narrows the monitor's choice of a decider to the member that sent its next message first. The
+ * monitor alone lets `only` select any member.
+ */
 export function withDeciders(world: SeenWorld, ledger: Ledger, session: string): SeenWorld {
   const selected: SeenWorld["selected"] = (state, members) => {
     if (nodeOf(state.frames)?.instruction !== "Branch") return members;
@@ -62,7 +71,7 @@ export function withDeciders(world: SeenWorld, ledger: Ledger, session: string):
   return { ...world, selected };
 }
 
-/** The slots of the messages with which the branches of a choice begin. */
+/** Returns the slots of the messages with which the branches of a choice begin. */
 function firstSlots({
   instruction,
   state,
@@ -76,10 +85,9 @@ function firstSlots({
 }
 
 /**
- * A choice that everyone computes leaves several states. The author was in the earliest iteration that no message it had
- * taken comes after.
- *
- * @param placeAt the place of an earlier event of the session
+ * Picks an event's place among the monitor's states, of which a choice by everyone leaves several.
+ * It takes the earliest iteration that is not before any message that the author had received.
+ * @param placeAt returns the place of an earlier event of the session
  */
 export function placeIn(
   states: readonly LocalState[],
@@ -99,7 +107,7 @@ export function placeIn(
   return found && { role: found.state.script.role, turns: found.state.turns, races: found.races };
 }
 
-/** By the loops that both are in. */
+/** Compares two loop positions lexicographically, over the loops that they share. */
 function compare(one: readonly Turn[], other: readonly Turn[]): number {
   for (const [at, { loop, turn }] of one.entries()) {
     const theirs = other[at];

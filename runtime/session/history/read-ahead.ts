@@ -1,4 +1,4 @@
-/** Takes a generator's items as they come, and keeps them until they are read. */
+/** Reads a generator eagerly, and buffers its items until the consumer asks for them. */
 export async function* readAhead<Item>(
   source: AsyncGenerator<Item, void>,
 ): AsyncGenerator<Item, void> {
@@ -6,7 +6,7 @@ export async function* readAhead<Item>(
   const pull = (): void => {
     const next = source.next();
     unread.push(next);
-    // The reader gets a rejection when it comes to this item.
+    // Ignore a rejection here, because the consumer gets it on reaching this item.
     next.then(({ done }) => done === true || pull()).catch(() => undefined);
   };
   pull();

@@ -1,4 +1,7 @@
-/** Reads the messages of a session and of its calls from the ledger. Every host's `history` is this reader. */
+/**
+ * Reads the messages of a session and of its calls from the ledger. It implements `history` on
+ * every host.
+ */
 import type { HistoryEntry, MessageStatus } from "../../../dsl/application/history.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { scriptsUnder } from "../../compat/scripts.ts";
@@ -22,12 +25,12 @@ export interface HistorySource {
   readonly ledger: Ledger;
   readonly session: Session;
   readonly scripts: ScriptsByRole;
-  /** As in `TimeSource`. */
+  /** The length of an epoch in milliseconds, as in `TimeSource`. */
   readonly epochMs: number | undefined;
-  /** Without any, the history has every message. */
+  /** The roles whose messages the history shows. If `undefined`, it shows every message. */
   readonly viewers: readonly Viewer[] | undefined;
   readonly host: HostKnowledge;
-  /** The value of a sealed message, or `undefined` if the host cannot read it. */
+  /** Returns the value of a sealed message, or `undefined` if the host cannot read it. */
   readonly unseal: (message: Message) => unknown;
   /** The ids of calls that the ledger may have archived. */
   readonly calls?: Iterable<string>;
@@ -36,11 +39,13 @@ export interface HistorySource {
 export class HistoryReader {
   readonly source: HistorySource;
   readonly #scopes = new Map<string, HistoryScope>();
-  /** The sessions whose caller has not arrived, or is unrelated. */
+  /** The sessions whose caller is not known yet, and which may be unrelated. */
   #unplaced: readonly Session[];
-  /** By hash. An event also stays here while its causal past is incomplete. */
+  /**
+   * The events not yet processed, by hash. An event stays here while its causal past is incomplete.
+   */
   readonly #unread = new Map<string, SignedEvent>();
-  /** The messages that concern a viewer, and that none knows yet. */
+  /** The messages that concern a viewer, but that no viewer knows yet. */
   readonly #unknown: Message[] = [];
   #position = 0;
 
@@ -52,7 +57,9 @@ export class HistoryReader {
     this.#placeCalls();
   }
 
-  /** Call for each event that the ledger admits after the reader was made. */
+  /**
+   * Queues an event. Call it for each event that the ledger admits after the reader was created.
+   */
   take(event: SignedEvent): void {
     if (this.#scopes.has(event.session)) return void this.#unread.set(event.hash, event);
     if (event.step !== openedStep) return;
@@ -60,7 +67,7 @@ export class HistoryReader {
     this.#placeCalls();
   }
 
-  /** The messages that a viewer has come to know since the last call. */
+  /** Returns the messages that have become known to a viewer since the last call. */
   news(): readonly Message[] {
     const { viewers, host } = this.source;
     this.#read();
@@ -72,7 +79,7 @@ export class HistoryReader {
     });
   }
 
-  /** False once the ledger has dropped the message, as it does with a stream's old segments. */
+  /** Checks that the ledger still holds the message. It drops a stream's old segments. */
   isKept({ event }: Message): boolean {
     return this.source.ledger.get(event.hash) !== undefined;
   }
@@ -82,7 +89,10 @@ export class HistoryReader {
     return statusOf(message, this.source.host);
   }
 
-  /** It is `undefined` if the payload does not have its schema's type, so that no role can have read it. */
+  /**
+   * Builds a message's history entry. Returns `undefined` if the payload does not have its schema's
+   * type, in which case no role can have read it.
+   */
   async entryOf(message: Message): Promise<HistoryEntry | undefined> {
     const { event, scope, node, role, turn } = message;
     const { epochMs = 1000, unseal } = this.source;

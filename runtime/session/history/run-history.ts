@@ -1,4 +1,7 @@
-/** `run.history()`: keeps what a run's roles know beyond the ledger. */
+/**
+ * Implements `run.history()`. It keeps the facts that a run's roles know beyond the ledger: counted
+ * messages and sealed values.
+ */
 import type { HistoryEntry } from "../../../dsl/application/history.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -18,15 +21,21 @@ type StoreCount = (count: Count) => void;
 
 export class RunHistory {
   readonly #store: StoreCount | undefined;
-  /** While the roles replay, their counts are incomplete. */
+  /** The run's phase. While the roles replay, their counts are incomplete. */
   #phase: "replaying" | "live" | "over" = "replaying";
   #source: HistorySource | undefined;
   #stepCounts: readonly StepCount[] = [];
-  /** By session, the sealed values by the hashes of their events. A sender cannot decrypt one, nor a receiver after the end. */
+  /**
+   * The plaintext of sealed messages, by session and event hash. A sender cannot decrypt one, nor
+   * can a receiver after the session's end.
+   */
   readonly #sealed = new Map<string, Map<string, unknown>>();
   readonly #changes = new Notifier();
 
-  /** @param store by default, the counts are kept in memory */
+  /**
+   * Creates an empty history.
+   * @param store stores the counts; by default, they are kept in memory
+   */
   constructor(store?: StoreCount) {
     this.#store = store;
   }
@@ -37,7 +46,10 @@ export class RunHistory {
     this.#changes.notify();
   }
 
-  /** A simulated device calls this again after each restart, with its new ledger. */
+  /**
+   * Attaches the history to its session. A simulated device calls this again after each restart,
+   * with its new ledger.
+   */
   begin({ device, ...source }: RunSource): void {
     const roles = rolesPlayedBy(source.session.participants, device);
     this.#source = {
@@ -69,7 +81,10 @@ export class RunHistory {
     this.#changes.notify();
   }
 
-  /** The ledger drops a stream's old segments, so their messages must not wait there for a slow reader. */
+  /**
+   * Iterates over the history. It reads ahead, because the ledger drops a stream's old segments
+   * before a slow reader may reach them.
+   */
   entries(): AsyncGenerator<HistoryEntry, void> {
     return readAhead(this.#follow());
   }

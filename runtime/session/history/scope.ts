@@ -16,19 +16,25 @@ import { parseAccepted } from "../../value/parse.ts";
 import { hasChangingDecider, inDecidersOrder, placeIn, withDeciders } from "./place.ts";
 import type { Place } from "./place.ts";
 
-/** How a session was opened by the one around it. */
+/** The call or stream through which a session was opened. */
 interface Caller {
   readonly scope: HistoryScope;
-  /** Of the call, or of the stream's loop. */
+  /** The label of the call, or of the stream's loop. */
   readonly label: string;
   readonly iteration: number;
-  /** Role here → role of the caller. A segment has the caller's own roles. */
+  /**
+   * Maps each role of the nested session to the caller's role that plays it. A segment has the
+   * caller's own roles.
+   */
   readonly roles: Readonly<Record<string, string>>;
-  /** The caller continues if the call fails. */
+  /** True if the caller continues when the call fails. */
   readonly isOptional: boolean;
 }
 
-/** The monitor's search passes every message that an author has received since its last one. */
+/**
+ * The monitor's search budget. It grows with the history, because a search passes every message
+ * that an author has received since its last event.
+ */
 const SEARCH_STEPS = { least: 2000, perEvent: 10 };
 
 export class HistoryScope {
@@ -37,15 +43,15 @@ export class HistoryScope {
   readonly scripts: ScriptsByRole;
   readonly caller: Caller | undefined;
   readonly monitor: SessionMonitor;
-  /** Of the events that the monitor has followed, by hash. */
+  /** The script position of each event that the monitor has followed, by hash. */
   readonly places = new Map<string, Place>();
   /** The position in the history of each event that has been read, by hash. */
   readonly positions = new Map<string, number>();
-  /** The position of its first event. */
+  /** The position in the history of this session's first event. */
   position = Infinity;
   /**
-   * Finds places where the deciders must be read from the ledger. Its verdicts are not used, because a member that writes
-   * out of turn would make honest messages look faulty.
+   * A second monitor, which finds places when deciders must be read from the ledger. Its verdicts
+   * are not used, because a member that writes out of order would make honest messages look faulty.
    */
   readonly #placer: SessionMonitor | undefined;
 
@@ -93,25 +99,28 @@ export class HistoryScope {
     return this.caller === undefined ? 0 : this.caller.scope.depth + 1;
   }
 
-  /** The session's latest events. */
+  /** The session's heads: its latest events. */
   get heads(): readonly SignedEvent[] {
     return this.ledger.heads(this.session.id).flatMap((hash) => this.ledger.get(hash) ?? []);
   }
 
-  /** A step's name in the history, such as `"Stay.Dispute"`. */
+  /** Returns a step's name in the history, such as `"Stay.Dispute"`. */
   pathOf(label: string): string {
     const { caller, session } = this;
     if (caller === undefined) return label;
     return caller.scope.pathOf(session.segment ? label : `${caller.label}.${label}`);
   }
 
-  /** The role of the outermost session that plays this one. */
+  /** Returns the role of the outermost session that plays this role. */
   outerRole(role: string): string {
     const { caller } = this;
     return caller === undefined ? role : caller.scope.outerRole(caller.roles[role] ?? role);
   }
 
-  /** Any participant can open a session that names this one as its caller, so it must fit a call or a stream here. */
+  /**
+   * Returns the scope of a nested session, if it matches a call or stream here. Any participant can
+   * open a session that names this one as its caller.
+   */
   enter(session: Session): HistoryScope | undefined {
     const { label: step = "", iteration = 0 } = callSiteOf(session.origin) ?? {};
     const label = labelOf(step);

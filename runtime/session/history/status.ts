@@ -7,12 +7,15 @@ import { hasAborted, inOwnRaces, finalityOf } from "./finality.ts";
 import { hasCounted, hasEndedWait, stepCountOf } from "./step-counts.ts";
 import type { StepCount } from "./step-counts.ts";
 
-/** What a host knows of its own roles, beyond the ledger. */
+/** A host's knowledge of its own roles, beyond the ledger. */
 export interface HostKnowledge {
-  /** The devices whose waits are in the counts. */
+  /** The host's devices, whose waits the counts cover. */
   readonly devices: readonly string[];
   readonly stepCounts: () => readonly StepCount[];
-  /** Counts that a replay has `rebuilt` lack the lost blocks and the failed calls, which it skips. */
+  /**
+   * The source of the counts. Counts `rebuilt` by a replay lack the lost blocks and failed calls,
+   * which a replay skips.
+   */
   readonly origin: "stored" | "rebuilt";
 }
 
@@ -22,7 +25,10 @@ export interface Viewer {
   readonly device: string;
 }
 
-/** `passed`: the ledger shows that the wait is over, but not whether it has used the message. */
+/**
+ * The outcome of a receiver's wait for a message. `passed` means that the ledger shows the wait is
+ * over, but not whether it used the message.
+ */
 type WaitOutcome = "counted" | "uncounted" | "passed" | "open";
 
 export function statusOf(message: Message, host: HostKnowledge): MessageStatus {
@@ -32,12 +38,15 @@ export function statusOf(message: Message, host: HostKnowledge): MessageStatus {
   return status === "counted" && finality === "provisional" ? finality : status;
 }
 
-/** Whether the message is one that the viewer sends or waits for. */
+/** Checks whether the viewer sends the message or waits for it. */
 export function concerns(message: Message, viewer: Viewer): boolean {
   return isAuthor(message, viewer) || receiverFor(message, viewer) !== undefined;
 }
 
-/** A receiver knows a message once it has counted it. One on another host is taken to know each message that it is sent. */
+/**
+ * Checks whether a viewer knows a message. A receiver knows it once it has counted it, and a
+ * receiver on another host is assumed to know every message sent to it.
+ */
 export function isKnownTo(message: Message, viewer: Viewer, host: HostKnowledge): boolean {
   if (isAuthor(message, viewer)) return true;
   const receiver = receiverFor(message, viewer);
@@ -60,7 +69,10 @@ function receiverFor({ scope, receivers }: Message, viewer: Viewer): Receiver | 
   );
 }
 
-/** A member nearly always counts its own contribution, so the author's family decides only if no other role receives it. */
+/**
+ * Combines the receivers' outcomes into a status. A member nearly always counts its own
+ * contribution, so the author's family decides only if no other role receives it.
+ */
 function receiversStatus(message: Message, host: HostKnowledge): MessageStatus {
   const others = message.receivers.filter(({ role }) => role !== message.role);
   const deciders = others.length > 0 ? others : message.receivers;
@@ -80,7 +92,10 @@ function receiversStatus(message: Message, host: HostKnowledge): MessageStatus {
   return isOver || isFaulty(message) ? "uncounted" : "sent";
 }
 
-/** A family has counted a message if any of its members has. */
+/**
+ * Returns the outcome for a receiving role. A family has counted a message if any of its members
+ * has.
+ */
 function roleOutcome(message: Message, receiver: Receiver, host: HostKnowledge): WaitOutcome {
   const outcomes = new Set<WaitOutcome>();
   for (const device of receiver.devices)
@@ -111,7 +126,10 @@ function outcomeOf(
   return !isPartial || wasNeeded(message, receiver, device) ? "counted" : "passed";
 }
 
-/** A receiver that has continued with no more messages than it needs has counted each of them. */
+/**
+ * Checks whether a receiver must have counted the message, because it continued with no more
+ * messages than it needs.
+ */
 function wasNeeded(message: Message, { role, need }: Receiver, device: string): boolean {
   if (need === 0) return false;
   const { event, scope, node } = message;
@@ -121,7 +139,8 @@ function wasNeeded(message: Message, { role, need }: Receiver, device: string): 
     monitor.hasWaited({ role, device }, { label: node.label, iteration }, heads);
   const sent = ledger.events({ session, step, iteration });
   if (sent.length === need && isPassedAt(scope.heads)) return true;
-  // A message that the receiver has got only after its next event must not change the status.
+  // Look only at the causal past of the receiver's next event, so that messages that arrived later
+  // cannot change the status.
   const next =
     ledger.events({ session, authors: [device] }).find((own) => isPassedAt([own])) ??
     recordsIn(ledger, session).endOf(role, device).completion;

@@ -1,6 +1,7 @@
 /**
- * Which messages a host's roles have counted. The ledger cannot show that: it also holds the messages that an `accept`
- * refused, and those that arrived after their wait. Counts are plain data without payloads, so a server stores them.
+ * Records which messages a host's roles have counted. The ledger cannot show that, because it also
+ * holds rejected and late messages. Counts are plain data without payloads, so a server can store
+ * them.
  */
 import { openedStep } from "../../event/record.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -14,11 +15,14 @@ interface Wait {
 }
 
 export interface StepCount extends Wait {
-  /** The role cannot complete without every message of the step. */
+  /** True if the role cannot complete without every message of the step. */
   readonly isRequired: boolean;
-  /** For each device in the role, the first iteration whose wait it has not ended. */
+  /** For each device in the role, the first iteration whose wait has not ended. */
   readonly next: readonly (readonly [device: string, iteration: number])[];
-  /** Ranges of iterations, with both ends, in which a device in the role has counted the author's message. */
+  /**
+   * The inclusive ranges of iterations in which a device in the role has counted the author's
+   * message.
+   */
   readonly counted: readonly (readonly [author: string, first: number, last: number])[];
 }
 
@@ -46,7 +50,9 @@ export function hasCounted({ counted }: StepCount, author: string, iteration: nu
   });
 }
 
-/** Returns the same list if the count adds nothing, as in a replay. */
+/**
+ * Adds one ended wait to the counts. Returns the same list if that changes nothing, as in a replay.
+ */
 export function withCount(
   stepCounts: readonly StepCount[],
   { device, iteration, authors, ...wait }: Count,
@@ -80,7 +86,10 @@ function extended(
     : ranges.with(at, [author, range[1], iteration]);
 }
 
-/** A role's completion shows that it has counted every required message. A stream's old segments leave the ledger. */
+/**
+ * Checks whether a count must be kept. It need not once its segment has left the ledger, or once
+ * the role's completion implies it for a required step.
+ */
 function isNeeded({ session, role, isRequired, next }: StepCount, ledger: Ledger): boolean {
   if (ledger.events({ session, step: openedStep }).length === 0) return false;
   const records = recordsIn(ledger, session);

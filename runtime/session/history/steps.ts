@@ -1,4 +1,6 @@
-/** What the scripts of a protocol say about one of its steps: who receives it, and which races it is in. */
+/**
+ * Looks up a step in a protocol's scripts, for the history: its receivers, and the races around it.
+ */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
 import type { RaceNode, Script, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -10,18 +12,21 @@ import type { ScriptsByRole } from "../../monitor/local-types.ts";
 /** A role that waits for a step. */
 export interface ReceivingRole {
   readonly role: string;
-  /** It can continue without some message of the step. */
+  /** True if the role can continue without some message of the step. */
   readonly isPartial: boolean;
-  /** How many messages of the step it cannot continue without. It is 0 if the script alone does not say. */
+  /**
+   * The number of the step's messages that the role needs to continue. It is 0 if the script alone
+   * does not say.
+   */
   readonly need: number;
-  /** It waits for the contributions of a family. */
+  /** True if the role collects the contributions of a family. */
   readonly isCollecting: boolean;
 }
 
 export interface RaceSite {
   readonly race: RaceNode;
   readonly block: string;
-  /** Which run of the race is meant, if that is known. */
+  /** The iteration of the race, if known. */
   readonly iteration?: number | undefined;
 }
 
@@ -47,12 +52,18 @@ function needOf(node: ScriptNode): number {
   return typeof node.atLeast === "number" ? node.atLeast : 0;
 }
 
-/** With `only`, the other members of the author's family wait at the write node. */
+/**
+ * Checks whether a node waits for a message. With `only`, the other members of the author's family
+ * wait at the write node.
+ */
 function isWait(node: ScriptNode): boolean {
   return isEventWait(node) || ("payload" in node && "only" in node && "within" in node);
 }
 
-/** The races around a step or a loop. A race that several roles take part in is listed for each. */
+/**
+ * Returns the races around a step or a loop. A race that several roles take part in is listed once
+ * for each.
+ */
 export function racesAround(scripts: ScriptsByRole, label: string): readonly RaceSite[] {
   const races = Object.values(scripts).flatMap((each) =>
     scriptFacts(each).raced.filter(isRaceNode),

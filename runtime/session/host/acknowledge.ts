@@ -10,7 +10,10 @@ import { sessionOn } from "../journal/opened-session.ts";
 import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
 
-/** Call it for an aborted session that this device is not running. */
+/**
+ * Writes this device's abort records, if a peer's abort asks for them. Call it for an aborted
+ * session that this device is not running.
+ */
 export function acknowledgeAbort(participant: Omit<Participant, "session">, id: string): void {
   const { ledger, device } = participant;
   const asking = ledger

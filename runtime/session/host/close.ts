@@ -5,7 +5,8 @@ import { waitUntil } from "../../time/wait-until.ts";
 import type { Settlement } from "./settlement.ts";
 
 /**
- * @param all called again later, because sessions with contacts come and go
+ * Waits up to `ms` for the hosts' running side effects, and then abandons the rest.
+ * @param all returns the hosts; it is called repeatedly, because sessions with contacts come and go
  * @param clocks the first to reach the limit ends the wait
  */
 export async function closeHosts(
@@ -22,7 +23,8 @@ export async function closeHosts(
   });
   for (;;) {
     for (const each of all()) each.hold();
-    // A role that was just cancelled writes its abort, and one that has its answer sends it.
+    // Yield, so that a role that was just cancelled can write its abort, and one that has its
+    // answer can send it.
     await aMoment();
     const busy = all().filter(({ delaysClose }) => delaysClose);
     if (isOver || busy.length === 0) break;

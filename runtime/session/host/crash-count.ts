@@ -1,6 +1,6 @@
 /**
- * Counts the starts of a device that ended while it resumed a session, so that an action that ends the process does not
- * end every later one. A server keeps such a count in its store.
+ * Detects crash loops by counting the processes that died while resuming a session, so that one
+ * fatal action does not kill every restart. A server keeps this count in its store.
  */
 import * as v from "valibot";
 import type { Awaitable } from "../../../dsl/model/action.ts";
@@ -28,7 +28,10 @@ export class CrashCount {
     return stored ?? { crashes: 0, retryAt: 0 };
   }
 
-  /** Call before the application's code runs, with what the next start is to find if that code never returns. */
+  /**
+   * Stores the count that the next start should find if the process dies. Call it before the
+   * application's code runs.
+   */
   write(crashes: Crashes): Promise<void> {
     const text = JSON.stringify({ version: FORMAT, ...crashes });
     return unlessFailing(() => this.#store.save(this.#name, new TextEncoder().encode(text)));
@@ -39,7 +42,7 @@ export class CrashCount {
   }
 }
 
-/** A storage that fails only loses the count. The role reports that failure. */
+/** Swallows a storage error, which only loses the count. The role itself reports that failure. */
 async function unlessFailing<Value>(work: () => Awaitable<Value>): Promise<Value | undefined> {
   try {
     return await work();

@@ -21,13 +21,12 @@ import { retryFault } from "../../../dsl/model/retry.ts";
 
 type Part = "run" | "accept" | "undo" | "inputs";
 
-/** The field of each instruction that holds the role's function. */
+/** The fields in which a script node can hold the role's function. */
 const FIELDS = ["payload", "action", "decide"] as const;
 
 /**
- * The scripts of `roles` with their actions.
- *
- * @param actions the option `actions`, as a caller that was not type-checked may give it
+ * Returns the scripts of `roles` with their actions bound.
+ * @param actions the option `actions`, which may come from code that was not type-checked
  * @throws ProtocolError `InvalidInput` unless it has exactly the actions that these roles leave open
  */
 export function bindRoles(
@@ -57,7 +56,10 @@ export function bindRoles(
     });
 }
 
-/** @throws ProtocolError as {@link bindRoles}, for the roles of one device */
+/**
+ * Checks that `actions` fits the roles that one device plays.
+ * @throws ProtocolError as {@link bindRoles} does
+ */
 export function requireActions(
   protocol: Versioned,
   participants: Participants,
@@ -73,14 +75,13 @@ export interface Versioned {
   readonly versions?: Versions;
 }
 
-/** The actions without those that only other versions need. */
+/** Returns the actions without those that only other versions need. */
 export function ownActions({ scripts, versions }: Versioned, actions: unknown): unknown {
   return versions === undefined ? actions : versions.actionsFor(scripts, actions);
 }
 
 /**
- * For scripts whose prompts nobody could read.
- *
+ * Checks that scripts have no prompts, for a host on which nobody could answer them.
  * @throws ProtocolError `InvalidInput` if an action is `ask`
  */
 export function unattended<Bound extends readonly Script[]>(scripts: Bound): Bound {
@@ -99,7 +100,10 @@ export function unattended<Bound extends readonly Script[]>(scripts: Bound): Bou
   return scripts;
 }
 
-/** @param keys lead from `actions` to `entries` */
+/**
+ * Binds one role's actions into its script, including the scripts that it calls.
+ * @param keys the path from `actions` to `entries`
+ */
 function bind(script: Script, entries: unknown, keys: readonly string[]): Script {
   const { role } = script;
   const path = `actions.${keys.join(".")}`;
@@ -171,7 +175,10 @@ function withUndo(node: ScriptNode, compensate?: (...given: unknown[]) => unknow
   return changed(node, { undo, once: true, ...(!("once" in node) && { isPrivatelyOnce: true }) });
 }
 
-/** A class's method of that name, or a function's field, is the application's own. */
+/**
+ * Returns an action entry's `retry` option. An inherited method of that name, or a field of a
+ * function, belongs to the application.
+ */
 export function retryOf(entry: unknown): unknown {
   if (typeof entry !== "object" || entry === null) return undefined;
   const retry = fieldOf(entry, "retry");
@@ -190,7 +197,8 @@ function refuseUnused(
   used: ReadonlySet<string>,
 ): void {
   const { role } = script;
-  // Labels begin with a capital letter. Other fields are the object's own, such as a database handle.
+  // Only labels, which begin with a capital letter, are checked. Other fields belong to the
+  // application, such as a database handle.
   for (const label of Object.keys(entries ?? {})) {
     const entry = fieldOf(entries, label);
     if (!/^[A-Z]/.test(label) || used.has(label) || entry === undefined) continue;
@@ -207,24 +215,33 @@ function refuseUnused(
   }
 }
 
-/** @throws ProtocolError `InvalidInput` for an outline */
+/**
+ * Checks that a script has its role's code.
+ * @throws ProtocolError `InvalidInput` for an outline
+ */
 export function requireCode(script: Script): void {
   const { role, outline } = script;
   if (outline)
     refuse(script, `this protocol lacks the code of ${role}`, `Import the protocol of ${role}`);
 }
 
-/** With `only`, the other members of the author's family wait at the write node. */
+/**
+ * Checks whether a node waits for a message. With `only`, the other members of the author's family
+ * wait at the write node.
+ */
 export function isWait(node: ScriptNode): boolean {
   return isEventWait(node) || ("only" in node && "within" in node);
 }
 
-/** The field of the instruction whose function the role passes, if any. */
+/** Returns the name of the node's field whose function the role must pass, if any. */
 export function passedField(node: ScriptNode): string | undefined {
   return FIELDS.find((each) => isPassed(fieldOf(node, each)));
 }
 
-/** The private check runs after the contract's, and reads all that the role knows. */
+/**
+ * Adds a role's private `accept` to a wait. It runs after the contract's check, and can read all of
+ * the role's values.
+ */
 function withCheck(node: ScriptNode, own: AnyAccept | undefined): ScriptNode {
   if (own === undefined) return node;
   const shared = "accept" in node ? node.accept : undefined;
@@ -241,12 +258,15 @@ function changed(node: ScriptNode, fields: object): ScriptNode {
   return { ...node, ...fields };
 }
 
-/** The boundary between data and types: a passed function answers what its place in the script expects. */
+/**
+ * An unchecked type guard, which assumes that a passed function returns the type that its place in
+ * the script expects.
+ */
 function isFunction(code: unknown): code is (this: unknown, ...given: unknown[]) => never {
   return typeof code === "function";
 }
 
-/** Also a method of a class, but nothing that every object has. */
+/** Reads a field, including an inherited method, but nothing from `Object.prototype`. */
 export function fieldOf(value: unknown, name: string): unknown {
   const found: unknown = Reflect.get(Object(value), name);
   return found === Reflect.get({}, name) ? undefined : found;

@@ -1,4 +1,7 @@
-/** How a host that keeps its sessions in memory resumes one: again after a failure, and only after a pause if it ends the process. */
+/**
+ * Resumes a session on a host that keeps its sessions in memory. It retries after a failure, and
+ * backs off if the session keeps crashing the process.
+ */
 import type { Session } from "../../event/session.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { waitUntil } from "../../time/wait-until.ts";
@@ -7,11 +10,17 @@ import { isOverFor } from "../undo/erase.ts";
 import type { FollowedRun, RunProgress } from "../observe/progress.ts";
 import { CrashCount } from "./crash-count.ts";
 import type { SessionHost } from "./session-host.ts";
-import { CULPRIT, crashPause, stallPause, stalledError } from "./stall.ts";
+import { CRASH_LOOP_THRESHOLD, crashPause, stallPause, stalledError } from "./stall.ts";
 
-/** A process that lives this long after it has resumed a session was not ended by it. */
+/**
+ * A process that survives this many seconds after resuming a session is assumed not to be crashed
+ * by it.
+ */
 const SURVIVAL_SECONDS = 30;
-/** A device has nothing like `service.retry` to end the pause after a correction. */
+/**
+ * The longest backoff after repeated crashes. It is short because a device has no `service.retry`
+ * to end it after a correction.
+ */
 const MAX_CRASH_PAUSE_SECONDS = 3600;
 
 interface Offer {
@@ -21,7 +30,10 @@ interface Offer {
   readonly outdated?: true;
 }
 
-/** Starts the roles with the application's answer, by this function. An error after that is the session's. */
+/**
+ * Wraps the call that starts the roles. A later error belongs to the session, and is not retried as
+ * a failure of the handler.
+ */
 export type Join = <Run extends FollowedRun<unknown, unknown>>(start: () => Run) => Run;
 
 interface Answering {
@@ -30,7 +42,10 @@ interface Answering {
   readonly signal: AbortSignal;
 }
 
-/** Answers an invitation. If the host has taken part before, a failure stalls the session, and the answer is repeated. */
+/**
+ * Answers an invitation. If the host has taken part before, a failure stalls the session, and the
+ * answer is retried with backoff.
+ */
 export async function retryStalled(
   host: SessionHost,
   { session, resumed, undoes, outdated }: Offer,
@@ -74,7 +89,8 @@ export async function retryStalled(
     } catch (cause) {
       if (state.hasJoined || signal.aborted) throw cause;
       const todo = "Correct its handler, which is called again, or let that decline the session";
-      // Applications recognise their handler's own error.
+      // Report the first failure unwrapped, so that applications recognise their handler's own
+      // error.
       onError(
         attempts === 1
           ? cause
@@ -85,7 +101,10 @@ export async function retryStalled(
   }
 }
 
-/** Resolves once the session's code has returned or waits, the host closes, or it has lived for a while. */
+/**
+ * Resolves once the session's code has returned or is waiting, the host closes, or
+ * `SURVIVAL_SECONDS` have passed.
+ */
 function survived(
   host: SessionHost,
   session: string,
@@ -104,7 +123,7 @@ function survived(
 }
 
 function retryTime(host: SessionHost, session: string, crashes: number): number {
-  if (crashes < CULPRIT) return 0;
+  if (crashes < CRASH_LOOP_THRESHOLD) return 0;
   return after(host, Math.min(crashPause(session, crashes), MAX_CRASH_PAUSE_SECONDS));
 }
 

@@ -17,7 +17,11 @@ export type OutcomesByRole<Scripts extends ScriptsByRole> = {
   readonly [Role in keyof Scripts]?: Outcome<Scripts[Role]>;
 };
 
-/** This device's options for a session. `About` is what `onOrphan` learns beside the orphan. @tier advanced */
+/**
+ * This device's options for a session. `About` is the extra data that `onOrphan` receives with each
+ * orphan.
+ * @tier advanced
+ */
 export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
   /** Cancels this device's roles. A string reason is written to the ledger, where every participant can read it. */
   readonly signal?: AbortSignal;
@@ -27,13 +31,15 @@ export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
    */
   readonly save?: (result: Result) => Awaitable<void>;
   /**
-   * Receives each action of this session whose answer is in no result: a `once` action if the session fails, and any
-   * action that answers when it is no longer awaited. It replaces the device's `onOrphan` for this run.
+   * Receives each action of this session whose answer is in no result: a `once` action if the
+   * session fails, and any action that answers after its step is over. It replaces the device's
+   * `onOrphan` for this run.
    */
   readonly onOrphan?: ((orphan: Orphan & About) => Awaitable<void>) | undefined;
   /**
-   * In a session with `expires`, waits for required events until then, whatever the steps' `within`. Unlike `pace`, it
-   * lengthens no `wait` step. At the end, this device does not wait for devices that never took part.
+   * In a session with `expires`, waits for required events until it expires, whatever the steps'
+   * `within`. Unlike `pace`, it lengthens no `wait` step. At the end, this device does not wait for
+   * devices that never took part.
    */
   readonly untilExpiry?: boolean;
   /** The epoch from which a `wait` step counts, if that is before this device reaches it. @internal */
@@ -57,7 +63,10 @@ export type RunOptions<Result> = Pick<
 > & {
   readonly inputs?: unknown;
   readonly actions?: unknown;
-  /** Of a run that was handed out before its session began. Its maker ends it. */
+  /**
+   * The progress tracker of a run that was returned before its session began. Its creator must end
+   * it.
+   */
   readonly progress?: Progress | undefined;
 };
 
@@ -69,7 +78,10 @@ export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
   Actions
 > & {
   readonly participants: Who;
-  /** When every unfinished role aborts: a duration from now such as `"1h"`, or an epoch (not a count of epochs). By default, never. */
+  /**
+   * The time at which every unfinished role aborts: a duration from the start such as `"1h"`, or an
+   * absolute epoch. By default, the session never expires.
+   */
   readonly expires?: number | Duration;
   /**
    * Multiplies every wait and deadline, for devices that are seldom online together. For example, 3600 turns seconds
@@ -86,12 +98,15 @@ export interface SessionRun<Result> extends Pick<FollowedRun, "events"> {
    * any blame.
    */
   readonly result: Promise<Result>;
-  /** The most recent notice. */
+  /** Returns the most recent notice. */
   readonly latest: () => Notice | undefined;
   /** Aborts this device's roles. The reason is written to the ledger, where every participant can read it. */
   readonly cancel: (reason?: string) => void;
 }
 
-/** What `start` and `join` return: a {@link SessionRun} with its prompts. @tier everyday */
+/**
+ * The handle that `start` and `join` return: a {@link SessionRun} with its prompts.
+ * @tier everyday
+ */
 export interface PromptingRun<Result, Asked = Prompt, Known = Values, Entry = HistoryEntry>
   extends SessionRun<Result>, FollowedRun<Asked, Known, Entry> {}

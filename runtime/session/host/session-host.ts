@@ -54,16 +54,22 @@ export interface HostOptions extends OrphanHandlers {
   readonly ledger: Ledger;
   readonly time: TimeSource;
   readonly observe?: Observer;
-  /** Shuts the agent down. It writes nothing more, and its sessions can be resumed after a restart. */
+  /**
+   * A signal that shuts the host down. It then writes nothing more, and its sessions can be resumed
+   * after a restart.
+   */
   readonly off?: AbortSignal;
-  /** Tells the agent while events that were sent to it are still being fetched. */
+  /** Reports whether events that were sent to this device are still being fetched. */
   readonly backlog?: Backlog | undefined;
 }
 
-/** The work of a role for its device's account. */
+/**
+ * The hooks through which a role serves its device's account: approving group signatures and
+ * renewing sealing keys.
+ */
 type AccountHooks = Pick<DriverOptions, "drafts" | "renewKey">;
 
-/** What a run adds to the options of each of its roles. */
+/** The settings that a run adds to the options of each of its roles. */
 interface RoleSettings {
   readonly signal?: AbortSignal;
   readonly observe?: Observer;
@@ -83,7 +89,7 @@ export class SessionHost {
   readonly playing = new Map<string, PromptingRun<unknown>>();
   readonly options: HostOptions;
   readonly hosting: Hosting;
-  /** The side effects of its roles, also of those that have ended. */
+  /** Settles the side effects of this host's roles, including roles that have ended. */
   readonly settlement: Settlement;
   readonly #effects: Effects;
   readonly #account: AccountHooks;
@@ -98,7 +104,10 @@ export class SessionHost {
     this.settlement = new Settlement(options, this.#effects, (id) => this.playing.get(id)?.result);
   }
 
-  /** One role as a task, for a scheduler that drives each role itself. It erases the role's secrets at its end. */
+  /**
+   * Returns one role as a task, for a scheduler that drives each role itself. The task erases the
+   * role's secrets at its end.
+   */
   task(role: RoleOptions): Task<Outcome> {
     const siblings = getOrMake(this.#siblings, role.session, () => new Siblings());
     const shared = getOrMake(this.#shared, role.session, () => sharedRun(role.time));
@@ -108,7 +117,10 @@ export class SessionHost {
     );
   }
 
-  /** Whether the scripts of this device's roles have returned, so that they only wait for the outcome. */
+  /**
+   * Checks whether the scripts of this device's roles have returned, so that they only wait for the
+   * outcome.
+   */
   hasReturned(session: Session): boolean {
     return this.#siblings.get(session)?.haveReturned === true;
   }
@@ -173,7 +185,8 @@ export class SessionHost {
       }),
     );
     const failures = endings.filter((ending) => ending.status === "rejected");
-    // The role that failed has the cause. The device's other roles only heard of its abort.
+    // Prefer the error of the role that failed, because the device's other roles only saw its
+    // abort.
     const failure = failures.find(({ reason }) => !isAborted(reason)) ?? failures[0];
     const outcomes = endings.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
     if (off?.aborted !== true) for (const role of roleOptions) await drive(eraseRoleSecrets(role));
@@ -218,7 +231,7 @@ export class SessionHost {
       latest: () => progress.latest,
       cancel: (reason) => cancelling.abort(reason),
     });
-    // Registered before the session is announced, so that it never appears as an invitation.
+    // Register the run before the session is announced, so that it never appears as an invitation.
     this.playing.set(session.id, run);
     const signals = [cancelling.signal, ...(signal === undefined ? [] : [signal])];
     const running = this.#runChecked(
@@ -244,15 +257,15 @@ export class SessionHost {
         this.playing.delete(session.id);
         if (options.progress === undefined) progress.end();
       });
-    // This also avoids an unhandled rejection if the application never reads `result`.
+    // Catching here also avoids an unhandled rejection if the application never reads `result`.
     const stopped = result.catch(() => undefined);
     return run;
   }
 
   /**
-   * Aborts this device's roles in a session whose version it lacks, and reports the effects of an earlier run.
-   *
-   * @param script of another version
+   * Aborts this device's roles in a session whose version it lacks, and reports the effects of an
+   * earlier run.
+   * @param script a script from another version of the protocol
    */
   declineVersion(session: Session, script: Script, reason?: string): Promise<void> {
     this.#requireFreeRole(session);
@@ -260,7 +273,10 @@ export class SessionHost {
     return this.settlement.settle(session.id).then(() => drive(eraseKeys(this.options, session)));
   }
 
-  /** All of this device's roles have the same result, so they share one call of `save`. A retry repeats one that has failed. */
+  /**
+   * Wraps `save` so that this device's roles, which have the same result, share one call. The
+   * operator's retry repeats a failed call.
+   */
   #sharedSave(
     { id }: Session,
     save: (result: unknown) => Awaitable<void>,
@@ -277,7 +293,7 @@ export class SessionHost {
     };
   }
 
-  /** The scripts of this device's roles, with their actions. */
+  /** Returns the scripts of this device's roles, with their actions bound. */
   #bound(
     scripts: ScriptsByRole,
     { participants }: Session,
@@ -291,8 +307,9 @@ export class SessionHost {
   }
 
   /**
-   * For a session that is joined again for its `undo`. The journals of its other roles are settled without a run, which
-   * would report their orphans twice. So such a role runs only to record its end, and after those reports.
+   * Selects the roles to run in a session that is joined again for its `undo`. Other roles'
+   * journals are settled without a run, which would report their orphans twice. Such a role runs
+   * only if it must record its end, and after those reports.
    */
   async #rolesToRejoin(session: Session, own: readonly Script[]): Promise<readonly Script[]> {
     const effects = this.#effects;
@@ -329,8 +346,8 @@ export class SessionHost {
 }
 
 /**
- * A role that has timed out gets the error of the action that it has waited for. One that has only read that a race's
- * blocks have lost gets the error of a role that knows why.
+ * Adds the cause to a timeout from the device's other roles: the error of the action that was
+ * awaited, or the reason why a race's blocks have lost.
  */
 function withSiblingsCause(error: unknown, failures: readonly PromiseRejectedResult[]): unknown {
   if (!(error instanceof ProtocolError) || error.code !== "Timeout" || error.cause !== undefined)
@@ -358,7 +375,10 @@ function confirmEpochs(
   return within === undefined ? undefined : epochsOf("confirmWithin", within, time);
 }
 
-/** Node warns of a leak when one signal has many listeners, so each role gets a derived one. */
+/**
+ * Gives a role its own derived `off` signal, because Node warns of a leak when one signal has many
+ * listeners.
+ */
 function withOwnOff<Role extends Pick<RoleOptions, "off">>(role: Role): Role {
   return role.off === undefined ? role : { ...role, off: anySignal([role.off]) };
 }

@@ -1,4 +1,7 @@
-/** Brings each side effect of a host to its end: waits for those that run, has those of ended sessions undone or reported, and erases their journals. */
+/**
+ * Settles a host's side effects: waits for the running ones, undoes or reports those of ended
+ * sessions, and erases their journals.
+ */
 import { recordStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { recentSessions } from "../../ledger/live.ts";
@@ -25,7 +28,10 @@ export class Settlement {
   readonly #effects: Effects;
   readonly #running: (session: string) => Promise<unknown> | undefined;
 
-  /** @param running the result of the host's run of a session, if it has one */
+  /**
+   * Creates the settlement of one host.
+   * @param running returns the result promise of the host's run of a session, if it has one
+   */
   constructor(
     owner: Owner,
     effects: Effects,
@@ -37,12 +43,15 @@ export class Settlement {
     this.watch = effects.changes.watch;
   }
 
-  /** Whether a `once` action has ever begun. */
+  /** True if a `once` action has ever begun on this host. */
   get hasBegun(): boolean {
     return this.#effects.hasBegun;
   }
 
-  /** Whether a `once` action, `save`, `undo` or `onOrphan` is running, or an answer is not journalled yet. */
+  /**
+   * True while a `once` action, `save`, `undo` or `onOrphan` is running, or an answer is not
+   * journalled yet.
+   */
   get isBusy(): boolean {
     return this.#some(({ isBusy }) => isBusy);
   }
@@ -51,49 +60,63 @@ export class Settlement {
     return this.#effects.callbacks;
   }
 
-  /** Like `isBusy`, without the sessions that are themselves waiting for `close`. */
+  /** Like `isBusy`, but ignores the sessions that are themselves waiting for `close`. */
   get delaysClose(): boolean {
     return this.#some(
       ({ isBusy, options }) => isBusy && !this.callbacks.awaitsClose(options.session.id),
     );
   }
 
-  /** Whether there is a step that may have to be undone. */
+  /** True if any role has a step that may have to be undone. */
   get hasUndo(): boolean {
     return this.#some(({ hasUndo }) => hasUndo);
   }
 
-  /** Whether a peer's records must still show if an optional message was counted, or a commit point sent. */
+  /**
+   * True while a role needs a peer's records to learn whether an optional message was counted, or a
+   * commit point sent.
+   */
   get awaitsRecords(): boolean {
     return this.#some(({ awaitsRecords }) => awaitsRecords);
   }
 
-  /** Whether a journal is kept for the next start. */
+  /** True if a journal with unsettled effects is kept for the next start. */
   get hasUnhandled(): boolean {
     return this.#some(({ isUnhandled }) => isUnhandled);
   }
 
-  /** Whether the session has ended, and must be joined again to run its `undo` functions. */
+  /** Checks whether the session has ended, and must be joined again to run its `undo` functions. */
   awaitsUndo(session: string): boolean {
     return this.#effects.isJoinable(session);
   }
 
-  /** Calls back when that becomes true of a session. Returns how to unsubscribe. */
+  /**
+   * Calls `listener` when `awaitsUndo` becomes true for a session. Returns a function that
+   * unsubscribes.
+   */
   onAwaitingUndo(listener: (session: EndedSession) => void): () => void {
     return this.#effects.onAwaitingJoin(listener);
   }
 
-  /** For a session that is not running: whether its journals may have a step with an `undo`. */
+  /**
+   * Checks whether the journals of a session that is not running may have a step with an `undo`.
+   */
   mayUndo(session: string): Promise<boolean> {
     return drive(hasStoredUndo(this.#owner, session));
   }
 
-  /** No session is joined again from now on, so settling one gives its steps to `onOrphan`. */
+  /**
+   * Declares that no session will be joined again, so that settling one passes its steps to
+   * `onOrphan`.
+   */
   endJoining(): void {
     this.#effects.endJoining();
   }
 
-  /** For a session that never resumes here: reports its orphans and erases its secrets, unless it has steps to undo. */
+  /**
+   * Reports the orphans of a session that will never resume here, and erases its secrets unless it
+   * has steps to undo.
+   */
   settle(session: string): Promise<void> {
     return drive(this.#erase(session));
   }
@@ -111,7 +134,7 @@ export class Settlement {
     return eraseLeftOver({ ...this.#owner, effects: this.#effects });
   }
 
-  /** No abort may ever arrive for a session that has expired. */
+  /** Settles the sessions that have expired, for which no abort may ever arrive. */
   async settleExpired(): Promise<void> {
     const { ledger, time } = this.#owner;
     for (const { id, status, expires = Infinity } of recentSessions(ledger))
@@ -119,8 +142,8 @@ export class Settlement {
   }
 
   /**
-   * Settles each aborted session, now and from now on, and records the end of its roles for peers that ask for it.
-   *
+   * Settles every current and future aborted session, and records the end of its roles for peers
+   * that ask for that.
    * @param later runs the work once the session is not running
    */
   followAborts(
@@ -137,24 +160,36 @@ export class Settlement {
     off?.addEventListener("abort", stop, { once: true });
   }
 
-  /** The host has stored all answers so far, so the next action need not wait for a write. */
+  /**
+   * Records that the host has stored all answers so far, so that the next action need not wait for
+   * a write.
+   */
   markStored(): void {
     this.#effects.hasNewAnswer = false;
   }
 
-  /** Starts no further `once` action. The roles wait there until they are stopped. */
+  /**
+   * Prevents further `once` actions from starting. Roles wait at such an action until they are
+   * stopped.
+   */
   hold(): void {
     if (this.#effects.isHeld) return;
     this.#effects.isHeld = true;
     for (const role of this.#effects.roles) role.onHold?.();
   }
 
-  /** Reports the running `once` actions as unknown, for a process that may exit now. A later answer is reported too. */
+  /**
+   * Reports the running `once` actions with an unknown outcome, because the process may exit. A
+   * later answer is reported too.
+   */
   abandon(): void {
     for (const role of this.#effects.roles) role.abandon?.();
   }
 
-  /** For a host that has closed in a process that goes on. Reports the actions that do not answer in time, and lets the undoing continue. */
+  /**
+   * Reports the actions that do not answer in time after the host has closed, so that the undoing
+   * can continue. Use it if the process keeps running.
+   */
   async reportUnanswered(): Promise<void> {
     if (this.#effects.keepsJournals) return;
     const { time } = this.#owner;
@@ -164,8 +199,8 @@ export class Settlement {
   }
 
   /**
-   * Waits until nothing is busy. Past the limit, it waits only for an `undo` that no later start would run.
-   *
+   * Waits until nothing is busy. Past the limit, it waits only for an `undo` that no later start
+   * would run.
    * @returns false if steps are left to undo
    */
   async drain(limit: Omit<WaitOptions, "watch"> = {}): Promise<boolean> {
@@ -180,7 +215,10 @@ export class Settlement {
     return [...this.#effects.roles].some((role) => test(role) === true);
   }
 
-  /** A run usually erases its own secrets, but not if its `save` fails. */
+  /**
+   * Runs `work` after the session's run has ended. A run usually erases its own secrets, but not if
+   * its `save` fails.
+   */
   #afterRun(session: string, work: () => void): void {
     void Promise.allSettled([this.#running(session)]).then(work);
   }
@@ -195,7 +233,8 @@ export class Settlement {
 
   *#erase(id: string): Task<void> {
     const { device, ledger, time, off } = this.#owner;
-    // A session is also settled as it is archived, after its host was paused.
+    // Omit an `off` signal that has fired, because a paused host also settles a session when it is
+    // archived.
     const eraser = {
       device,
       ledger,

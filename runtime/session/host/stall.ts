@@ -1,4 +1,7 @@
-/** A host's failure is not the session's. A role that it cannot resume is stalled: its journal stays, and it is tried again. */
+/**
+ * Backoff and errors for stalled sessions. A role that its host cannot resume is not aborted: its
+ * journal stays, and it is retried.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { labelled } from "../../crypto/hash.ts";
@@ -6,12 +9,12 @@ import { backoff } from "../../time/backoff.ts";
 import type { BackoffPolicy } from "../../time/backoff.ts";
 
 const AFTER_FAILURE: BackoffPolicy = { first: 2, max: 600 };
-/** Each attempt may end a process. */
+/** The backoff after crashes is much longer, because each attempt may kill a process. */
 const AFTER_CRASHES: BackoffPolicy = { first: 120, factor: 4, max: 24 * 60 * 60 };
-/** After so many crashes in a row, a session is taken to cause them. */
-export const CULPRIT = 3;
+/** The number of consecutive crashes after which a session is assumed to cause them. */
+export const CRASH_LOOP_THRESHOLD = 3;
 
-/** For a stalled step's advice, which names `cancel` as a way out. */
+/** The part of a stalled step's error message that warns what `cancel` does. */
 export const EFFECT_OF_CANCEL =
   "which undoes only the steps after its last commit point, and runs no later step, not even a refund";
 
@@ -25,18 +28,28 @@ interface StallReport {
   readonly cause?: unknown;
 }
 
-/** Seconds until the next attempt. They depend on the session, so that sessions that failed together spread out. */
+/**
+ * Returns the seconds until the next attempt. The jitter depends on the session, so that sessions
+ * that failed together spread out.
+ */
 export function stallPause(session: string, retries: number, policy = AFTER_FAILURE): number {
   const jitter = (): Uint8Array => labelled("aura/stall/v1", `${session} ${retries}`);
   return backoff(retries, { ...policy, jitter });
 }
 
-/** @param crashes at least `CULPRIT` */
+/**
+ * Returns the seconds to wait before resuming a session that keeps crashing its process.
+ * @param crashes at least `CRASH_LOOP_THRESHOLD`
+ */
 export function crashPause(session: string, crashes: number): number {
-  return stallPause(session, crashes - CULPRIT, AFTER_CRASHES);
+  return stallPause(session, crashes - CRASH_LOOP_THRESHOLD, AFTER_CRASHES);
 }
 
-/** @throws ProtocolError `InvalidInput` for an unknown value, or for "stall" without the option that it needs */
+/**
+ * Validates the option `onFailure`.
+ * @throws ProtocolError `InvalidInput` for an unknown value, or for "stall" without the option that
+ * it needs
+ */
 export function requireOnFailure(given: unknown, needed: string, hasNeeded: boolean): void {
   if (given === undefined || given === "abort" || (given === "stall" && hasNeeded)) return;
   throw new ProtocolError({

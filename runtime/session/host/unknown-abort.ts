@@ -12,7 +12,9 @@ import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
 
 /**
- * @param script of another version. Its abort event names the record, which peers of earlier releases require
+ * Aborts this device's roles in a session whose protocol version it lacks.
+ * @param script a script from another version. The record takes the name of its abort event, which
+ * peers of earlier releases require
  */
 export function abortUnknownVersion(
   participant: Participant,

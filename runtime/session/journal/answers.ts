@@ -1,21 +1,32 @@
-/** The journal has a payload in its wire form, but `undo` and `onOrphan` get what the action returned. */
+/**
+ * Journals an action's original answer or error for `undo` and `onOrphan`. The replay entry does
+ * not suffice, because it has a payload only in wire form.
+ */
 import { isPlainObject } from "../../value/plain.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { fromWire } from "../../value/wire.ts";
 import { errorText, innerText } from "./cause.ts";
 import type { Journal } from "./journal.ts";
 
-/** Starts the key of an answer. The name is that of earlier releases, which kept one only for `undo`. */
+/**
+ * The key prefix of an original answer. It mentions `undo` for compatibility with stored journals.
+ */
 export const ANSWER = "undo answer ";
-/** Marks a call whose step has ended without its answer. */
+/** The key prefix that marks a call whose step ended without its answer. */
 export const SKIPPED = "skipped ";
-/** Of an answer that is not plain data, such as a database row, the fields that are. */
+/**
+ * The key prefix for the plain-data fields of an answer that is not plain data as a whole, such as
+ * a database row.
+ */
 const FIELDS = "answer fields ";
 const ERROR = "error ";
 const ERROR_CAUSE = "error cause ";
 const MAX_MESSAGE = 500;
 
-/** It is durable after the journal's next flush. */
+/**
+ * Journals an action's answer, or as much of it as is plain data. It is durable after the journal's
+ * next flush.
+ */
 export function keepAnswer(journal: Journal, key: string, answer: unknown): void {
   const whole = snapshotOf(answer);
   if (typeof whole === "string") return journal.record(ANSWER + key, whole);
@@ -29,7 +40,7 @@ export function keepAnswer(journal: Journal, key: string, answer: unknown): void
   if (typeof part === "string") journal.record(FIELDS + key, part);
 }
 
-/** What the action returned in an earlier run. */
+/** Returns the answer that the action gave in an earlier run. */
 export function keptAnswer(
   journal: Journal,
   key: string,
@@ -52,7 +63,7 @@ export function keepError(journal: Journal, key: string, error: unknown): void {
   journal.record(ERROR_CAUSE + key, message === "" ? errorText(error) : innerText(error));
 }
 
-/** Stands for what the action threw in an earlier run. */
+/** Rebuilds an approximation of the error that the action threw in an earlier run. */
 export function keptError(journal: Journal, key: string): Error {
   const cause = journal.recovered(ERROR_CAUSE + key) ?? "";
   return new Error(journal.recovered(ERROR + key), cause === "" ? {} : { cause });

@@ -1,4 +1,7 @@
-/** The text of an application's error, as it is stored for the operator. */
+/**
+ * Turns an application's error into a short text without passwords, which is stored for the
+ * operator.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { printable } from "../../event/show.ts";
 
@@ -14,19 +17,22 @@ function shown(text: string): string {
   return printable(text).replace(/\.$/, "");
 }
 
-/** The error's message or code, and then those of the errors inside it. Other fields may be secret, and are not read. */
+/**
+ * Returns the error's message or code, followed by those of its inner errors. Other fields may be
+ * secret, and are not read.
+ */
 export function errorText(error: unknown, outer: readonly unknown[] = []): string {
   if (error === undefined || outer.length > MAX_DEPTH || outer.includes(error)) return "";
   const own = messageOf(error).slice(0, MAX_CAUSE_LENGTH);
   const inner = innerText(error, outer);
   if (inner === "") return own;
-  // A long message, such as a failed query, leaves room for its cause.
+  // Truncate a long message, such as a failed query, to leave room for its cause.
   const room = Math.max(MAX_CAUSE_LENGTH / 2, MAX_CAUSE_LENGTH - `: ${inner}`.length);
   const start = withoutPasswords(own).slice(0, room).replace(/\.$/, "");
   return (start === "" ? inner : `${start}: ${inner}`).slice(0, MAX_CAUSE_LENGTH);
 }
 
-/** The texts of the errors inside this one, except those that its message repeats. */
+/** Returns the texts of the inner errors, except those that the outer message repeats. */
 export function innerText(error: unknown, outer: readonly unknown[] = []): string {
   const own = shown(messageOf(error).slice(0, MAX_CAUSE_LENGTH));
   const texts = innerErrors(error)
@@ -47,14 +53,14 @@ function messageOf(error: unknown): string {
 }
 
 function innerErrors(error: unknown): readonly unknown[] {
-  // A `ProtocolError` keeps private text out of its message by putting it in its cause.
+  // Do not read the cause of a `ProtocolError`, which is where it keeps private text.
   if (error instanceof ProtocolError) return [];
   const errors = fieldOf(error, "errors");
   const listed: readonly unknown[] = Array.isArray(errors) ? errors.slice(0, MAX_INNER_ERRORS) : [];
   return [fieldOf(error, "cause"), fieldOf(error, "error"), ...listed];
 }
 
-/** A getter that throws counts as a missing field. */
+/** Reads a field of an error. A getter that throws counts as a missing field. */
 function fieldOf(error: unknown, name: string): unknown {
   try {
     return Reflect.get(Object(error), name);
@@ -63,10 +69,16 @@ function fieldOf(error: unknown, name: string): unknown {
   }
 }
 
-/** Stands in for an error of `actions`, `inputs` or `save` that the host has reported. Its `cause` is that error. */
+/**
+ * Wraps an error of `actions`, `inputs` or `save` that the host has already reported. Its `cause`
+ * is that error.
+ */
 export class Reported extends Error {}
 
-/** A cause is the application's error, often about a connection. It may have been cut off before the `@`. */
+/**
+ * Masks passwords in URLs and `key=value` pairs, which connection errors often contain. It also
+ * handles a URL that was truncated before the `@`.
+ */
 export function withoutPasswords(text: string): string {
   return text
     .replaceAll(/(:\/\/[^\s:/]*:)(?:\S*(?=@)|(?!\d+\b)\S+$)/g, "$1…")

@@ -1,4 +1,4 @@
-/** What an error with the reason `InDoubt` carries. */
+/** The details of an error with the reason `InDoubt`. */
 import { isError } from "../../../dsl/support/built-ins.ts";
 import type { Session } from "../../event/session.ts";
 import type { Orphan } from "./orphan.ts";
@@ -12,13 +12,17 @@ export interface Doubt {
   /** The devices whose records are missing. */
   readonly missing: readonly string[];
   /**
-   * Decides for this role alone, for a peer that is gone for good. The choice is journalled, and is ignored once the
-   * ledger has decided. It can contradict the other devices.
+   * Decides the outcome for this role alone, if a peer is permanently lost. The choice is
+   * journalled, and is ignored once the ledger has decided. It can contradict the other devices.
    */
   readonly settle: (decision: "keep" | "undo") => void;
 }
 
-/** The doubt that an error with the reason `InDoubt` reports; `undefined` for any other value. @tier everyday */
+/**
+ * Returns the doubt that an error with the reason `InDoubt` reports, or `undefined` for any other
+ * value.
+ * @tier everyday
+ */
 export function doubtOf(error: unknown): Doubt | undefined {
   const holder: Partial<Error> & { readonly doubt?: Doubt } = isError(error) ? error : {};
   return holder.doubt;

@@ -26,12 +26,14 @@ import type { ActionEnd, OrphanHandlers } from "./orphan.ts";
 export type RoleEnd = "completed" | "aborted" | "interrupted";
 
 /**
- * - `running`: the role or its `save` runs.
- * - `paused`: it was interrupted, and a later run resumes it.
- * - `unrecorded`: it has aborted but could not record that, so a later run resumes it too.
- * - `succeeded`: it has completed, or its `save` has returned.
- * - `failed`: it has no result, and never resumes.
- * - `unknown`: a shutdown has cut off its `save`, which may still succeed.
+ * The state of a role, as far as it matters for its side effects.
+ *
+ * - `running`: the role or its `save` is running.
+ * - `paused`: the role was interrupted, and a later run resumes it.
+ * - `unrecorded`: the role has aborted but could not record that, so a later run resumes it too.
+ * - `succeeded`: the role has completed, or its `save` has returned.
+ * - `failed`: the role has no result, and never resumes.
+ * - `unknown`: a shutdown has interrupted the role's `save`, which may still succeed.
  */
 export type RolePhase = "running" | "paused" | "unrecorded" | "succeeded" | "failed" | "unknown";
 
@@ -39,11 +41,11 @@ interface TableOptions extends Pick<OrphanHandlers, "onOrphan"> {
   readonly session: Session;
   readonly role: string;
   readonly journal: Journal;
-  /** Nothing is written once it has fired. */
+  /** The host's shutdown signal. Nothing is written once it has fired. */
   readonly off?: AbortSignal | undefined;
 }
 
-/** Gets the rows that have changed or left the table. */
+/** Receives the rows that have changed or left the table. */
 type Listener = (changed: readonly Effect[]) => void;
 
 const DEPENDENCY = "counted ";
@@ -53,7 +55,7 @@ export class EffectTable {
   readonly device: Effects;
   readonly #rows = new Map<string, Effect>();
   readonly #running = new Set<Effect>();
-  /** Actions that are journalled as begun, and have yet to start. */
+  /** The actions that are journalled as begun, but have not started yet. */
   readonly #intended = new Map<string, ActionCall>();
   readonly #dependencies = new Map<string, string>();
   readonly #listeners: Listener[] = [];
@@ -83,7 +85,7 @@ export class EffectTable {
     return this.running.filter(({ call }) => call.undo !== undefined);
   }
 
-  /** Whether there is a step that may have to be undone. */
+  /** True if the role has a step that may have to be undone. */
   get hasUndo(): boolean {
     return [...this.#rows.values()].some(({ call }) => call.undo !== undefined);
   }
@@ -100,12 +102,12 @@ export class EffectTable {
     return this.#stop !== undefined;
   }
 
-  /** Whether the role's end is on the ledger, so that it never resumes. */
+  /** True if the role's end is on the ledger, so that it never resumes. */
   get isEndRecorded(): boolean {
     return this.#stop?.isRecorded === true;
   }
 
-  /** Whether the role has stopped, and a later run continues from its journal. */
+  /** True if the role has stopped, and a later run will continue from its journal. */
   get resumes(): boolean {
     return this.hasStopped && !this.isEndRecorded && this.device.keepsJournals;
   }
@@ -114,7 +116,7 @@ export class EffectTable {
     return this.#save === "running";
   }
 
-  /** Whether an action, `save`, a report or a write is in progress. */
+  /** True while an action, `save`, a report or a write is in progress. */
   get isBusy(): boolean {
     return this.#running.size > 0 || this.isSaving || this.#tasks > 0;
   }
@@ -127,15 +129,17 @@ export class EffectTable {
     return this.#rows.get(effect.call.key) === effect;
   }
 
-  /** Call before the journal's last flush before the action. */
+  /**
+   * Journals the intent to call an action. Call it before the last flush that precedes the action.
+   */
   intend(call: ActionCall): void {
     if (!this.#rows.has(call.key)) this.#intended.set(call.key, call);
     recordIntent(this.options.journal, call);
   }
 
   /**
-   * Returns the attempt's row, which replaces that of an earlier attempt.
-   *
+   * Records that an attempt has started, and returns its row, which replaces the row of an earlier
+   * attempt.
    * @param sessions the step's session and its callers
    */
   began(call: ActionCall, sessions: readonly string[]): Effect {
@@ -146,14 +150,17 @@ export class EffectTable {
     return effect;
   }
 
-  /** The action threw, and may be called again. If it never answers, it is an orphan. */
+  /** Records that the action threw and may be retried. If it never answers, it is an orphan. */
   failed(call: ActionCall, error: unknown): void {
     recordThrow(this.options.journal, call);
     keepError(this.options.journal, call.key, error);
     this.#update(call.key, { end: { status: "threw", error }, isJournalled: true });
   }
 
-  /** An attempt that has stalled its step has an answer, which was overdue or invalid. The role does not use it, but `undo` may need it. */
+  /**
+   * Keeps the overdue or invalid answer of an attempt that stalled its step. The role does not use
+   * the answer, but `undo` may need it.
+   */
   setAside(attempt: Effect, answer: unknown): void {
     const { key } = attempt.call;
     const effect = this.#rows.get(key);
@@ -166,9 +173,8 @@ export class EffectTable {
   }
 
   /**
-   * An attempt has ended after it used up its step's time.
-   *
-   * @param isStepOpen whether the step may still be retried in this run
+   * Records the end of an attempt that had used up its step's time.
+   * @param isStepOpen true if the step may still be retried in this run
    */
   overdue(attempt: Effect, end: ActionEnd, isStepOpen: boolean): void {
     if (this.has(attempt) && !isStepOpen) return this.late(attempt.call, end, true);
@@ -178,7 +184,10 @@ export class EffectTable {
     this.flushSoon();
   }
 
-  /** The action ended while it was awaited. If its only call threw, the role fails with that error, which is report enough. */
+  /**
+   * Records that an awaited action has ended. If its only call threw, the row is dropped, because
+   * the role fails with that error and so reports it.
+   */
   ended(call: ActionCall, end: ActionEnd): void {
     const { earlier } = this.#rows.get(call.key) ?? {};
     if (end.status === "answered" && earlier?.status === "answered")
@@ -189,14 +198,15 @@ export class EffectTable {
       (earlier && reportsLastThrow(this.options.journal, call.key));
     if (mayHaveRun === true) this.failed(call, end.error);
     else this.drop(call.key);
-    // A restart must not take the action for one that it cut off.
+    // Flush, so that a restart does not mistake the action for one that was interrupted.
     this.flushSoon();
   }
 
-  /** An action ended when it was no longer awaited. */
+  /** Records the end of an action that the role had stopped waiting for. */
   late(call: ActionCall, end: ActionEnd, once: boolean): void {
     const effect = this.#rows.get(call.key) ?? this.#add(call, once);
-    // An action that resumes usually throws only because its signal fired.
+    // Ignore the error if the role will resume, because the action usually threw only because its
+    // signal fired.
     if (end.status !== "answered" && (!once || this.resumes)) {
       this.remove(effect);
       return this.#changed([effect]);
@@ -208,30 +218,42 @@ export class EffectTable {
     this.#update(call.key, { end, use: this.hasStopped ? "late" : "unused" });
   }
 
-  /** Call before a payload's wire form is journalled. */
+  /** Journals an action's original answer. Call it before a payload's wire form is journalled. */
   answered(key: string, answer: unknown): void {
     keepAnswer(this.options.journal, key, answer);
   }
 
-  /** The role continues with the journalled answer, in the first of these sessions. */
+  /**
+   * Records that the role continues with the journalled answer. `sessions` has the step's session
+   * and its callers.
+   */
   used(key: string, sessions: readonly string[]): void {
     this.device.hasNewAnswer ||= !this.wasAwaited(key);
     if (this.#rows.get(key)?.use === "pending")
       this.#update(key, { use: "used", sessions, isJournalled: true });
   }
 
-  /** Whether an earlier run had the answer in time. A late one has no entry under the action's own key. */
+  /**
+   * Checks whether an earlier run got the answer in time. A late answer has no entry under the
+   * action's own key.
+   */
   wasAwaited(key: string): boolean {
     return this.options.journal.recovered(key) !== undefined;
   }
 
-  /** The step has ended without its action. One that still runs is left to `late`. */
+  /**
+   * Records that the step ended without its action's answer. An action that is still running is
+   * left to `late`.
+   */
   skipped(key: string): void {
     if (this.#rows.get(key)?.end !== undefined && !this.wasAwaited(key))
       this.#update(key, { use: "unused" });
   }
 
-  /** The role continues without the result of this nested session. The session's records decide on answers with an `undo`. */
+  /**
+   * Marks the effects of a failed optional call as unused. Answers with an `undo` are excepted,
+   * because the call's records decide on them.
+   */
   *discard(session: string): Task<void> {
     const discarded = [...this.#rows.values()].filter(
       ({ call, end, sessions = [] }) =>
@@ -240,13 +262,17 @@ export class EffectTable {
     );
     if (discarded.length === 0) return;
     for (const { call } of discarded) recordDiscard(this.options.journal, call.key);
-    // Until the failure is journalled, a replay could succeed with these steps.
+    // Flush first, because until the failure is journalled, a replay could succeed with these
+    // steps.
     yield* this.options.journal.flush();
     for (const effect of discarded) effect.use = "unused";
     this.#changed(discarded);
   }
 
-  /** A block has lost its race. Returns its actions with an `undo` that are still running. */
+  /**
+   * Marks the effects of a block that has lost its race. Returns its actions with an `undo` that
+   * are still running.
+   */
   lose(block: BlockId): readonly Effect[] {
     const name = lostKey(block);
     const isInside = ({ blocks = [] }: ActionCall): boolean =>
@@ -262,13 +288,19 @@ export class EffectTable {
     return this.acting.filter(({ call }) => isInside(call));
   }
 
-  /** The earlier steps of a lost block or a failed call no longer wait for these running actions, which are undone when they answer. */
+  /**
+   * Stops waiting for the running actions of a lost block or a failed call, so that its earlier
+   * steps can be undone. The actions are undone when they answer.
+   */
   stopAwaiting(effects: readonly Effect[]): void {
     for (const effect of effects) effect.use = "unused";
     this.#changed(effects);
   }
 
-  /** Journals the records that an effect depends on, in the form of `../undo/dependencies.ts`. The first entry stands. */
+  /**
+   * Journals the records that an effect depends on, in the format of `../undo/dependencies.ts`. The
+   * first entry is kept.
+   */
   dependOn(key: string, entry: string): void {
     if (this.dependencyOf(key) !== undefined) return;
     this.#dependencies.set(key, entry);
@@ -279,24 +311,34 @@ export class EffectTable {
     return this.#dependencies.get(key) ?? this.options.journal.recovered(DEPENDENCY + key);
   }
 
-  /** Follows the role's `save`. If that succeeds, the effects are in a result, whatever happens to the role. */
+  /**
+   * Tracks the role's `save`. If it succeeds, the effects are part of a result, whatever happens to
+   * the role.
+   */
   saving(saved: Awaitable<void>): Awaitable<void> {
     if (!isPromise(saved)) return saved;
     this.#save = "running";
     void saved.then(
       () => this.#endSave("done"),
-      // A host that shuts down rejects in place of the `save` that it has cut off.
+      // Keep the state `cutOff`, because a host that shuts down rejects this promise while the real
+      // `save` may continue.
       () => this.#endSave(this.#save === "cutOff" ? "cutOff" : undefined),
     );
     return saved;
   }
 
-  /** The process may exit before a running `save` returns. */
+  /**
+   * Marks a running `save` as having an unknown outcome, because the process may exit before it
+   * returns.
+   */
   cutOffSave(): void {
     if (this.isSaving) this.#endSave("cutOff");
   }
 
-  /** @param isRecorded whether the role's end is on the ledger */
+  /**
+   * Records that the role has stopped.
+   * @param isRecorded true if the role's end is on the ledger
+   */
   end(end: RoleEnd, isRecorded: boolean): void {
     const rows = [...this.#rows.values()];
     if (isRecorded) {
@@ -309,7 +351,7 @@ export class EffectTable {
     this.#changed(rows);
   }
 
-  /** Removes the row for this run only. */
+  /** Removes a row from memory, but leaves its journal entry for a later run. */
   remove(effect: Effect): void {
     this.#running.delete(effect);
     if (!this.has(effect)) return;
@@ -317,7 +359,10 @@ export class EffectTable {
     this.#dependencies.delete(effect.call.key);
   }
 
-  /** The action needs no fate, and is never reported. This is durable after the journal's next flush. */
+  /**
+   * Marks an action as settled, so that it is never undone or reported. This is durable after the
+   * journal's next flush.
+   */
   drop(key: string): void {
     const effect = this.#rows.get(key);
     this.#intended.delete(key);
@@ -332,13 +377,16 @@ export class EffectTable {
     return this.device.callbacks.follow(this.options.session.id, returned);
   }
 
-  /** Flushes the journal in the background. If that fails, a later report is a repetition, or says "unknown". */
+  /**
+   * Flushes the journal in the background. If that fails, a restart at worst repeats a report, or
+   * reports the outcome as unknown.
+   */
   flushSoon(): void {
     const { journal, off } = this.options;
     if (off?.aborted !== true) this.track(() => drive(journal.flush()).catch(() => undefined));
   }
 
-  /** The role is busy until the work is done. */
+  /** Runs `work`, and counts the role as busy until it is done. */
   track(work: () => Awaitable<void>): void {
     this.#tasks += 1;
     void andThen(work(), () => {
@@ -364,7 +412,7 @@ export class EffectTable {
     return effect;
   }
 
-  /** For a row whose action has ended. */
+  /** Updates the row of an action that has ended, and notifies the listeners. */
   #update(key: string, change: Partial<Effect>): void {
     const effect = this.#rows.get(key);
     if (effect === undefined) return;

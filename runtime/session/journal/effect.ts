@@ -10,19 +10,19 @@ import type { ActionEnd } from "./orphan.ts";
 
 /** One call of an action. */
 export interface ActionCall {
-  /** The journal key of its answer. */
+  /** The journal key of the call's answer. */
   readonly key: string;
   readonly step: string;
   readonly idempotencyKey: string;
   /** The name of the step's `undo`, if it has one. */
   readonly undo?: unknown;
-  /** The fields of its answer that the step's schema marks as secret. */
+  /** The fields of the answer that the step's schema marks as secret. */
   readonly secrets?: SecretFields | undefined;
-  /** The blocks of races that it is in. */
+  /** The race blocks that contain the step. */
   readonly blocks?: readonly BlockId[] | undefined;
 }
 
-/** Where an action was called: the source of its context. */
+/** The place where an action was called, from which its context can be rebuilt. */
 export interface Site extends Knowledge {
   readonly session: Session;
   readonly role: string;
@@ -45,25 +45,34 @@ export interface Effect {
   readonly call: ActionCall;
   /** False for the late answer of a step without `once`, which is reported but never journalled. */
   readonly once: boolean;
-  /** Absent while the action runs. */
+  /** The action's outcome. Absent while it runs. */
   end: ActionEnd | undefined;
   use: Use;
-  /** The step's session and its callers, once this run has reached the step. */
+  /** The ids of the step's session and its callers. Set once this run has reached the step. */
   sessions?: readonly string[];
-  /** The key of the block that has lost. */
+  /** The key of the race block around the step, if that block has lost. */
   lostBlock?: string | undefined;
-  /** The attempt has used up its step's time and stalled the session, so it may never end. */
+  /**
+   * Set if the attempt has used up its step's time and stalled the session, so that it may never
+   * end.
+   */
   isOverdue?: true;
-  /** A restart would recover the action's end. */
+  /** True if a restart would recover the action's outcome. */
   isJournalled: boolean;
-  /** The end of an earlier attempt, which may have succeeded. An answer stands until a later attempt gives another. */
+  /**
+   * The outcome of an earlier attempt, which may have succeeded. An answer stands until a later
+   * attempt gives another.
+   */
   earlier?: ActionEnd | undefined;
 }
 
 const EFFECT = "effect ";
 const SETTLED = "";
 const DISCARDED = "discarded ";
-/** The entry under `DISCARDED` for a step of a failed optional call. A lost block has its key there. */
+/**
+ * The value of the `DISCARDED` entry for a step of a failed optional call. For a lost block, the
+ * value is the block's key.
+ */
 const FAILED_CALL = "1";
 const blockShape = v.object({
   session: v.string(),
@@ -81,7 +90,7 @@ const entryShape = v.object({
   threw: v.optional(v.object({ isRepeat: v.boolean() })),
 });
 
-/** The key of the action that a journal entry is about. */
+/** Extracts the action's key from the key of a journal entry about it. */
 export function actionOf(key: string): string {
   return key.slice(key.indexOf("action "));
 }
@@ -95,7 +104,10 @@ export function recordThrow(journal: Journal, { key, ...entry }: ActionCall): vo
   journal.record(EFFECT + key, JSON.stringify({ ...entry, threw }));
 }
 
-/** False for attempts that began under release 0.3, which keep its answer: unless a crash cut one off, the last error is their only report. */
+/**
+ * Checks whether an action whose last attempt throws is reported as an orphan. Attempts that began
+ * under release 0.3 are not, unless a crash interrupted one: their last error is their only report.
+ */
 export function reportsLastThrow(journal: Journal, key: string): boolean {
   const entry = journal.recovered(EFFECT + key) ?? SETTLED;
   return entry === SETTLED || v.parse(entryShape, JSON.parse(entry)).threw?.isRepeat !== false;
@@ -109,7 +121,7 @@ export function recordSettled(journal: Journal, key: string): void {
   journal.record(EFFECT + key, SETTLED);
 }
 
-/** The effects that earlier runs have left unsettled, oldest first. */
+/** Reads the effects that earlier runs have left unsettled, oldest first. */
 export function recoverEffects(journal: Journal): readonly Effect[] {
   return journal.keys.flatMap((name): Effect | [] => {
     const entry = journal.recovered(name) ?? SETTLED;

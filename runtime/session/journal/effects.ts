@@ -1,4 +1,4 @@
-/** The side effects of one `SessionHost`, as its roles share them. */
+/** The side-effect state that all roles of one `SessionHost` share. */
 import type { Session } from "../../event/session.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { Callbacks } from "../../wait/callbacks.ts";
@@ -6,23 +6,34 @@ import type { Hosting } from "./hosting.ts";
 import { deviceHosting } from "./hosting.ts";
 import type { OrphanHandlers } from "./orphan.ts";
 
-/** Seconds that a running action gets to answer, once its role has ended or its block has lost. */
+/**
+ * The seconds that a running action gets to answer, once its role has ended or its block has lost.
+ */
 export const ACTION_WITHIN = 30;
 
 /** The state of one role's effects, as its host sees it. */
 export interface TrackedRole {
   readonly options: { readonly session: Pick<Session, "id" | "protocol">; readonly role: string };
-  /** An action, `save`, `undo` or `onOrphan` is running, or an answer is not journalled yet. */
+  /**
+   * True while an action, `save`, `undo` or `onOrphan` is running, or an answer is not journalled
+   * yet.
+   */
   readonly isBusy: boolean;
-  /** The role has stopped, and this run has nothing left to do. */
+  /** True if the role has stopped, and this run has nothing left to do. */
   readonly isDone: boolean;
-  /** `onOrphan` failed or steps are not undone yet, so the journal stays for the next start. */
+  /**
+   * True if `onOrphan` failed or steps are not undone yet, so that the journal stays for the next
+   * start.
+   */
   readonly isUnhandled: boolean;
-  /** A step may have to be undone. */
+  /** True if the role has a step that may have to be undone. */
   readonly hasUndo: boolean;
-  /** Steps wait to be undone: in this run, perhaps for a long time, or at the next start. */
+  /**
+   * Set if steps wait to be undone: `pending` in this run, perhaps for a long time, or `unfinished`
+   * until the next start.
+   */
   readonly undoing?: "pending" | "unfinished" | undefined;
-  /** A peer's records must still show whether a step is an orphan. */
+  /** True while the role needs a peer's records to learn whether a step is an orphan. */
   readonly awaitsRecords?: boolean;
   abandon?(): void;
   /** Called when `isHeld` is set. */
@@ -43,21 +54,26 @@ export class Effects {
   readonly hosting: Hosting;
   /** The roles that are running or reporting, or that have reported and are not erased yet. */
   readonly roles = new Set<TrackedRole>();
-  /** False for a script that runs alone. Nothing outlives its role to follow the records of peers. */
+  /**
+   * False for a script that runs without a host, where nothing outlives the role to follow its
+   * peers' records.
+   */
   readonly isHosted: boolean;
   readonly callbacks = new Callbacks();
   readonly changes = new Notifier();
-  /** Whether a `once` action has ever begun. */
+  /** True if a `once` action has ever begun on this host. */
   hasBegun = false;
-  /** No further `once` action starts. */
+  /** If true, no further `once` action starts. */
   isHeld = false;
-  /** A `once` action has answered since the last call of `stored`. */
+  /** True if a `once` action has answered since the last call of `stored`. */
   hasNewAnswer = false;
-  /** The ledger gets no further events, so a message that is undecided now counts. */
+  /**
+   * True once the ledger gets no further events, so that a message that is still undecided counts.
+   */
   isLedgerFinal = false;
   /**
-   * The roles that ended before a restart, and wait for the application to join them again with their `undo`. Absent
-   * where it cannot.
+   * The roles that ended before a restart, and wait for the application to join them again with
+   * their `undo`. Absent if it cannot.
    */
   #joinable: Set<TrackedRole> | undefined;
   readonly #joinListeners = new Set<(session: EndedSession) => void>();
@@ -69,7 +85,7 @@ export class Effects {
     this.#joinable = hosting && new Set();
   }
 
-  /** Whether a role that stops now can resume. */
+  /** True if a role that stops at this moment can resume later. */
   get keepsJournals(): boolean {
     const { journals } = this.hosting.settings;
     return (
@@ -83,7 +99,10 @@ export class Effects {
     );
   }
 
-  /** A new run takes over the steps that an earlier run of its role has left to undo. */
+  /**
+   * Registers a role. It takes over the steps that an earlier run of the same role has left to
+   * undo.
+   */
   add(role: TrackedRole): void {
     for (const each of this.rolesOf(role.options.session.id, role.options.role))
       if (each.isDone && each.hasUndo) this.drop(each);
@@ -106,7 +125,10 @@ export class Effects {
     return true;
   }
 
-  /** Returns how to unsubscribe. */
+  /**
+   * Calls `listener` when an ended role begins to wait for a join. Returns a function that
+   * unsubscribes.
+   */
   onAwaitingJoin(listener: (session: EndedSession) => void): () => void {
     this.#joinListeners.add(listener);
     return () => void this.#joinListeners.delete(listener);
@@ -116,7 +138,10 @@ export class Effects {
     return [...(this.#joinable ?? [])].some(({ options }) => options.session.id === session);
   }
 
-  /** No role is joined again from now on, so erasing a journal gives its steps to `onOrphan`. */
+  /**
+   * Declares that no role will be joined again, so that erasing a journal passes its steps to
+   * `onOrphan`.
+   */
   endJoining(): void {
     for (const role of this.#joinable ?? []) this.drop(role);
     this.#joinable = undefined;

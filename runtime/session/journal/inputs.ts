@@ -1,13 +1,14 @@
 /**
- * A device's private inputs across restarts. Their plain data is stored as it was when the role began, so that a replay
- * starts from the same state; functions, class instances, Maps and Sets come from the application again.
+ * Preserves a device's private inputs across restarts. Their plain data is stored as it was when
+ * the role began, so that a replay starts from the same state. Functions, class instances, Maps and
+ * Sets come from the application again.
  */
 import { isPlainObject } from "../../value/plain.ts";
 import { snapshotOf } from "../../value/snapshot.ts";
 
 export interface RestoredInputs {
   readonly data?: unknown;
-  /** Whether `data` holds all of the inputs. */
+  /** True if `data` holds all of the inputs. */
   readonly isWhole: boolean;
 }
 
@@ -15,7 +16,10 @@ export interface StoredInputs extends Pick<RestoredInputs, "isWhole"> {
   readonly snapshot?: string;
 }
 
-/** The snapshot to store. Of an object, only the fields that are plain data; nothing if that is too large. */
+/**
+ * Serialises the inputs for storage. If an object is not plain data as a whole, only its plain
+ * fields are kept. A snapshot that is too large is omitted.
+ */
 export function storedInputs(inputs: unknown): StoredInputs {
   const whole = inputs === undefined ? undefined : storable(inputs);
   if (whole !== undefined) return { snapshot: whole, isWhole: true };
@@ -27,7 +31,10 @@ export function storedInputs(inputs: unknown): StoredInputs {
   return snapshot === undefined ? { isWhole: false } : { snapshot, isWhole: false };
 }
 
-/** The stored data wins. Where the application passes equal data, its own objects are used, as before the restart. */
+/**
+ * Merges stored and given inputs, preferring the stored data. Where the application passes equal
+ * data, its own objects are used, as before the restart.
+ */
 export function resumedInputs(stored: unknown, given: unknown): unknown {
   if (!isPlainObject(stored) || !isPlainObject(given))
     return stored === undefined || isSame(stored, given) ? given : stored;
@@ -35,7 +42,10 @@ export function resumedInputs(stored: unknown, given: unknown): unknown {
   return changed.length === 0 ? given : { ...given, ...Object.fromEntries(changed) };
 }
 
-/** The given inputs win; the stored data fills in missing fields. */
+/**
+ * Merges stored and given inputs, preferring the given ones. The stored data only fills in missing
+ * fields.
+ */
 export function renewedInputs(stored: unknown, given: unknown): unknown {
   if (!isPlainObject(stored) || !isPlainObject(given)) return given ?? stored;
   return Object.keys(stored).every((key) => key in given) ? given : { ...stored, ...given };

@@ -4,11 +4,11 @@
  */
 import type { SignedEvent } from "../../event/envelope.ts";
 import { membersOf } from "../../event/session.ts";
-import { courseOf } from "../finish/ledger-view.ts";
+import { ledgerViewOf } from "../finish/ledger-view.ts";
 import { withoutIdleSteps } from "../finish/idle-steps.ts";
 import { isServer, serverEnd, serverState } from "../finish/server-rule.ts";
 import type { Role, Standing } from "../finish/role-progress.ts";
-import { standingOf } from "../finish/role-progress.ts";
+import { progressOf } from "../finish/role-progress.ts";
 import { requiredRoles } from "../role/required-roles.ts";
 
 export type Decision = "keep" | "undo";
@@ -33,14 +33,14 @@ export function isRequired(role: Role): boolean {
 export function outlookOf(
   role: Role,
   course = role.env.hosting.rule.decider === "server"
-    ? courseOf(withoutIdleSteps(role.env))
+    ? ledgerViewOf(withoutIdleSteps(role.env))
     : undefined,
 ): Outlook {
   const { participants } = role.env.session;
   const required = requiredRoles(role.env);
   const deciders = (required.length > 0 ? required : Object.keys(participants)).flatMap((name) =>
     membersOf(participants, name).map((device) =>
-      standingOf(
+      progressOf(
         role.env,
         name,
         device,
@@ -57,7 +57,7 @@ export function callVerdict(role: Role, collectors: readonly string[]): Verdict 
   const { decision, deciders } = outlookOf(role);
   const counting = collectors.flatMap((name) =>
     membersOf(role.env.session.participants, name).map((device) =>
-      standingOf(role.env, name, device),
+      progressOf(role.env, name, device),
     ),
   );
   const isCounted = counting.length === 0 || counting.some(({ completion }) => completion);

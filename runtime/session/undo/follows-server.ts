@@ -3,10 +3,10 @@
  * with such a step, so that a report would have it refunded although it counts.
  */
 import { addressedStep } from "../../event/addressed.ts";
-import { courseOf } from "../finish/ledger-view.ts";
+import { ledgerViewOf } from "../finish/ledger-view.ts";
 import type { Reader } from "../finish/ledger-view.ts";
 import { withoutIdleSteps } from "../finish/idle-steps.ts";
-import { standingOf } from "../finish/role-progress.ts";
+import { progressOf } from "../finish/role-progress.ts";
 import type { ActionCall } from "../journal/effect.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
@@ -28,6 +28,6 @@ export function hasOnlyIdleSteps(env: RoleEnv): boolean {
   const served = withoutIdleSteps(env);
   if (served.isIdle === undefined || session.participants[script.role] !== device.id) return false;
   const isThrough = (reader: Reader): boolean =>
-    standingOf(reader, script.role, device.id, script, courseOf(reader)).isThrough;
+    progressOf(reader, script.role, device.id, script, ledgerViewOf(reader)).isThrough;
   return isThrough(served) && !isThrough(env);
 }

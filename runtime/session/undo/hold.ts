@@ -11,7 +11,7 @@ import type { Awaited } from "../../wait/lateness.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { abortCauseOf } from "../role/abort-record.ts";
 import type { Finishing, Hold } from "../finish/complete.ts";
-import { courseOf } from "../finish/ledger-view.ts";
+import { ledgerViewOf } from "../finish/ledger-view.ts";
 import { hasClientPassedUndo } from "../finish/idle-steps.ts";
 import { COMPARE_WITHIN } from "../finish/result-check.ts";
 import {
@@ -53,7 +53,7 @@ export function holdOf(role: Finishing): Hold | undefined {
     };
   if (hosting.rule.decider === "peers") return laterStepsHold(role);
   if (isServer(env) || !hasOnceStep([script])) return undefined;
-  const needsRecord = sendersOf(role, courseOf(env, script.role)).length > 0;
+  const needsRecord = sendersOf(role, ledgerViewOf(env, script.role)).length > 0;
   const later = hasServer ? undefined : laterStepsHold(role);
   return {
     needsRecord,
@@ -92,7 +92,7 @@ function serverHold(role: Finishing): Hold | undefined {
   const isClient = (each: Standing): boolean => each.device !== device.id;
   const acting = (each: Standing): boolean => isClient(each) && !each.isThrough;
   // Idle steps count here: the role's record shows that a failure in one came after its last step.
-  const course = courseOf(env, script.role);
+  const course = ledgerViewOf(env, script.role);
   if (
     !sendersOf(role, course).some(isClient) &&
     !(hasUndo && outlookOf(role, course).deciders.some(acting))
@@ -145,7 +145,7 @@ function* awaitMessages(
   const { env, abort } = role;
   let senders: readonly Standing[] = [];
   const check = (): ProtocolError | "over" | undefined => {
-    senders = sendersOf(role, courseOf(env, env.script.role));
+    senders = sendersOf(role, ledgerViewOf(env, env.script.role));
     if (senders.length === 0) return abort.failure ?? "over";
     const aborted = [...decisiveRoles(role.env), ...receivingFamilies(env, senders)]
       .map((name) =>

@@ -7,7 +7,7 @@ import { protocolFacts } from "../../interpreter/protocol-facts.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { causalRecords } from "../../ledger/role-records.ts";
 import { hasStream } from "../../monitor/local-types.ts";
-import { courseOf } from "../finish/ledger-view.ts";
+import { ledgerViewOf } from "../finish/ledger-view.ts";
 import { messagesIn, remainingAfter } from "../finish/remaining.ts";
 import type { Role } from "../finish/role-progress.ts";
 import { receivingFamilies, sendersOf } from "../finish/role-progress.ts";
@@ -32,7 +32,7 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
   const { env } = role;
   const scripts = Object.values(env.scripts);
   if (scripts.some(hasStream)) return undefined;
-  const course = courseOf(env, env.script.role);
+  const course = ledgerViewOf(env, env.script.role);
   const required = requiredRoles(role.env);
   const acting = outlookOf(role, course).deciders.filter(({ isThrough }) => !isThrough);
   const sending = sendersOf(role, course).filter((each) => !required.includes(each.role));

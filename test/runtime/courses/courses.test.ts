@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { accepted, rejected } from "../../../dsl/model/action.ts";
 import { ask } from "../../../runtime/index.ts";
-import { Course } from "../../../runtime/session/finish/ledger-view.ts";
+import { LedgerView } from "../../../runtime/session/finish/ledger-view.ts";
 import { trace } from "../../../runtime/session/finish/trace.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { bankAccount, endOf, promptOf } from "../outcomes/helpers.ts";
@@ -196,7 +196,7 @@ it("does not read a long loop again for each of its messages", async () => {
   };
   await devices.skip("1m");
   await ship(50);
-  const read = vi.spyOn(Course.prototype, "messages");
+  const read = vi.spyOn(LedgerView.prototype, "messages");
   await ship(99);
   const reads = read.mock.calls.length;
   read.mockRestore();
@@ -217,7 +217,7 @@ it("does not count up to the iteration that a faulty device claims", () => {
       session: { participants: trio },
       past: { isComplete: () => true },
     };
-    return trace(new Course(env as never, undefined), scripts.buyer, "ann", "needed");
+    return trace(new LedgerView(env as never, undefined), scripts.buyer, "ann", "needed");
   };
   expect([tracedWith(0), tracedWith(2 ** 31)]).toMatchObject([
     { left: { maySend: false } },

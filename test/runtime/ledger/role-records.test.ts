@@ -3,7 +3,7 @@ import type { EventBody } from "../../../runtime/event/envelope.ts";
 import { SessionCompleted, SessionConfirmed } from "../../../runtime/event/record.ts";
 import { FixedLedger } from "../../../runtime/ledger/fixed.ts";
 import { causalRecords, recordsIn } from "../../../runtime/ledger/role-records.ts";
-import { standingOf } from "../../../runtime/session/finish/role-progress.ts";
+import { progressOf } from "../../../runtime/session/finish/role-progress.ts";
 import { rosterOf } from "../../../runtime/session/parties/roster.ts";
 import { CausalPast } from "../../../runtime/session/role/causal-past.ts";
 import { forge, write } from "../forge.ts";
@@ -45,7 +45,7 @@ it.each([
     expect(end.unopposedCompletion !== undefined).toBe(keepsEffects);
     expect(end.afterLastStep?.step).toBe(last);
   }
-  expect(standingOf(env, "buyer", "alice").completion !== undefined).toBe(keepsEffects);
+  expect(progressOf(env, "buyer", "alice").completion !== undefined).toBe(keepsEffects);
 });
 
 it.each(["completed", "aborted"] as const)(

@@ -1,6 +1,6 @@
 /** How a server process of a crash test talks to the test. */
 import type { SessionService } from "../../../../hosts/server/index.ts";
-import { CULPRIT } from "../../../../runtime/session/host/stall.ts";
+import { CRASH_LOOP_THRESHOLD } from "../../../../runtime/session/host/stall.ts";
 
 export const report = (news: object): void => void process.send?.(news);
 
@@ -14,5 +14,6 @@ export function retryOrReport(service: Pick<SessionService, "retry">, text: stri
 /** Call at the start. A process that is killed just after it has stalled a session has not stored its retry. */
 export async function retryStalled(service: Pick<SessionService, "list" | "retry">): Promise<void> {
   for (const { id, stalled } of await service.list())
-    if (stalled?.retryAt !== undefined && stalled.attempts >= CULPRIT) await service.retry(id);
+    if (stalled?.retryAt !== undefined && stalled.attempts >= CRASH_LOOP_THRESHOLD)
+      await service.retry(id);
 }
