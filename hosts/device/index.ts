@@ -1,4 +1,6 @@
-/** A device of an account, and what it keeps on its own disk beside its ledger. */
+/**
+ * The public API of accounts: `Home`, the lower-level `AccountDevice`, contacts and the key store.
+ */
 export { AccountDevice } from "./account/device.ts";
 export type {
   AccountDeviceOptions,

@@ -6,10 +6,10 @@ import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
 import { awaitDownload } from "../../../runtime/platform/download.ts";
 import { downloadAutomergeClient } from "../network/connect.ts";
 import type { RelayAccess } from "../transport/place.ts";
-import { requireWanted } from "./turns.ts";
+import { throwIfCancelled } from "./turns.ts";
 
 export async function downloadEncryption(signal: AbortSignal | undefined): Promise<void> {
-  if ((await awaitDownload(loadSuite(), { signal })) === undefined) requireWanted(signal);
+  if ((await awaitDownload(loadSuite(), { signal })) === undefined) throwIfCancelled(signal);
 }
 
 /** Downloads the Automerge relay client, which only a `relayAdapter` needs. */
@@ -19,5 +19,5 @@ export async function downloadRelayClient(
 ): Promise<void> {
   if (relayAdapter === undefined) return;
   if ((await awaitDownload(downloadAutomergeClient(), { signal })) === undefined)
-    requireWanted(signal);
+    throwIfCancelled(signal);
 }

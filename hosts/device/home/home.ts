@@ -61,7 +61,7 @@ import type { DiskListener } from "./parts.ts";
 import { Starts } from "./starts.ts";
 import { StatusStore } from "./status-store.ts";
 import { handOver, takenOver } from "./take-over.ts";
-import { requireWanted, takeTurn } from "./turns.ts";
+import { throwIfCancelled, takeTurn } from "./turns.ts";
 import type { Turn } from "./turns.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
 import { hasContacts } from "../contacts/opening.ts";
@@ -125,7 +125,7 @@ export class Home {
       // Download the encryption code now, since a browser may be offline by the time that it first
       // decrypts.
       await downloadEncryption(signal);
-      requireWanted(signal);
+      throwIfCancelled(signal);
       // Waiting for another tab can take as long as using the device, so it counts as using the
       // folder.
       turn.setInUse(options.ifOpen !== undefined);
@@ -143,7 +143,7 @@ export class Home {
       open.reporting(() => opened.#contacts.resume());
       await open.ready().then(() => open.untilPublished(), options.onError);
       await opened.#status.refresh().catch(() => undefined);
-      requireWanted(signal);
+      throwIfCancelled(signal);
       if (loss !== undefined) throw loss;
       if (refusal !== undefined) throw refusal;
       onAsked = () => void handOver(open, () => opened.close()).catch(options.onError);
@@ -151,7 +151,7 @@ export class Home {
       return opened;
     } catch (error) {
       await (home?.close() ?? turn.end());
-      requireWanted(signal);
+      throwIfCancelled(signal);
       if (error === refusal && options.ifOpen === "wait") return Home.open(options);
       throw error;
     }

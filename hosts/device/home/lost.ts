@@ -1,4 +1,7 @@
-/** A device's part in removing a lost one. `runtime/membership/loss.ts` has the rules. */
+/**
+ * Implements `Home.lost`. Of three devices, one survivor (the reporter) reports the loss and the
+ * other (the witness) confirms it. `runtime/membership/loss.ts` has the rules.
+ */
 import { amended } from "../../../runtime/account/amendment.ts";
 import type { Constitution } from "../../../runtime/account/constitution.ts";
 import {
@@ -34,7 +37,7 @@ export interface LossStatus {
   readonly survivors: readonly string[];
   /** Whether both survivors have signed. */
   readonly confirmed: boolean;
-  /** On a guardian: the epoch at which it follows the survivors. */
+  /** On a guardian, the epoch at which it will adopt the survivors' new constitution. */
   readonly followsAt?: number;
 }
 
@@ -48,10 +51,16 @@ const REPORT_LIFETIME = 14 * DAY;
 
 export class Losses {
   readonly #open: OpenDevice;
-  /** The witness's questions and approvals, by report. */
+  /**
+   * The questions put to this device's user as the witness of a loss, by report hash. `#approved`
+   * has the reports that the user confirmed.
+   */
   readonly #questions = new Map<string, AbortController>();
   readonly #approved = new Set<string>();
-  /** The calls of `lost` in progress. Each is the user's confirmation. */
+  /**
+   * The calls of `lost` in progress. A call counts as the user's confirmation if the other survivor
+   * reports the same device.
+   */
   readonly #calls = new Set<{ readonly id: string }>();
   #hasWarned = false;
   #cancelTimer = (): void => undefined;
@@ -76,7 +85,7 @@ export class Losses {
     });
   }
 
-  /** The reports that a survivor has yet to sign. */
+  /** Returns a pending entry for each loss report that a survivor has yet to sign. */
   pending(): readonly PendingWork[] {
     return this.#live()
       .filter(({ outcome }) => outcome === undefined)
@@ -125,7 +134,10 @@ export class Losses {
     return !isWithdrawn && !isRefused && this.#open.time.epoch() < reportedAt + REPORT_LIFETIME;
   }
 
-  /** Derives the next action from the ledger, so that it resumes after a restart. */
+  /**
+   * Takes the next action on each loss report. It derives that action from the ledger, so that a
+   * removal resumes after a restart.
+   */
   #step(): void {
     const open = this.#open;
     const losses = open.isClosed ? [] : lossesIn(open.ledger);
@@ -149,7 +161,8 @@ export class Losses {
     const { ledger, device, options } = this.#open;
     const { report, reporter, lost } = loss;
     const hasReported = this.#live().some((own) => own.reporter === device.id && own.lost === lost);
-    // If both survivors report at once, the report of the lower id proceeds.
+    // If both survivors report the loss at once, the report of the device with the lower id
+    // proceeds.
     if (hasReported && device.id < reporter) return;
     const on = ledger.state.constitution;
     const next = amended(on, { remove: [lost] }, (id) => ledger.ends(id));
@@ -218,7 +231,10 @@ export class Losses {
     else open.adopt(outcome).catch(options.onError);
   }
 
-  /** The delay gives the user of a wrongly removed device time to start a recovery with the guardians. */
+  /**
+   * Returns the epoch at which this guardian adopts a confirmed loss. The delay gives the user of a
+   * wrongly removed device time to start a recovery.
+   */
   #followsAt({ report }: Loss): number | undefined {
     const { ledger, device, options } = this.#open;
     const notice = lossNotices
@@ -247,7 +263,10 @@ export class Losses {
     throw this.#open.error("InvalidState", what, this.#recoverOr(discard, [id], keysets));
   }
 
-  /** Advises a recovery only if the guardians hold one of the keys, by default any. */
+  /**
+   * Returns the advice `otherwise`, preceded by a suggestion to recover if the guardians hold one
+   * of `keysets` (by default, any key).
+   */
   #recoverOr(otherwise: string, lost: readonly string[], keysets?: readonly string[]): string {
     const { packages, ledger } = partsOf(this.#open.account);
     const canRecover =
@@ -258,7 +277,10 @@ export class Losses {
       : otherwise;
   }
 
-  /** Returns once the constitution has changed, which may be for another reason. */
+  /**
+   * Makes one attempt to remove the device. Returns once the constitution has changed, which may be
+   * through an unrelated change.
+   */
   async #removeOnce(id: string, signal: AbortSignal | undefined): Promise<void> {
     const open = this.#open;
     const account = await open.ready();
@@ -297,7 +319,10 @@ export class Losses {
       );
   }
 
-  /** Fails at once if the devices that other calls have named as lost are needed for this removal. */
+  /**
+   * Throws at once if this removal needs devices that concurrent calls of `lost` have named as
+   * lost.
+   */
   #requireSurvivors(id: string): void {
     const { voters, quorum } = this.#open.ledger.state.constitution;
     const named = new Set([...this.#calls].map((call) => call.id));

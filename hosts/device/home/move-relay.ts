@@ -1,4 +1,7 @@
-/** Moves an account to another relay. */
+/**
+ * Implements `Home.moveRelay`: copies the documents to the new relay, announces the move at both
+ * relays, and waits until this device has followed.
+ */
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { requireFormat, supportsFormat } from "../../../runtime/ledger/format-support.ts";
 import type { NegotiatedClient } from "../../wire/log-client.ts";
@@ -13,7 +16,7 @@ import { noteUncopied } from "./documents/uncopied-relays.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 
-/** Epochs that each step may take. */
+/** The timeout of each step of the move, in epochs. */
 const STEP_WAIT = 60;
 
 export async function moveRelay(
@@ -45,7 +48,8 @@ export async function moveRelay(
   }));
   try {
     const ids = members.map(({ id }) => id);
-    // A device that has just joined advertises its format when it first connects.
+    // Wait before checking formats, since a device that has just joined advertises its format only
+    // when it first connects.
     await open.until(() => supportsFormat(ledger, ids, 2), PEER_WAIT, signal);
     await move.prepare();
     requireFormat(ledger, ids, 2, "moving the relay", { device: device.id });
@@ -83,7 +87,10 @@ class RelayMove {
     );
   }
 
-  /** Comes before the announcement, so that a move that is interrupted leaves no document behind. */
+  /**
+   * Copies the document logs to the new relay. This precedes the announcement, so that an
+   * interrupted move leaves no document behind.
+   */
   async copyDocuments(url: string): Promise<void> {
     const open = this.#open;
     const from = this.#relay.place().url;
@@ -124,14 +131,17 @@ class RelayMove {
     const { arrival, departure } = moves.announce(from, url, this.#open.time.epoch());
     await this.#store(url, moves.channel, arrival, "new");
     if (url !== from) {
-      // An announcement that is not confirmed may still take effect.
+      // Record the move even if the relay does not confirm the announcement, which may still take
+      // effect.
       await this.#store(from, moves.channel, departure, "current").finally(() => {
         if (!this.#open.isClosed) moveNotes.write(this.#open, { epoch: this.#open.time.epoch() });
       });
-      // Nobody will refill the old mailbox. This comes second so that it cannot use up the announcement's quota.
+      // Leave the membership votes at the old relay, whose mailbox nobody will refill. They go
+      // second so that they cannot use up the quota before the announcement.
       accountChannel.board.postMembership();
     }
-    // The documents may have left no space. `onError` hears of that, and the device keeps trying.
+    // Stop waiting if the documents have filled the new relay's quota. That is reported to
+    // `onError`, and the device keeps trying.
     const isFull = (): boolean => relay.accountChannel.storedSets.isRefused;
     await this.#wait(
       () =>
@@ -157,7 +167,10 @@ class RelayMove {
     return !["disconnected", "loading"].includes(this.#relay.accountChannel.state);
   }
 
-  /** Reads the message back on a second connection, because an Automerge sync server acknowledges nothing. */
+  /**
+   * Appends a message at a relay, and confirms it by reading it back on a second connection,
+   * because an Automerge sync server acknowledges nothing.
+   */
   async #store(url: string, channel: string, message: Uint8Array, which: string): Promise<void> {
     const seen: Uint8Array[] = [];
     const isStored = (): boolean => seen.some((each) => equalBytes(each, message));
@@ -173,7 +186,10 @@ class RelayMove {
     });
   }
 
-  /** Runs the work on two connections of its own, and collects their errors for it. */
+  /**
+   * Runs `work` with a new connection to each of the two URLs, and an array that collects the
+   * connections' errors.
+   */
   async #connected<Result>(
     [one, other]: readonly [string, string],
     work: (one: NegotiatedClient, other: NegotiatedClient, errors: unknown[]) => Promise<Result>,

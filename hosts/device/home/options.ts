@@ -1,4 +1,4 @@
-/** The options of `Home.open`. */
+/** The options of `Home.open`, and their defaults. */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Duration } from "../../../dsl/model/duration.ts";
 import { wallClock } from "../../../runtime/index.ts";
@@ -20,8 +20,9 @@ export interface OpenHomeOptions extends HomeFolder {
   /** Receives errors that belong to no call: a full disk, a policy that throws, a fork. */
   readonly onError: (error: unknown) => void;
   /**
-   * Receives each action whose answer is in no result, so that you can undo or record its side effect. That
-   * includes sessions that ended while the device was closed. Without it, `onError` gets the reason `Orphaned` for a `once` action.
+   * Receives each action whose answer no session's result accounts for, so that you can undo or
+   * record its side effect. That includes sessions that ended while the device was closed. Without
+   * it, `onError` gets the reason `Orphaned` for a `once` action.
    */
   readonly onOrphan?: ((orphan: Orphan & FromContact) => Awaitable<void>) | undefined;
   /**
@@ -30,8 +31,9 @@ export interface OpenHomeOptions extends HomeFolder {
    */
   readonly closeTimeout?: number | Duration;
   /**
-   * What to do if another tab or process has the device open. `"wait"` opens it once that has closed or crashed.
-   * `"take-over"` also asks a tab to close; a process is not asked. By default, `open` fails with the reason `AlreadyOpen`.
+   * The behaviour if another tab or process has the device open. `"wait"` opens it once that has
+   * closed or crashed. `"take-over"` also asks a tab to close; a process is not asked. By default,
+   * `open` fails with the reason `AlreadyOpen`.
    */
   readonly ifOpen?: "wait" | "take-over" | undefined;
   /** With `ifOpen`, cancels the opening. It has no effect once `open` has resolved. */
@@ -70,14 +72,17 @@ export interface HomeOptions extends OpenHomeOptions {
   readonly time: TimeSource;
 }
 
-/** In default epochs. */
+/** One day in epochs of the default clock. */
 export const DAY = 86_400;
 
 export function defaultTime(): TimeSource {
   return wallClock({ epochMs: 1000 });
 }
 
-/** @throws ProtocolError `InvalidInput` for an invalid duration */
+/**
+ * Returns the `closeTimeout` option in milliseconds.
+ * @throws ProtocolError `InvalidInput` for an invalid duration
+ */
 export function closeTimeoutMs({ closeTimeout = "10s", time }: HomeOptions): number {
   return epochsOf("closeTimeout", closeTimeout, time, { min: 0 }) * (time.epochMs ?? 1000);
 }

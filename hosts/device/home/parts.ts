@@ -1,4 +1,4 @@
-/** The storage and the connections of an open device. */
+/** Opens the storage, peer network and relay connection of a device. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Channel, Device, MemoryLedger } from "../../../runtime/index.ts";
@@ -49,7 +49,10 @@ import { decidesRecovery } from "../account/recovery-set/recovery-events.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 import { switchNotes, switchesOf } from "../account/recovery-set/relay-switches.ts";
 
-/** In the order in which they are called: the part that opened last comes first. */
+/**
+ * Cleanup functions in the order in which they are called, so the component that was opened last
+ * comes first.
+ */
 export type Closers = (() => unknown)[];
 
 export interface Storage {
@@ -57,21 +60,30 @@ export interface Storage {
   readonly store: KeyStore;
   readonly device: Device;
   readonly ledger: MemoryLedger;
-  /** False if the ledger was damaged or missing at this opening. */
+  /** False if the ledger was damaged or missing when the device was opened. */
   readonly isWhole: boolean;
   readonly marks: BurnFolder;
   readonly formerRelays: FormerRelayList;
-  /** The relays that the `relay` option has replaced, until the members there have been told. */
+  /**
+   * The relays that the `relay` option has replaced, kept until the members there have been
+   * notified.
+   */
   readonly switches: FormerRelayList;
   readonly setPassphrase: (passphrase: string | null) => void;
   readonly saved: () => AccountRecord;
   readonly save: (change: Partial<AccountRecord>) => void;
 }
 
-/** How an open device hears that another tab asks for its disk, or has deleted it. */
+/**
+ * Callbacks through which an open device learns that another tab wants its storage, or has deleted
+ * it.
+ */
 export type DiskListener = Pick<DiskAccess, "onAsked" | "onLoss" | "isClosing">;
 
-/** @throws ProtocolError `Storage` if the folder has no device, is damaged, or is open in another process */
+/**
+ * Validates the options, and opens the key store and ledger in the device's folder.
+ * @throws ProtocolError `Storage` if the folder has no device, is damaged, or is open in another process
+ */
 export async function openStorage(
   options: HomeOptions,
   closers: Closers,
@@ -104,7 +116,7 @@ export async function openStorage(
       onError,
     },
   );
-  // The ledger's lock keeps other processes out of the whole folder.
+  // Reserve the key store, since the ledger's lock keeps other processes out of the whole folder.
   closers.unshift(store.reserve(), close);
   reportDamage(`${folder}/ledger`, report, onError);
   reportMissingLedger(files, folder, report, onError);
@@ -155,7 +167,10 @@ function changePassphrase(
   }
 }
 
-/** Each switch gets an epoch of its own, so that no earlier acknowledgement covers it. */
+/**
+ * Stores a switch away from the relay at `url`. Each switch gets a later epoch than all earlier
+ * ones, so that no earlier acknowledgement covers it.
+ */
 export function addSwitch(
   { switches, ledger, device }: Pick<Storage, "switches" | "ledger" | "device">,
   url: string,
@@ -168,7 +183,10 @@ export function addSwitch(
   switches.add({ url, leftAt, removed: [], isCopied: false });
 }
 
-/** The epoch of a switch that the ledger does not show yet. */
+/**
+ * Returns the epoch of a relay switch that has not been recorded on the ledger yet, if there is
+ * one.
+ */
 export function unrecordedSwitch({ switches, ledger, device }: Storage): number | undefined {
   const isRecorded = (epoch: number): boolean =>
     switchesOf(ledger, device.id).some(
@@ -177,7 +195,7 @@ export function unrecordedSwitch({ switches, ledger, device }: Storage): number 
   return switches.all.find(({ leftAt }) => !isRecorded(leftAt))?.leftAt;
 }
 
-/** The key files that the ledger shows the device to have had. */
+/** Returns, for each key file, whether the ledger shows that the device once had it. */
 function expectedKeys(ledger: MemoryLedger, id: string): Readonly<Record<string, boolean>> {
   return {
     "voting-key": ledger.state.constitution.voters.some((voter) => voter.id === id),
@@ -206,7 +224,7 @@ export async function openNetwork(
   return network;
 }
 
-/** Returns nothing for an account without a relay. */
+/** Connects to the account's relay. Returns `undefined` if the account has none. */
 export async function openRelay(
   options: HomeOptions & {
     readonly network: DeviceNetwork;
@@ -262,7 +280,7 @@ function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents
   };
 }
 
-/** Closes all parts, and then throws the first failure. */
+/** Calls every cleanup function, and then throws the first failure. */
 export async function closeAll(closers: Closers): Promise<void> {
   const failures: unknown[] = [];
   for (const close of closers.splice(0)) {

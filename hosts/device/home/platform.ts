@@ -1,4 +1,7 @@
-/** A device's disk, randomness and relay connection. The simulator replaces them. */
+/**
+ * The platform services that a device uses: disk, randomness, clock and relay connection. The
+ * simulator replaces them.
+ */
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { nodeDisk, untilUnlocked } from "../../../runtime/platform/node-files.ts";
@@ -12,26 +15,29 @@ import type { RelayAccess } from "../transport/place.ts";
 export interface Platform extends Pick<RelayAccess, "connect"> {
   readonly openDisk: typeof openDisk;
   readonly random: RandomBytes;
-  /** Bounds the waits for the network and for closing, which must end even if the application's `time` stands still. */
+  /**
+   * A millisecond clock for network and shutdown timeouts, which must fire even if the
+   * application's `time` stands still.
+   */
   readonly clock: TimeSource;
-  /** When a file's inode last changed. Empty in a browser. */
+  /** Returns the time at which a file's inode last changed (its ctime). Empty in a browser. */
   readonly changeTime: (path: string) => string;
-  /** Replaces the file system's inodes. Returns nothing for a missing file. */
+  /** Overrides how inodes are read. Returns `undefined` for a missing file. */
   readonly inode?: (path: string) => Inode | undefined;
 }
 
-/** Times are in nanoseconds. */
+/** A file's inode data. Times are in nanoseconds. */
 export interface Inode {
   readonly number: bigint;
   readonly links: bigint;
-  /** Zero if the file system has not recorded it. */
+  /** The file's birth time, or zero if the file system has not recorded it. */
   readonly born: bigint;
   readonly modified: bigint;
   /** Whether a program can set the birth time, as on macOS and Windows. */
   readonly canSetBirth: boolean;
 }
 
-/** The option that replaces the platform. The package does not export it. */
+/** The key of the hidden option that replaces the platform. The package does not export it. */
 export const PLATFORM: unique symbol = Symbol("platform");
 
 export interface PlatformOptions extends Pick<RelayAccess, "relayAdapter"> {
@@ -44,10 +50,10 @@ export function platformOf(options: PlatformOptions): Platform {
 }
 
 /**
- * Opens the file system, or in a browser the database of that name.
- *
- * @param onError called when writing has stopped
- * @throws ProtocolError `Storage` if the browser has the database open already, or stores nothing
+ * Opens the folder in the file system, or in a browser the database of that name.
+ * @param onError called when a failure has stopped all writing
+ * @throws ProtocolError `Storage` if the browser has the database open already, or provides no
+ * storage
  */
 async function openDisk(
   folder: string,

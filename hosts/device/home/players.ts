@@ -1,10 +1,11 @@
-/** Says who is behind each name in a session's participants. */
+/** Resolves the names in a session's participants to this device, other members or contacts. */
 import type { Participants } from "../../../dsl/model/role.ts";
 import type { Contact } from "../contacts/card.ts";
 
 /**
- * Who plays a role: this device (`self`), another `device` or a `guardian` of its account, a `contact`, or a name that
- * this device does not know as a member (`unknown`). `id` is its name in `session.participants`.
+ * The device that plays a role: this device (`self`), another `device` or a `guardian` of its
+ * account, a `contact`, or a name that this device does not know as a member (`unknown`). `id` is
+ * its name in `session.participants`.
  * @tier advanced
  */
 export type Player =
@@ -28,7 +29,8 @@ export function playersOf<Who extends Participants>(
   participants: Who,
   identify: (id: string) => Player,
 ): Players<Who>;
-// `Object.fromEntries` forgets the keys.
+// The overload above supplies the result type, since `Object.fromEntries` loses the types of the
+// keys.
 export function playersOf(participants: Participants, identify: (id: string) => Player): object {
   return Object.fromEntries(
     Object.entries(participants).map(([role, who]) => [

@@ -25,7 +25,10 @@ export function isCopy(home: HomeFolder, files: Files): boolean {
   });
 }
 
-/** Declares the folder current. The marker changes each time, so that tools like rsync restore it too. */
+/**
+ * Marks the folder as the device's latest state. The marker gets new contents each time, so that
+ * tools like rsync, which skip unchanged files, restore it too.
+ */
 export function stampFolder(home: HomeFolder, files: Files): void {
   const { folder } = home;
   stored(`${folder} cannot be written to`, () => {

@@ -1,6 +1,7 @@
 /**
- * Keeps a session from running after its start has failed. A full disk is found before anyone learns of the session.
- * After that point the session is aborted, as soon as the disk allows it, and the error says that it has started.
+ * Keeps a session from running after `Home.start` has failed for lack of storage. A full disk is
+ * normally detected before any other device learns of the session. After that point, the session is
+ * aborted as soon as the disk allows, and the error says that it had started.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { fileFault } from "../../../dsl/errors/file-error.ts";
@@ -25,9 +26,12 @@ const RETRY_SECONDS = 1;
 
 export class Starts {
   readonly #open: OpenDevice;
-  /** The errors of starts that wrote nothing. */
+  /** The errors thrown by `requireSpace`, for which nothing was written. */
   readonly #refusals = new WeakSet<object>();
-  /** Writes the abort that a failed session still lacks, by session id. */
+  /**
+   * For each failed session whose abort is not stored yet, a function that writes it, by session
+   * id.
+   */
   readonly #unaborted = new Map<string, () => void>();
   #cancelTimer: (() => void) | undefined;
 
@@ -35,7 +39,7 @@ export class Starts {
     this.#open = open;
   }
 
-  /** Call just before a session's first write. */
+  /** Throws if the disk is full. Call it just before a session's first write. */
   readonly requireSpace = (): void => {
     const { storage, options, device } = this.#open;
     try {
@@ -54,7 +58,7 @@ export class Starts {
     }
   };
 
-  /** Whether the session's start has failed, so that no handler may resume it. */
+  /** Returns true if the session's start has failed, so that no handler may resume it. */
   hasFailed(session: string): boolean {
     return this.#unaborted.has(session);
   }
@@ -71,7 +75,7 @@ export class Starts {
     return loggable({ ...started.run, result });
   }
 
-  /** Writes the missing aborts, now or later. */
+  /** Writes the missing aborts, and schedules another attempt if the disk still fails. */
   retry(): void {
     const time = inSeconds(this.#open.clock);
     this.#cancelTimer?.();
@@ -93,10 +97,11 @@ export class Starts {
     const { id } = run.session;
     if (!(error instanceof ProtocolError) || this.#refusals.has(error)) return error;
     const isStorage = error.code === "Storage";
-    // A write that failed can still have reached the disk.
+    // The ledger has no opening record, but a write that failed may still have reached the disk.
     if (agent.ledger.events({ session: id, step: openedStep }).length === 0)
       return isStorage ? mayHaveStarted(error, `session ${id} may have started`) : error;
-    // A role that failed while it was finishing stays open: its peers may have the result.
+    // Write an abort only if the role was aborting. A role that failed while completing stays open,
+    // since its peers may have the result.
     const latest = run.latest();
     const isAborting = latest === undefined ? isStorage : latest.kind === "aborted";
     if (isAborting && !this.#open.isClosed) {

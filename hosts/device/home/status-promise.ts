@@ -1,6 +1,7 @@
 /**
- * The promise of `Home.status`. React needs the same object for as long as the status is the same, which is known only
- * afterwards, and a caller that awaits it needs the status as of its call. So `value` has the one, and `then` the other.
+ * The promise that `Home.status` returns. React needs the same object for as long as the status is
+ * unchanged, while a caller that awaits it needs the status as of its call. So `value` holds the
+ * cached status, and `then` follows the latest computation.
  */
 import type { HomeStatus } from "./status.ts";
 

@@ -1,4 +1,7 @@
-/** Keeps the latest status for readers that cannot await it, and tells subscribers of changes. */
+/**
+ * Caches the latest `HomeStatus` for synchronous readers such as React, and notifies subscribers of
+ * changes.
+ */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
@@ -11,7 +14,7 @@ import type { HomeChange, HomeStatus } from "./status.ts";
 interface Subscriber {
   readonly listener: (change: HomeChange) => void;
   readonly seen: Map<HomeChange["kind"], Uint8Array>;
-  /** Changes that wait for the snapshot to show them. */
+  /** Changes that are held back until the snapshot reflects them. */
   readonly queue: HomeChange[];
 }
 
@@ -20,12 +23,18 @@ export class StatusStore {
   readonly #losses: Losses;
   readonly #subscribers = new Set<Subscriber>();
   #current: StatusPromise;
-  /** The current status as it was published. A caller may have changed the object since. */
+  /**
+   * The current status as JSON, taken when it was published, since a caller may have mutated the
+   * object.
+   */
   #text = "";
-  /** Whether the status may have changed since the current promise was handed out. */
+  /** True if the status may have changed since the current promise was handed out. */
   #isStale = false;
   #wantsSnapshots = false;
-  /** A status costs more than a change does, so it is kept current only for an application that reads it. */
+  /**
+   * True once the application has read the status. Computing one is expensive, so it is kept
+   * current only from then on.
+   */
   #isRead = false;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<HomeStatus> | undefined;
@@ -38,7 +47,8 @@ export class StatusStore {
     this.#current = new StatusPromise(statusOf(open, losses, unknown));
     open.watch(() => this.#noteChanges());
     open.activity.watch(() => this.#follow());
-    // The steps of a session can only change whom an entry of `pending` waits for.
+    // Session steps can change only the `waitingFor` of pending entries, so refresh only if there
+    // are any.
     open.steps.watch(() => this.#isWaiting() && this.#follow());
   }
 
@@ -69,11 +79,15 @@ export class StatusStore {
     };
   }
 
-  /** The status from a computation that begins after this call. They run one at a time, so the snapshot never goes back. */
+  /**
+   * Returns the status from a computation that begins after this call. Computations run one at a
+   * time, so the snapshot never goes back in time.
+   */
   refresh(): Promise<HomeStatus> {
     if (this.#next !== undefined) return this.#next;
     const next = this.#running.then(() => this.#compute());
-    // A caller of `status` gets the error, and the reconciler reports the same one.
+    // Ignore the error in the chain, since a caller of `status` gets it and the reconciler reports
+    // the same one.
     this.#running = next.catch(() => undefined);
     return (this.#next = next);
   }
@@ -100,7 +114,8 @@ export class StatusStore {
     this.#text = text;
     for (const subscriber of isNew ? this.#subscribers : []) {
       this.#enqueue(subscriber);
-      // A listener from an earlier release may refuse a kind that it does not know. React's takes no argument.
+      // Send the `status` kind only to applications that use snapshots, since a listener written
+      // for an earlier release may reject an unknown kind. React's listener takes no argument.
       if (this.#wantsSnapshots || subscriber.listener.length === 0)
         subscriber.queue.push({ kind: "status", status });
     }
@@ -146,7 +161,10 @@ export class StatusStore {
     if (this.#isFollowed()) void this.refresh();
   }
 
-  /** No event marks the expiry of pending work, or the loss of the relay. */
+  /**
+   * Polls once per epoch, since no event signals that pending work has expired or the relay
+   * connection was lost.
+   */
   #setTimer(): void {
     const { time, relay } = this.#open;
     this.#cancelTimer?.();

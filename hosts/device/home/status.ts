@@ -1,4 +1,4 @@
-/** The state of a device for a user interface. */
+/** Builds the result of `Home.status`, and the change notifications of `Home.subscribe`. */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { formatOf } from "../../../runtime/ledger/format-support.ts";
 import type { GroupKey, Member } from "../../../runtime/index.ts";
@@ -16,9 +16,9 @@ interface MemberStatus {
   readonly id: string;
   /** A `device` can vote; a `guardian` only helps with recovery. */
   readonly kind: Member["kind"];
-  /** Whether it is this device or connected to it. */
+  /** Whether the member is this device or is connected to it. */
   readonly online: boolean;
-  /** The newest format that it has advertised. */
+  /** The newest storage and wire format that the member has advertised. */
   readonly format: number;
 }
 
@@ -34,7 +34,7 @@ export interface HomeStatus extends AccountStatus {
   readonly losses: readonly LossStatus[];
   /** Conflicting membership votes, as after a copy of a device has changed the account. */
   readonly forks: readonly AccountFork[];
-  /** Present while the device is read-only after a restore: what it is waiting for. */
+  /** The condition that a restored device is waiting for. Present only while it is read-only. */
   readonly restoring?: RestoreNeed;
 }
 
@@ -54,7 +54,8 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
   const online = new Set([device.id, ...network.connected]);
   const documents = custodyOf(open).status();
   const membership = pendingMembership(open);
-  // A member that the account has continued without cannot know what the guardians hold now.
+  // A member that has missed a change of membership cannot know what the guardians hold, so it must
+  // not report `recoverable`.
   const isCurrent =
     membership.length === 0 &&
     ledger.state.member(device.id) !== undefined &&

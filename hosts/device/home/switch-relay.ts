@@ -1,4 +1,7 @@
-/** Tells the account that this member was opened with another relay. `relay-switches.ts` has the rules. */
+/**
+ * Notifies the account that this member was opened with a different relay. `relay-switches.ts` has
+ * the rules.
+ */
 import { voterIds } from "../account/calls.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 import { switchNotes, switchesBefore, switchesOf } from "../account/recovery-set/relay-switches.ts";
@@ -9,15 +12,18 @@ import type { OpenDevice } from "./lifecycle.ts";
 import { DAY } from "./options.ts";
 import { addSwitch } from "./parts.ts";
 
-/** Epochs for which a member tries to reach the relay that it has left. */
-const TELL_FOR = 30 * DAY;
+/** Epochs for which a member keeps trying to reach the relay that it has left. */
+const NOTIFY_FOR = 30 * DAY;
 
-/** Call it once, when the device opens, before the documents' sync forgets a former relay. */
+/**
+ * Starts recording and announcing this device's relay switches. Call it once, when the device
+ * opens, before document sync forgets a former relay.
+ */
 export function watchSwitches(open: OpenDevice): void {
   const { storage, ledger, device, options } = open;
   const isFirst = (): boolean =>
     storage.switches.all.length + switchesOf(ledger, device.id).length === 0;
-  // Version 0.3 has noted a switch only among the former relays.
+  // Migrate from version 0.3, which recorded a switch only in the list of former relays.
   for (const { url, leftAt, isCopied } of isFirst() ? storage.formerRelays.all : [])
     if (!isCopied) open.reporting(() => addSwitch(storage, url, leftAt));
   if (isFirst() && !open.wasRestored) return;
@@ -34,15 +40,18 @@ async function announce(open: OpenDevice): Promise<void> {
     heard.add(author);
   });
   open.onClose(async () => stop());
-  // A disk image learns from the relay that it must catch up before it writes.
+  // Read the relay before writing, since that is how a restored disk image learns that it must
+  // catch up first.
   await open.readyAfterReading().catch(() => undefined);
-  const untold = [...storage.switches.all];
+  const unnotified = [...storage.switches.all];
   const step = (): void => {
     const kind = ledger.state.member(device.id)?.kind;
     if (open.closing.aborted || open.catchUp !== undefined || kind === undefined) return;
     recordSwitches(open);
-    for (const former of untold.splice(0))
-      tell(open, former, new RelayChannel(roomKey, device.random)).catch(() => undefined);
+    for (const former of unnotified.splice(0))
+      notifyFormerRelay(open, former, new RelayChannel(roomKey, device.random)).catch(
+        () => undefined,
+      );
     if (kind !== "guardian") return;
     if (voterIds(open).some((id) => heard.has(id) || network.connected.includes(id)))
       for (const epoch of switchesBefore(ledger, device.id, "met"))
@@ -58,14 +67,18 @@ function recordSwitches(open: OpenDevice): void {
     if (switchesOf(ledger, device.id).every(({ payload }) => payload.epoch !== epoch))
       switchNotes.write(open, { epoch, stage: "left" });
   for (const epoch of switchesBefore(ledger, device.id, "arrived")) {
-    // A guardian can acknowledge this only through the new relay.
+    // Add a move note to the recovery set, which a guardian can acknowledge only through the new
+    // relay.
     if (ledger.state.member(device.id)?.kind === "device") moveNotes.write(open, { epoch });
     switchNotes.write(open, { epoch, stage: "arrived" });
   }
 }
 
-/** Posts the `left` note at the former relay, which may be gone for good. After a failure, the next opening tries again. */
-async function tell(
+/**
+ * Posts the `left` note at the former relay, which may be gone for good. After a failure, the next
+ * `Home.open` tries again.
+ */
+async function notifyFormerRelay(
   open: OpenDevice,
   { url, leftAt }: FormerRelay,
   channel: RelayChannel,
@@ -74,11 +87,11 @@ async function tell(
   const note = switchesOf(ledger, device.id).find(
     ({ payload }) => payload.epoch === leftAt && payload.stage === "left",
   );
-  if (note !== undefined && time.epoch() < leftAt + TELL_FOR) {
+  if (note !== undefined && time.epoch() < leftAt + NOTIFY_FOR) {
     const client = await open.connectTo(url, () => undefined);
     const end = (): void => void client.close().catch(() => undefined);
     if (open.isClosed) return end();
-    const cancelTimer = time.at(leftAt + TELL_FOR, end);
+    const cancelTimer = time.at(leftAt + NOTIFY_FOR, end);
     open.onClose(async () => {
       cancelTimer();
       await client.close();

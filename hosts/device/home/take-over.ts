@@ -12,7 +12,10 @@ export function takenOver(): ProtocolError {
   });
 }
 
-/** The application has `closeTimeout` to store its own data, for which it may need the device. */
+/**
+ * Calls `onTakeOver` and then closes the device. The application has `closeTimeout` to store its
+ * own data, for which it may need the device.
+ */
 export async function handOver(open: OpenDevice, close: () => Promise<void>): Promise<void> {
   const { options, clock } = open;
   const { onError, onTakeOver = () => onError(takenOver()) } = options;

@@ -1,6 +1,7 @@
 /**
- * Puts the calls that one page or process makes on a folder in order. React's StrictMode and hot reloading open a device
- * again while its earlier `Home` is still opening or closing.
+ * An in-process queue that serializes the calls on one folder. It is needed because React's
+ * StrictMode and hot reloading open a device again while its earlier `Home` is still opening or
+ * closing.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { aMoment } from "../../../runtime/task.ts";
@@ -10,7 +11,10 @@ import type { HomeFolder } from "./folder.ts";
 import { PLATFORM, platformOf } from "./platform.ts";
 
 export interface Turn {
-  /** Says whether the turn may last: its `Home` is open, or waits for another tab or process. */
+  /**
+   * Marks whether the folder may be held for a long time, because its `Home` is open or waits for
+   * another tab or process.
+   */
   readonly setInUse: (isInUse: boolean) => void;
   readonly end: () => void;
 }
@@ -22,19 +26,22 @@ export interface Patience {
 
 interface Holder {
   isInUse: boolean;
-  /** The calls up to this number have waited long enough. */
+  /** Waiting calls with a sequence number up to this one have exceeded their grace period. */
   overdue: number;
 }
 
-/** How long a `Home` has to start closing, in milliseconds. A cleanup function may shut other things down first. */
+/**
+ * Milliseconds to wait for an open `Home` to start closing, since a cleanup function may shut other
+ * things down first.
+ */
 const GRACE = 3000;
 const holders = new Map<string, Holder>();
 const changes = new Notifier();
 let calls = 0;
 
 /**
- * Waits for the earlier calls. If a `Home` stays in use, the caller goes on and meets the folder's lock.
- *
+ * Waits for the earlier calls on the folder. If a `Home` stays in use beyond the grace period, the
+ * caller continues and runs into the folder's lock.
  * @throws ProtocolError `Aborted` if the signal fires
  */
 export async function takeTurn(
@@ -50,7 +57,8 @@ export async function takeTurn(
     const hasChanged = (): boolean => holders.get(folder) !== holder || holder.isInUse !== isInUse;
     if (isInUse && grace === 0) break;
     const call = (calls += 1);
-    // Timers of nearly the same time fire in any order, so each also ends the earlier calls' waits.
+    // Timers due at nearly the same time fire in any order, so each also ends the waits of earlier
+    // calls.
     const expire = (): void => {
       holder.overdue = Math.max(holder.overdue, call);
       changes.notify();
@@ -59,11 +67,12 @@ export async function takeTurn(
     await waitUntil(() => hasChanged() || holder.overdue >= call, { watch: changes.watch, signal });
     cancel?.();
     if (signal?.aborted === true || (holder.overdue >= call && !hasChanged())) break;
-    // The earlier caller's next call goes first, as `createAccount` does after `hasAccount`.
+    // Yield, so that the previous caller's next call goes first, as `createAccount` does after
+    // `hasAccount`.
     await aMoment();
   }
-  requireWanted(signal);
-  // A simulated device is a machine of its own.
+  throwIfCancelled(signal);
+  // Do not register a simulated device, which stands for a separate machine.
   if (!holders.has(folder) && options[PLATFORM] === undefined) holders.set(folder, own);
   return {
     setInUse: (isInUse) => {
@@ -77,7 +86,7 @@ export async function takeTurn(
   };
 }
 
-export function requireWanted(signal: AbortSignal | undefined): void {
+export function throwIfCancelled(signal: AbortSignal | undefined): void {
   if (signal?.aborted === true)
     throw new ProtocolError({
       code: "Aborted",

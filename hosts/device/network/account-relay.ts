@@ -8,7 +8,7 @@ import type { AccountChannelOptions, ChannelState } from "./channel/account-chan
 
 export interface RelayOptions
   extends RelayAccess, Omit<AccountChannelOptions, "relay" | "kept" | "keep" | "onRefresh"> {
-  /** Saves a new URL or channel key. */
+  /** Saves a new relay URL or channel key. */
   readonly keep: (place: AccountPlace) => void;
 }
 
@@ -17,16 +17,22 @@ export interface LentClient {
   readonly release: () => Promise<void>;
 }
 
-/** Epochs before a move is followed: time for a competing move, or the removal of its author, to arrive. */
+/**
+ * Epochs to wait before following an announced move, in which a competing move or the removal of
+ * its author can arrive.
+ */
 const FOLLOW_AFTER = 3;
 
 export class RelayConnection implements BacklogSource {
-  /** Both are replaced by a move. */
+  /** The relay client. It and `accountChannel` are replaced when the account moves. */
   client: NegotiatedClient;
   accountChannel: AccountChannel;
   readonly #options: RelayOptions;
   #url: string;
-  /** The device stays at the old relay until this one answers. */
+  /**
+   * The connection to the announced new relay. The device stays at the old relay until this one is
+   * connected.
+   */
   #next: { readonly url: string; readonly client: NegotiatedClient } | undefined;
   /** The clients that `lend` has given out and that are still in use. */
   readonly #lent = new Set<{ readonly client: NegotiatedClient }>();
@@ -57,7 +63,10 @@ export class RelayConnection implements BacklogSource {
     return this.accountChannel.isBehind() || this.#destination() !== undefined;
   }
 
-  /** Whether a move has been announced, or the device lacks the channel key under which it would be. */
+  /**
+   * Returns true if a move has been announced, or the device lacks the channel key under which one
+   * would be.
+   */
   mayHaveMoved(): boolean {
     const { board, kept } = this.accountChannel;
     return this.#destination() !== undefined || board.awaitsKey(kept);
@@ -75,7 +84,10 @@ export class RelayConnection implements BacklogSource {
     this.client.logs?.()?.revive();
   }
 
-  /** The present connection for another user, who keeps it even after a move. A second one would double the idle traffic. */
+  /**
+   * Shares the current connection, since a second one would double the idle traffic. It stays open
+   * until it is released, even after a move.
+   */
   lend(): LentClient {
     const loan = { client: this.client };
     this.#lent.add(loan);

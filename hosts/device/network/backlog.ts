@@ -1,16 +1,17 @@
 /**
- * Decides whether a device has read what one relay holds for it, and bounds the wait for that.
+ * Decides whether a device has read all that one relay holds for it, and bounds the wait for that.
  *
- * An open socket proves nothing: it may be dead, or the process may have been suspended. So the relay is asked again
- * whenever the device wants to act and its last answer is more than a second old. An idle device asks nothing.
+ * An open socket proves nothing: it may be dead, or the process may have been suspended. So the
+ * relay is asked again whenever the device wants to act and its last answer is more than a second
+ * old. An idle device asks nothing.
  */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 
 export interface BacklogSource {
   readonly isConnected: () => boolean;
-  /** Whether a read is unanswered, or messages are known to be unapplied. */
+  /** Returns true if a read is unanswered, or received messages have not been applied. */
   readonly isBehind: () => boolean;
-  /** Whether the answer to a read may be waiting behind other data on a slow link. */
+  /** Returns true if the answer to a read may be queued behind other data on a slow link. */
   readonly isCongested?: () => boolean;
   /** Reads again from the current position. The source is behind until the answer is applied. */
   readonly check: () => void;
@@ -18,18 +19,26 @@ export interface BacklogSource {
   readonly revive: () => void;
 }
 
-/** All times are in milliseconds. An answer of the relay counts for this long. */
+/**
+ * How long an answer from the relay counts as current. All times in this file are in milliseconds.
+ */
 export const FRESH = 1000;
 const TICK = 250;
 const OFFLINE_TICK = 5000;
-/** A timer that is this late shows that the process was suspended. */
+/** A timer that fires this many milliseconds late shows that the process was suspended. */
 const LATE = 2000;
-/** After this much silence, direct peers can answer in place of the relay. */
+/**
+ * After this many milliseconds of silence the relay counts as stalled, and directly connected peers
+ * can answer in its place.
+ */
 const STALLED_AFTER = 500;
 const REVIVE_AFTER = 3000;
-/** The longest silence: without a connection, with one, and after a piece of a longer backlog. */
+/**
+ * Milliseconds of silence after which the device stops waiting: without a connection, with one, and
+ * after a piece of a longer backlog.
+ */
 const PATIENCE = { unreachable: 5000, silent: 10_000, piece: 20_000 };
-/** Ends the wait for a backlog that never ends. */
+/** The longest total wait in milliseconds, for a backlog that never ends. */
 const LONGEST = 600_000;
 
 interface Waiting {
@@ -39,9 +48,12 @@ interface Waiting {
   silence: number;
   hasPieces: boolean;
   isStalled: boolean;
-  /** Whether the relay was asked during this wait. */
+  /** True if the relay was asked during this wait. */
   isChecked: boolean;
-  /** Each happens once in a wait, so that the wait ends. */
+  /**
+   * Whether the connection may still be replaced, and the wait restarted after a suspension. Each
+   * is allowed once, so that the wait ends.
+   */
   mayRevive: boolean;
   mayRestart: boolean;
 }
@@ -49,7 +61,7 @@ interface Waiting {
 type State =
   | Waiting
   | { readonly kind: "read" | "closed" }
-  /** The device acts without the relay, until the relay shows life. */
+  /** The device has stopped waiting and acts without the relay, until the relay responds again. */
   | { readonly kind: "gave-up"; readonly wasConnected: boolean; readonly isEndless: boolean };
 
 export class RelayBacklog {
@@ -62,8 +74,10 @@ export class RelayBacklog {
   #timer = { setAt: 0, dueAt: 0, cancel: (): void => undefined };
 
   /**
-   * @param source its first read counts as a check
-   * @param onRead called when `isUnread` may have become false, and repeatedly while the relay is stalled
+   * Starts in the waiting state.
+   * @param source the relay connection, whose first read counts as a check
+   * @param onRead called when `isUnread` may have become false, and repeatedly while the relay is
+   * stalled
    * @param group the backlogs that the device waits for together
    */
   constructor(
@@ -79,7 +93,10 @@ export class RelayBacklog {
     this.#wait({ isChecked: true, mayRevive: false });
   }
 
-  /** Asks the relay, if its last answer is too old. */
+  /**
+   * Returns true if the device should wait for the relay. It asks the relay again if its last
+   * answer is too old.
+   */
   isUnread(): boolean {
     if (this.#state.kind === "gave-up") this.#reconsider(this.#state.wasConnected);
     if (this.#state.kind !== "read") return this.#state.kind === "waiting";
@@ -91,24 +108,25 @@ export class RelayBacklog {
     return true;
   }
 
-  /** Whether the device waits for a relay that is disconnected or silent. */
+  /** True while the device waits for a relay that is disconnected or silent. */
   get isStalled(): boolean {
     return this.#state.kind === "waiting" && this.#state.isStalled;
   }
 
-  /** Call when the source may no longer be behind. */
+  /** Ends the wait if the source has caught up. Call it whenever that may have happened. */
   update(): void {
     const state = this.#state;
     if (state.kind !== "waiting") return;
     this.#restartIfSuspended(state);
     if (this.#source.isBehind()) return;
-    // The answers of a group age together, or two slow relays would take turns at being out of date.
+    // Also refresh the group's other recent answers, or two slow relays would alternate in being
+    // out of date.
     for (const each of state.isChecked ? this.#group : [])
       if (each === this || each.#checkedAt > state.since - FRESH) each.#checkedAt = this.#now();
     this.#enter({ kind: "read" });
   }
 
-  /** Call for each piece of a backlog that has more to come. */
+  /** Resets the silence timer. Call it for each piece of a backlog that has more to come. */
   notePiece(): void {
     if (this.#state.kind === "gave-up" && this.#state.isEndless) return;
     if (this.#state.kind === "gave-up") this.#wait({ isChecked: false, mayRevive: false });
@@ -121,7 +139,7 @@ export class RelayBacklog {
       });
   }
 
-  /** Call for each new connection: earlier answers no longer count. */
+  /** Discards the relay's earlier answers. Call it for each new connection. */
   noteConnection(): void {
     this.#checkedAt = -Infinity;
     if (this.#state.kind === "gave-up") this.#enter({ kind: "read" });
@@ -171,7 +189,10 @@ export class RelayBacklog {
     if (state.isStalled) this.#onRead();
   }
 
-  /** Time spent suspended is not the relay's silence, and an answer from before it is out of date. */
+  /**
+   * Restarts the wait after the process was suspended. That time is not the relay's silence, and
+   * any answer from before it is out of date.
+   */
   #restartIfSuspended(state: Waiting): void {
     if (!state.mayRestart || !this.#wasSuspended()) return;
     Object.assign(state, { mayRestart: false, mayRevive: true, isChecked: true, silence: 0 });
@@ -184,7 +205,10 @@ export class RelayBacklog {
     if (isBack || this.#wasSuspended()) this.noteConnection();
   }
 
-  /** A device that wakes up may be on another network, where the relay is reachable. */
+  /**
+   * Tries the relay again after a suspension, since a device that wakes up may be on another
+   * network.
+   */
   #watchForSuspension(): void {
     const look = (): void =>
       this.#wasSuspended() ? this.noteConnection() : this.#watchForSuspension();

@@ -15,14 +15,14 @@ import type { RelayClient } from "../../wire/relay-client.ts";
 import { SwitchingClient } from "../transport/switching-client.ts";
 
 export interface ConnectOptions extends RelayAccess {
-  /** Told when the relay is unreachable or refuses messages. The client keeps trying. */
+  /** Called when the relay is unreachable or refuses messages. The client keeps trying. */
   readonly onError: (error: unknown) => void;
 }
 
 const QUOTA_RETRY_MS = 30_000;
 const DOWNLOAD_RETRY_MS = 5000;
 
-/** Does not wait for the connection. */
+/** Creates a client for the relay at `url`. It resolves without waiting for the connection. */
 export async function connectClient(
   url: string,
   options: ConnectOptions,
@@ -68,7 +68,7 @@ export async function connectClient(
   };
 }
 
-/** The client for sync servers, with Automerge's WebAssembly. */
+/** Loads the client for Automerge sync servers on demand, together with Automerge's WebAssembly. */
 export async function downloadAutomergeClient(): Promise<typeof connectAutomerge> {
   const code = await downloaded("Automerge", import("../compat/automerge-client.ts"));
   await code.loadRepoAutomerge();
@@ -80,7 +80,10 @@ async function automergeClient(url: string, options: ConnectOptions): Promise<Re
   return connect(url, options, options.onError);
 }
 
-/** Tries until the client's code has arrived or the signal fires. As with an outage, only the first failure is reported. */
+/**
+ * Switches the client to Automerge's protocol, retrying the download until it succeeds or the
+ * signal fires. Only the first failure is reported.
+ */
 async function switchToAutomerge(
   client: SwitchingClient,
   url: string,
@@ -93,14 +96,18 @@ async function switchToAutomerge(
     const transport = await automergeClient(url, options).catch((error: unknown) => {
       if (attempt === 0 && !isClosed()) options.onError(error);
     });
-    // Closing does not wait for a download.
+    // If the client was closed during the download, close the new transport here, since `close`
+    // does not wait for it.
     if (transport !== undefined) return isClosed() ? transport.close() : client.switchTo(transport);
     const deadline = { time, epoch: time.epoch() + DOWNLOAD_RETRY_MS };
     await waitUntil(isClosed, { watch: () => () => undefined, deadline, signal });
   }
 }
 
-/** Logs that the relay keeps for good. If it loses messages that this client has written or read, they are appended again. */
+/**
+ * Adapts a log client to a `RelayClient` whose logs never expire. If the relay loses messages that
+ * this client has written or read, they are appended again.
+ */
 export function permanentLogs(
   logs: LogClient,
   clock: TimeSource,
@@ -121,7 +128,8 @@ export function permanentLogs(
     isConnected: () => logs.isConnected(),
     topic: (id, listener) => logs.topic(id, listener),
     log: (id) => {
-      // A loss of these shows as no gap.
+      // Messages appended but not yet read back. Losing them would show as no gap, so they are sent
+      // again on each connection.
       let unread: Uint8Array[] = [];
       logs.onConnect(() => unread.forEach((message) => append(id, message)));
       return {
@@ -138,7 +146,8 @@ export function permanentLogs(
           unread.push(message);
           append(id, message);
         },
-        // `append` sends at once, and `close` waits for the acknowledgement.
+        // There is nothing to flush: `append` sends at once, and `close` waits for the
+        // acknowledgement.
         flush: () => undefined,
       };
     },

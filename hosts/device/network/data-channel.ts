@@ -1,6 +1,6 @@
 /**
- * Lines between two browsers with nobody in between: data channels of WebRTC. The two find each other by what they tell
- * each other over the line that they have already, and prove again who they are.
+ * Direct connections between two browsers over WebRTC data channels. The peers exchange SDP over
+ * their relayed connection, and authenticate each other again on the new one.
  */
 import { isArrayBuffer } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -24,10 +24,13 @@ interface DataChannelOptions {
   readonly time: TimeSource;
 }
 
-/** What two devices tell each other, to find a line between them. */
+/** The signalling channel over which two devices negotiate a direct connection. */
 export interface Signals {
   send(message: Uint8Array): void;
-  /** @throws ProtocolError `Aborted` where there come no more */
+  /**
+   * Waits for the peer's next signalling message.
+   * @throws ProtocolError `Aborted` if the signalling channel has closed
+   */
   next(): Promise<Uint8Array>;
 }
 
@@ -35,43 +38,48 @@ export interface Signals {
 const PIECE_BYTES = 65_535;
 /** An unreachable STUN server delays the end of gathering. After this many epochs, the candidates so far are sent. */
 const GATHER_WITHIN = 5;
-/** The first byte of a piece says whether more of its message follow. */
+/** The values of a piece's header byte, which says whether more pieces of the message follow. */
 const LAST = 0;
 const MORE = 1;
-const MOST_PIECES = (2 * MAX_FRAME_BYTES) / PIECE_BYTES;
-/** So many bytes may wait for a slow peer; more are lost. */
-const MOST_WAITING = 8 * 1024 * 1024;
+const MAX_PIECES = (2 * MAX_FRAME_BYTES) / PIECE_BYTES;
+/** The most bytes buffered for a slow peer. Further messages are dropped. */
+const MAX_BUFFERED_BYTES = 8 * 1024 * 1024;
 
 /**
- * Connects this device with another one that does the same.
- *
- * @param calls whether it begins: one of the two does
- * @throws ProtocolError `Aborted` where there is no way between them, or the other end says no more
+ * Opens a WebRTC data channel to a peer that calls this function too.
+ * @param calls true on the one side that makes the offer
+ * @throws ProtocolError `Aborted` if no direct connection is possible, or the signalling channel
+ * closes
  */
 export async function openDataChannel(
   signals: Signals,
-  calls: boolean,
+  isOfferer: boolean,
   { iceServers = [], time }: DataChannelOptions,
 ): Promise<Channel> {
-  // Whoever is to be called says that it can be: not every device can.
-  if (!calls) signals.send(new Uint8Array());
+  // The answering side first signals that it supports WebRTC, since not every device does.
+  if (!isOfferer) signals.send(new Uint8Array());
   const heard = await signals.next();
   const connection = new RTCPeerConnection({
     iceServers: iceServers.map((server) => ({ ...server, urls: [server.urls].flat() })),
   });
   try {
-    const line = connection.createDataChannel("aura", { negotiated: true, id: 0 });
-    const channel = channelOf(line, connection);
-    if (!calls) await connection.setRemoteDescription({ type: "offer", sdp: textOf(heard) });
+    const dataChannel = connection.createDataChannel("aura", { negotiated: true, id: 0 });
+    const channel = channelOf(dataChannel, connection);
+    if (!isOfferer) await connection.setRemoteDescription({ type: "offer", sdp: textOf(heard) });
     await connection.setLocalDescription();
     const deadline = { time, epoch: time.epoch() + GATHER_WITHIN };
-    await until(connection, line, () => connection.iceGatheringState === "complete", deadline);
+    await until(
+      connection,
+      dataChannel,
+      () => connection.iceGatheringState === "complete",
+      deadline,
+    );
     signals.send(utf8ToBytes(connection.localDescription?.sdp ?? ""));
-    if (calls) {
+    if (isOfferer) {
       const sdp = textOf(await signals.next());
       await connection.setRemoteDescription({ type: "answer", sdp });
     }
-    await until(connection, line, () => line.readyState === "open");
+    await until(connection, dataChannel, () => dataChannel.readyState === "open");
     return channel;
   } catch (error) {
     connection.close();
@@ -79,32 +87,33 @@ export async function openDataChannel(
   }
 }
 
-function channelOf(line: RTCDataChannel, connection: RTCPeerConnection): Channel {
+function channelOf(dataChannel: RTCDataChannel, connection: RTCPeerConnection): Channel {
   const inbox = new Inbox();
   const pieces: Uint8Array[] = [];
-  line.binaryType = "arraybuffer";
+  dataChannel.binaryType = "arraybuffer";
   const close = (): void => {
     connection.close();
     inbox.close();
   };
-  line.addEventListener("message", ({ data }: MessageEvent<unknown>) => {
-    if (!isArrayBuffer(data) || pieces.length > MOST_PIECES) return close();
+  dataChannel.addEventListener("message", ({ data }: MessageEvent<unknown>) => {
+    if (!isArrayBuffer(data) || pieces.length > MAX_PIECES) return close();
     const piece = new Uint8Array(data);
     pieces.push(piece.subarray(1));
     if (piece[0] === LAST) inbox.receive(concatBytes(...pieces.splice(0)));
   });
-  line.addEventListener("close", close);
+  dataChannel.addEventListener("close", close);
   connection.addEventListener("connectionstatechange", () => {
     if (isOver(connection)) close();
   });
   const send = (message: Uint8Array): void => {
-    if (line.readyState !== "open" || line.bufferedAmount > MOST_WAITING) return;
+    if (dataChannel.readyState !== "open" || dataChannel.bufferedAmount > MAX_BUFFERED_BYTES)
+      return;
     for (let start = 0; start === 0 || start < message.length; start += PIECE_BYTES) {
       const part = message.subarray(start, start + PIECE_BYTES);
       const piece = new Uint8Array(1 + part.length);
       piece[0] = start + PIECE_BYTES < message.length ? MORE : LAST;
       piece.set(part, 1);
-      line.send(piece);
+      dataChannel.send(piece);
     }
   };
   return inbox.channel({ send, close });
@@ -113,7 +122,7 @@ function channelOf(line: RTCDataChannel, connection: RTCPeerConnection): Channel
 /** Waits for the condition or the deadline, and throws if the connection fails first. */
 async function until(
   connection: RTCPeerConnection,
-  line: RTCDataChannel,
+  dataChannel: RTCDataChannel,
   condition: () => boolean,
   deadline?: WaitOptions["deadline"],
 ): Promise<void> {
@@ -122,14 +131,17 @@ async function until(
     const options = { signal: listening.signal };
     connection.addEventListener("icegatheringstatechange", wake, options);
     connection.addEventListener("connectionstatechange", wake, options);
-    line.addEventListener("open", wake, options);
+    dataChannel.addEventListener("open", wake, options);
     return () => listening.abort();
   };
   await waitUntil(() => condition() || isOver(connection), { watch, deadline });
-  if (!condition() && isOver(connection)) throw noWay();
+  if (!condition() && isOver(connection)) throw noDirectConnection();
 }
 
-/** The other end has gone, or there is no way to it: then there is the line over which they found each other. */
+/**
+ * Returns true if the WebRTC connection is lost or has failed. The devices then keep using their
+ * relayed connection.
+ */
 function isOver({ connectionState }: RTCPeerConnection): boolean {
   return ["disconnected", "failed", "closed"].includes(connectionState);
 }
@@ -138,7 +150,7 @@ function textOf(message: Uint8Array): string {
   return new TextDecoder().decode(message);
 }
 
-function noWay(): ProtocolError {
+function noDirectConnection(): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
     reason: "Disconnected",

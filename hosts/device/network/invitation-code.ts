@@ -1,4 +1,4 @@
-/** Invitation codes, as shown and as users paste them. */
+/** Encodes invitation codes, and parses them from text that users paste. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { refuseNewerMessage } from "../../../runtime/value/newer-message.ts";
@@ -12,18 +12,20 @@ const relayPlace = record<RelayPlace>({
   roomKey: bytes(CHANNEL_KEY_BYTES),
 });
 
-/** Unpadded base64url. */
+/** Encodes the relay URL and the invitation's channel key as CBOR in unpadded base64url. */
 export function invitationCode(meeting: RelayPlace): string {
   const base64 = btoa(String.fromCharCode(...encode(meeting)));
   return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
-/** How every code begins: a CBOR map of two entries, of which the first is `url`. */
+/**
+ * The prefix of every invitation code, which encodes a CBOR map of two entries whose first key is
+ * `url`.
+ */
 const START = "omN1cm";
 
 /**
- * Also finds the code in a message, or in the whole `aura device join` line.
- *
+ * Parses an invitation code, also from within a message or a whole `aura device join` command line.
  * @throws ProtocolError `InvalidInput` unless there is exactly one complete code
  */
 export function readInvitationCode(pasted: string): RelayPlace {
@@ -38,7 +40,7 @@ export function readInvitationCode(pasted: string): RelayPlace {
   const found = codesIn(given, START).map((words) =>
     readWords(words, (rest) => placeOf(START + rest)),
   );
-  // An incomplete code counts: it may be the one that was meant.
+  // An incomplete second code also makes the text ambiguous, since it may be the intended one.
   const isAmbiguous = new Set(found.map((place) => place && invitationCode(place))).size > 1;
   if (found[0] !== undefined && !isAmbiguous) return found[0];
   throw new ProtocolError({

@@ -1,4 +1,4 @@
-/** Where the two sides of an invitation meet at a relay. */
+/** The temporary relay channel in which an inviting device and a joining device find each other. */
 import type { LentClient } from "./account-relay.ts";
 import { connectClient } from "./connect.ts";
 import type { ConnectOptions } from "./connect.ts";
@@ -9,9 +9,8 @@ import type { RelayClient } from "../../wire/relay-client.ts";
 import { RelayChannel } from "./channel/relay-channel.ts";
 
 /**
- * Connects two devices that have no account together yet: the one invites the other.
- *
- * @returns how to leave
+ * Joins an invitation's relay channel, and passes a connection to each peer there to `found`.
+ * @returns a function that leaves the channel
  */
 export async function meetAtRelay(
   { url, roomKey }: RelayPlace,
@@ -36,7 +35,10 @@ export async function meetAtRelay(
   };
 }
 
-/** Leaves a message for the `onClosed` of devices that come to the meeting later. */
+/**
+ * Stores why an invitation has ended, for the `onClosed` callback of devices that use its code
+ * later.
+ */
 export function markClosed(relay: RelayClient, relayChannel: RelayChannel, reason: string): void {
   const log = relay.log(relayChannel.document("closed"));
   const sealed = relayChannel.seal(new TextEncoder().encode(reason));

@@ -1,8 +1,10 @@
 /**
- * How a new device comes into an account: one that belongs to it shows a code, and the new one is given it. With that,
- * the two meet at the relay. Others may have seen the code, too. They learn nothing: what the new device says is sealed
- * to a key that the code names, and the answer to the new device. So they cannot answer in the place of the one that
- * invites, either. They can be faster than the new device; then it is told so, and so is whoever invites.
+ * The handshake with which a new device joins an account. A member shows a code, which names a
+ * relay channel and commits to a one-time public key. The new device seals its request to that key,
+ * and the answer is encrypted under a secret from the request.
+ *
+ * So others who have seen the code can neither read the exchange nor impersonate the inviter. They
+ * can use the code first, in which case both the inviter and the real device get an error.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Asking } from "../../../protocols/index.ts";
@@ -28,36 +30,36 @@ import { peerText } from "../../../runtime/event/peer-text.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { refuseNewerMessage } from "../../../runtime/value/newer-message.ts";
 
-/** What whoever has the code is told. */
+/** The inviter's first message, sent to any device that has the code. */
 interface Welcome {
-  /** Of the constitution that is to name the new device. */
+  /** The height of the constitution that will add the new device. */
   readonly height: number;
-  /** The request is sealed to it. */
+  /** The inviter's one-time public key, to which the request is sealed. */
   readonly key: Uint8Array;
 }
 
 type Card = Required<Omit<DeviceMember, "kind">>;
 
-/** What the new device asks for. */
+/** The new device's request to join. */
 interface Request {
   readonly card: Card;
-  /** The answer is sealed with it. */
+  /** A random key under which the inviter encrypts its answer. */
   readonly secret: Uint8Array;
-  /** By the card's signing key: nobody comes with the keys of another. */
+  /** A signature by the card's signing key, so that no device can join with another's keys. */
   readonly signature: Uint8Array;
 }
 
-/** What it is told once the account has decided. */
+/** The inviter's answer, once the account has decided. */
 interface Answer {
-  /** The account with the new device, and the relay channel where it meets. */
+  /** On success, the roster that includes the new device, and the account's channel secret. */
   readonly joined?: (ChannelSecret & { readonly roster: Uint8Array }) | undefined;
-  /** Why it does not have it. */
+  /** On failure, the reason why the device was not admitted. */
   readonly refusal?: string | undefined;
 }
 
 const INFO = "aura/invitation/v1";
-/** What has no answer is said again after so many epochs. */
-const AGAIN_AFTER = 5;
+/** Epochs after which an unanswered message is sent again. */
+const RESEND_AFTER = 5;
 /** Epochs that a joining device waits for the inviting one to appear. */
 const INVITER_WAIT = 120;
 const CLOSED = new Map([
@@ -91,18 +93,23 @@ export interface Inviting {
   readonly device: Device;
   readonly time: TimeSource;
   readonly access: RelayAccess;
-  /** The account's own connection. */
+  /** The account's own relay connection. */
   readonly relay: RelayConnection;
   readonly expires: number;
   readonly roster: () => AccountRoster;
-  /** The encoded data keys for a member that has been admitted, which then needs no other device to come online. */
+  /**
+   * Returns the encoded data keys for an admitted member, which then needs no other device to come
+   * online.
+   */
   readonly dataKeysFor: (id: string) => Promise<Uint8Array | undefined>;
-  /** Has the account take the device in. */
+  /** Has the account approve and add the new device. */
   readonly admit: (
     member: Required<DeviceMember>,
     pending: Asking & { readonly expires: number },
   ) => Promise<unknown>;
-  /** Hears why a device that came was not taken in; the code holds for the next try. */
+  /**
+   * Receives the reason when a device is not admitted. The code stays valid for another attempt.
+   */
   readonly onError: (error: unknown) => void;
 }
 
@@ -118,13 +125,16 @@ export interface DeviceInvitation {
   readonly withdraw: () => Promise<void>;
 }
 
-/** Waits for a new device until one has come. */
+/**
+ * Creates an invitation, and serves join requests until it is withdrawn or expires. At most one
+ * device is admitted.
+ */
 export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
   const { device, time, access, relay, expires, onError } = inviting;
   const { random } = device;
   const opening = random(32);
   const key = await sealingKeyOf(opening);
-  const meeting = { url: relay.place().url, roomKey: nameOf(key) };
+  const meeting = { url: relay.place().url, roomKey: channelKeyOf(key) };
   const { promise: joined, resolve, reject } = withResolver<string>();
   joined.catch(() => undefined);
   const closing = new AbortController();
@@ -134,7 +144,7 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
   const take = async (card: Card, gone: Asking): Promise<void> => {
     closing.signal.throwIfAborted();
     if (!isMember(card, inviting.roster())) {
-      if (admission !== undefined) throw late();
+      if (admission !== undefined) throw alreadyUsed();
       requireFreeName(card, inviting.roster());
       const signal = anySignal([gone.signal, closing.signal]);
       admission = inviting.admit({ ...card, kind: "device" }, { signal, expires });
@@ -165,7 +175,7 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
   const close = async (reason: "withdrawn" | "expired"): Promise<void> => {
     cancelTimer();
     closing.abort(closed(reason));
-    // Lets a waiting device be told the outcome.
+    // Wait for an admission in progress, so that the joining device is sent its outcome.
     await Promise.allSettled([admission]);
     if (admitted === undefined) reject(closing.signal.reason);
     markClosed(
@@ -186,7 +196,10 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
   };
 }
 
-/** Only `what` reaches the joining device, so it includes the remedy. */
+/**
+ * Throws if the new device's name or key conflicts with a current or former member. Only an error's
+ * `what` reaches the joining device, so that includes the remedy.
+ */
 function requireFreeName(
   { id, signingKey }: Card,
   { constitution: { members, former } }: AccountRoster,
@@ -207,9 +220,13 @@ function requireFreeName(
     fail(`the name ${id} is taken; choose another name`);
 }
 
-/** Checked before admission: a member that never receives the roster would block the quorum. */
+/**
+ * Throws if the roster would be too large to send. This is checked before admission, since a member
+ * that never receives the roster would block the quorum.
+ */
 function requireCapacity(roster: AccountRoster): void {
-  // Admission can add the current constitution to the earlier ones, and one member.
+  // Allow for growth: admission can add the current constitution to the earlier ones, and one
+  // member.
   const grown = encodeRoster({ ...roster, earlier: [...roster.earlier, roster.constitution] });
   if (grown.length + 512 <= MAX_ROSTER_BYTES) return;
   throw new ProtocolError({
@@ -221,7 +238,7 @@ function requireCapacity(roster: AccountRoster): void {
 
 interface Receiving extends Pick<Inviting, "device" | "relay" | "roster" | "time" | "dataKeysFor"> {
   readonly key: Uint8Array;
-  /** The secret of the key. */
+  /** The secret half of the one-time key `key`. */
   readonly opening: Uint8Array;
   readonly take: (card: Card, asking: Asking) => Promise<void>;
 }
@@ -230,16 +247,21 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
   const { device, relay, roster, time, key, opening, take } = receiving;
   const inbox = Inbox.of(channel);
   const hello = encode({ height: roster().constitution.height + 1, key });
-  const sealed = { info: INFO, aad: key, sealed: await answerTo(hello, { channel, inbox, time }) };
+  const sealed = {
+    info: INFO,
+    aad: key,
+    sealed: await sendUntilAnswered(hello, { channel, inbox, time }),
+  };
   const { card, secret, signature } = read(await open(opening, sealed), request);
   if (!signatures.verify(card.signingKey, signed(key, { card, secret }), signature))
     throw refused(`${card.id} sent an invalid signature for its keys`);
-  const say = (message: Answer, dataKeys?: Uint8Array): void => {
+  const sendMessage = (message: Answer, dataKeys?: Uint8Array): void => {
     const before = dataKeys ? [keysChannel(secret, device).seal(dataKeys)] : [];
     const answered = new RelayChannel(secret, device.random).seal(encode(message));
     const send = (): void => [...before, answered].forEach((one) => channel.send(one));
     send();
-    // Whoever asks again has not heard it.
+    // Answer again after each further message, since a repeated request means that the answer was
+    // lost.
     channel.onMessage(send);
   };
   const gone = new AbortController();
@@ -248,23 +270,29 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
     requireCapacity(roster());
     await take(card, gone);
   } catch (error) {
-    say({
+    sendMessage({
       refusal: error instanceof ProtocolError ? error.what : "the inviting device had an error",
     });
     throw error;
   }
   const dataKeys = await receiving.dataKeysFor(card.id);
   const { url: _, ...channelSecret } = relay.place();
-  say({ joined: { roster: encodeRoster(roster()), ...channelSecret } }, dataKeys);
+  sendMessage({ joined: { roster: encodeRoster(roster()), ...channelSecret } }, dataKeys);
   return card.id;
 }
 
-/** The data keys have a message of their own. Earlier releases skip one that they cannot open, but refuse an unknown field. */
+/**
+ * Returns the cipher for the data keys, which travel in a separate message. Earlier releases skip a
+ * message that they cannot decrypt, but would refuse an unknown field.
+ */
 function keysChannel(secret: Uint8Array, { random }: Device): RelayChannel {
   return new RelayChannel(labelled(`${INFO} data keys`, secret), random);
 }
 
-/** Whether the account has taken the device in, which may have gone off before it knew. */
+/**
+ * Returns true if the account has already admitted this device, which may have gone offline before
+ * it got the answer.
+ */
 function isMember({ id, signingKey, votingKey }: Card, { constitution }: AccountRoster): boolean {
   const same = constitution.members.find((member) => member.id === id);
   if (same === undefined || !equalBytes(same.signingKey, signingKey)) return false;
@@ -272,20 +300,22 @@ function isMember({ id, signingKey, votingKey }: Card, { constitution }: Account
   return same.votingKey !== undefined && equalBytes(same.votingKey.root, votingKey.root);
 }
 
-/** What a device needs to take part in its account. */
+/** The result of joining: everything that a device needs to take part in its account. */
 export interface Joined {
   readonly roster: AccountRoster;
   readonly place: AccountPlace;
-  /** None for a guardian, in a recovery, or from an inviter of version 0.3 or earlier. */
+  /**
+   * The account's encoded data keys. Absent for a guardian, in a recovery, and from an inviter of
+   * version 0.3 or earlier.
+   */
   readonly dataKeys: Uint8Array | undefined;
 }
 
 /**
- * Joins the account that a code is of. A device that was taken in and has lost the answer can come again with another
- * code.
- *
- * @throws ProtocolError `InvalidInput` for a code that is none; `NotAdmitted` where the account does not take the device
- *   in; `Aborted` where the other device goes away
+ * Joins an account with an invitation code. A device that was admitted but missed the answer can
+ * try again with another code.
+ * @throws ProtocolError `InvalidInput` for an invalid code; `NotAdmitted` if the account refuses
+ * the device; `Aborted` if the inviting device disconnects
  */
 export async function join(
   code: string,
@@ -296,12 +326,13 @@ export async function join(
 ): Promise<Joined> {
   const meeting = readInvitationCode(code);
   const { random } = device;
-  const { promise: met, resolve, reject } = withResolver<Spoken>();
+  const { promise: met, resolve, reject } = withResolver<FirstContact>();
   const found = (channel: Channel): void => {
     const inbox = Inbox.of(channel);
-    const spoken = (first: Uint8Array): void => resolve({ channel, inbox, first });
-    // Others who have the code may wait there, as this device does.
-    inbox.next().then(spoken, () => undefined);
+    const onFirstMessage = (first: Uint8Array): void => resolve({ channel, inbox, first });
+    // Use the first peer that sends a message. Other devices with the code may be waiting silently,
+    // as this one is.
+    inbox.next().then(onFirstMessage, () => undefined);
   };
   const onClosed = (reason: string): void => reject(closed(reason));
   met.catch(() => undefined);
@@ -324,7 +355,7 @@ export async function join(
   signal?.addEventListener("abort", cancel);
   if (signal?.aborted === true) cancel();
   try {
-    const { roster, dataKeys, ...secret } = await ask(
+    const { roster, dataKeys, ...secret } = await requestAdmission(
       { ...(await met), time },
       meeting.roomKey,
       device,
@@ -339,26 +370,32 @@ export async function join(
   }
 }
 
-/** The first end that says something. */
-interface Spoken extends Pick<End, "channel" | "inbox"> {
+/** The connection to the first peer that has sent a message, with that message. */
+interface FirstContact extends Pick<Connection, "channel" | "inbox"> {
   readonly first: Uint8Array;
 }
 
-/** The other device, by way of a relay that comes and goes. */
-interface End {
+/** A connection to the other device, through a relay that may drop messages. */
+interface Connection {
   readonly channel: Channel;
   readonly inbox: Inbox;
   readonly time: TimeSource;
 }
 
-/** Says something until there is an answer: what is said while one of the two has lost the relay, nobody hears. */
-async function answerTo(said: Uint8Array, { channel, inbox, time }: End): Promise<Uint8Array> {
+/**
+ * Sends a message repeatedly until an answer arrives, since messages are lost while either side is
+ * disconnected from the relay.
+ */
+async function sendUntilAnswered(
+  said: Uint8Array,
+  { channel, inbox, time }: Connection,
+): Promise<Uint8Array> {
   let cancel = (): void => undefined;
-  const say = (): void => {
+  const sendMessage = (): void => {
     channel.send(said);
-    cancel = time.at(time.epoch() + AGAIN_AFTER, say);
+    cancel = time.at(time.epoch() + RESEND_AFTER, sendMessage);
   };
-  say();
+  sendMessage();
   try {
     return await inbox.next();
   } finally {
@@ -366,22 +403,27 @@ async function answerTo(said: Uint8Array, { channel, inbox, time }: End): Promis
   }
 }
 
-async function ask({ first, ...end }: Spoken & End, name: Uint8Array, device: Device) {
+async function requestAdmission(
+  { first, ...end }: FirstContact & Connection,
+  name: Uint8Array,
+  device: Device,
+) {
   const { height, key } = read(first, welcome);
-  if (!equalBytes(nameOf(key), name)) throw refused("the inviter's key does not match the code");
+  if (!equalBytes(channelKeyOf(key), name))
+    throw refused("the inviter's key does not match the code");
   const { random, signing } = device;
   const { id, signingKey, votingKey } = await memberAgain(device, height);
   const asked = { card: { id, signingKey, votingKey }, secret: random(CHANNEL_KEY_BYTES) };
   const signature = signatures.sign(signing.secretKey, signed(key, asked));
   const plaintext = encode({ ...asked, signature });
-  const letter = { recipient: key, info: INFO, aad: key, plaintext, entropy: random(64) };
-  const sealed = await seal(letter);
+  const sealing = { recipient: key, info: INFO, aad: key, plaintext, entropy: random(64) };
+  const sealed = await seal(sealing);
   const relayChannel = new RelayChannel(asked.secret, random);
   let opened: Uint8Array | undefined;
   let dataKeys: Uint8Array | undefined;
-  // The other end may have said its first word again meanwhile.
+  // Skip messages that are not the answer, such as a repetition of the inviter's first message.
   while (opened === undefined) {
-    const message = await answerTo(sealed, end);
+    const message = await sendUntilAnswered(sealed, end);
     dataKeys ??= keysChannel(asked.secret, device).open(message);
     opened = relayChannel.open(message);
   }
@@ -390,12 +432,18 @@ async function ask({ first, ...end }: Spoken & End, name: Uint8Array, device: De
   return { ...joined, dataKeys };
 }
 
-/** What a code says of the key of its invitation, and the secret of the relay channel where the two meet. */
-function nameOf(key: Uint8Array): Uint8Array {
+/**
+ * Hashes an invitation's one-time key. The code contains this hash, which is also the key of the
+ * invitation's relay channel.
+ */
+function channelKeyOf(key: Uint8Array): Uint8Array {
   return labelled(`${INFO} key`, key);
 }
 
-/** What the new device signs: that it comes with this invitation, and drew the secret. */
+/**
+ * Returns the bytes that the new device signs, which bind its keys to this invitation and to its
+ * answer secret.
+ */
 function signed(key: Uint8Array, { card, secret }: Omit<Request, "signature">): Uint8Array {
   const { id, signingKey, votingKey } = card;
   return labelled(`${INFO} request`, key, secret, encode({ id, signingKey, votingKey }));
@@ -443,8 +491,11 @@ function interrupted(signal: AbortSignal | undefined): ProtocolError {
   });
 }
 
-/** Told to both: one of the two devices is not that of the account's holder. */
-function late(): ProtocolError {
+/**
+ * Builds the error for a second device that uses a code. Both sides get it, since one of the two
+ * joining devices is not the owner's.
+ */
+function alreadyUsed(): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
     what: "another device has already used this invitation",

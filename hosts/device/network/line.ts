@@ -1,4 +1,7 @@
-/** One authenticated connection to another device: it cuts long messages into pieces, and notices when it is half-open. */
+/**
+ * One authenticated connection to another device. It multiplexes message kinds, cuts long messages
+ * into pieces, and detects a half-open connection.
+ */
 import { concatBytes } from "../../../runtime/crypto/hash.ts";
 import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -7,14 +10,17 @@ import { Assembler, piecesOf } from "../../wire/pieces.ts";
 /** The transport of a connection. A direct connection is preferred to one through the relay. @tier advanced */
 export type Way = "direct" | "relayed";
 
-/** An `absent` peer is reported offline. Its channel stays open for a while, because its link may only have stalled. */
+/**
+ * A peer's liveness on a relayed connection. An `absent` peer is reported offline, but its channel
+ * stays open for a while, because its link may only have stalled.
+ */
 export type Presence = "present" | "overdue" | "absent";
 
 export interface WatchedChannel extends Channel {
   readonly onPresence?: (handle: (presence: Presence) => void) => void;
 }
 
-/** What a message is about: its first byte says it. Version 0.2 and earlier ignore those above 5. */
+/** Message kinds, sent as a message's first byte. Version 0.2 and earlier ignore kinds above 5. */
 export const LEDGER = 0;
 export const APPLICATION = 1;
 export const ADDRESS = 2;
@@ -25,16 +31,25 @@ export const FLUSHED = 9;
 const PING = 4;
 const PONG = 5;
 const PIECE = 8;
-/** Unlike a `PONG`, an `ECHOED` is never sent unasked. */
+/** The request and reply of a round trip. Unlike a `PONG`, an `ECHOED` is never sent unasked. */
 const ECHO = 10;
 const ECHOED = 11;
 
-/** A direct line is pinged so often, in epochs, and closed after so many pings without a word. `Meeting` watches the others. */
+/**
+ * A direct connection is pinged at this interval, in epochs, and closed after `MAX_UNANSWERED`
+ * pings. `Meeting` monitors relayed connections.
+ */
 const PING_EVERY = 2;
-const MOST_UNANSWERED = 3;
-/** After so many epochs of silence, a direct line must prove itself before it is trusted with a message. */
+const MAX_UNANSWERED = 3;
+/**
+ * After this many epochs of silence, a direct connection must answer a ping before application
+ * messages are sent on it.
+ */
 const STALE_AFTER = 25;
-/** With its encryption, a piece fits one piece of the relay's. */
+/**
+ * The size of a message piece, chosen so that once encrypted it fits one piece of the relay
+ * protocol.
+ */
 const PIECE_BYTES = 7900;
 
 interface LineOptions {
@@ -42,16 +57,25 @@ interface LineOptions {
   readonly way: Way;
   readonly time: TimeSource;
   readonly onMessage: (kind: number | undefined, content: Uint8Array) => void;
-  /** Whether another line would show that the peer is gone. This one is then pinged only while it is in use. */
+  /**
+   * Returns true if a relayed connection would detect that the peer is gone. This connection is
+   * then pinged only while it is in use.
+   */
   readonly isBackedUp: () => boolean;
 }
 
 export class Line {
   readonly way: Way;
   readonly channel: Channel;
-  /** The application's messages that wait for a stale line to answer. Nothing would send them again if it is dead. */
+  /**
+   * Application messages held back until a stale connection answers. Nothing would retransmit them
+   * if it were dead.
+   */
   readonly held: Uint8Array[] = [];
-  /** Whether the peer has sent a `DIGEST`, as each one does first that also understands `SAME`, `PIECE` and `FLUSHED`. */
+  /**
+   * True once the peer has sent a `DIGEST`. Every release that understands `SAME`, `PIECE` and
+   * `FLUSHED` sends one first.
+   */
   isModern = false;
   isAbsent = false;
   readonly #options: LineOptions;
@@ -90,17 +114,20 @@ export class Line {
     return this.#onEchoed !== undefined;
   }
 
-  /** Calls back once everything that the peer has sent until now has arrived. One call at a time. */
+  /**
+   * Calls back once everything that the peer has sent so far has arrived. Only one round trip can
+   * be in progress.
+   */
   roundTrip(onAnswer: () => void): void {
     this.#onEchoed = onAnswer;
     this.send(ECHO);
   }
 
-  /** Gives a stale line so many pings to answer. */
+  /** Starts pinging a stale connection, and closes it if this many pings go unanswered. */
   probe(pings: number): void {
     if (!this.#isStale() || this.#unanswered > 0) return;
     this.#cancelTimer?.();
-    this.#unanswered = MOST_UNANSWERED - pings;
+    this.#unanswered = MAX_UNANSWERED - pings;
     this.#check();
   }
 
@@ -108,19 +135,23 @@ export class Line {
     return this.way === "direct" && this.#options.time.epoch() >= this.#heardAt + STALE_AFTER;
   }
 
-  /** It counts pings: a clock that jumps closes nothing. */
+  /**
+   * Sends the next ping, or closes the connection. It counts pings instead of time, so that a clock
+   * jump closes nothing.
+   */
   #check(): void {
     const { time, isBackedUp } = this.#options;
     this.#cancelTimer = time.at(time.epoch() + PING_EVERY, () => this.#check());
     if (!this.#awaitsAnswer && this.#unanswered === 0 && isBackedUp()) return;
     this.#unanswered += 1;
-    if (this.#unanswered > MOST_UNANSWERED) this.channel.close();
+    if (this.#unanswered > MAX_UNANSWERED) this.channel.close();
     else this.send(PING);
   }
 
   #receive(bytes: Uint8Array): void {
     const now = this.#options.time.epoch();
-    // The sender's own pings wait behind its pieces.
+    // Also send a pong for pieces, at most once per epoch, since the sender's pings are queued
+    // behind them.
     const isPongDue = bytes[0] === PING || (bytes[0] === PIECE && now > this.#heardAt);
     this.#heardAt = now;
     this.#unanswered = 0;

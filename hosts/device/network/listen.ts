@@ -1,4 +1,4 @@
-/** Accepts direct connections from other devices. Only Node can. */
+/** Accepts direct WebSocket connections from other devices. This works only in Node. */
 import WebSocket from "isomorphic-ws";
 import { nodeModule } from "../../../runtime/platform/node-module.ts";
 import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
@@ -6,20 +6,19 @@ import { bareHost, listenRemedy, webSocketUrl } from "../../wire/address.ts";
 import { OPEN_WITHIN_MS, SOCKET_OPTIONS, channelOf, unreachable } from "./web-socket.ts";
 
 /** Bounds the memory that silent, unauthenticated connections can hold. */
-const MOST_CONNECTIONS = 256;
+const MAX_CONNECTIONS = 256;
 
 /** A server to which other devices connect directly. */
 export interface Listening {
-  /** For the others; see `DeviceNetworkOptions.address`. */
+  /** The URL at which other devices can connect. See `DeviceNetworkOptions.address`. */
   readonly address: string;
   readonly close: () => void;
 }
 
 /**
- * Takes connections of other devices.
- *
- * @param found is given a channel to each. Nobody has proved yet who that is
- * @throws ProtocolError `InvalidInput` where it cannot listen there
+ * Starts a WebSocket server for connections from other devices.
+ * @param found receives a channel for each connection, whose peer is not authenticated yet
+ * @throws ProtocolError `InvalidInput` if it cannot listen at that host and port
  */
 export async function listenForDevices(
   { host, port }: { readonly host: string; readonly port: number },
@@ -27,8 +26,8 @@ export async function listenForDevices(
 ): Promise<Listening> {
   const http = nodeModule("node:http")?.createServer(({ socket }) => socket.destroy());
   if (http === undefined) throw unreachable("cannot listen in a browser", host);
-  // Those that never become WebSockets count, too.
-  http.maxConnections = MOST_CONNECTIONS;
+  // Limit connections at the HTTP server, so that those that never upgrade to WebSocket count too.
+  http.maxConnections = MAX_CONNECTIONS;
   http.timeout = OPEN_WITHIN_MS;
   const server = new WebSocket.Server({ server: http, ...SOCKET_OPTIONS });
   server.on("connection", (socket) => found(channelOf(socket)));

@@ -1,6 +1,7 @@
 /**
- * Connects a device with the others of its account. Whatever way a connection came about, the other end proves first
- * which device it is; then the two ledgers are kept equal, and the application can send messages of its own.
+ * Connects a device with the other members of its account. On every connection, direct or relayed,
+ * the peer first authenticates itself. Then the two ledgers are synchronized, and the application
+ * can send messages of its own.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { concatBytes, equalBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
@@ -45,25 +46,36 @@ export interface DeviceNetworkOptions {
   readonly afterWriting?: AfterWriting;
 }
 
-/** So long the other end has to prove who it is, in epochs. */
-const PROOF_WITHIN = 10;
-/** Ledgers are compared so often, in epochs, until they are equal: that finds what was lost on the way. */
+/** Epochs that a peer has to authenticate itself. */
+const HANDSHAKE_TIMEOUT = 10;
+/**
+ * The interval, in epochs, at which two ledgers are compared until they are equal. This repairs
+ * lost messages.
+ */
 const COMPARE_EVERY = 10;
-/** The pause between two announcements of the address doubles from the first number of epochs to the second. */
+/**
+ * The pause between two announcements of this device's address doubles from `ANNOUNCE_AFTER` to
+ * `ANNOUNCE_EVERY` epochs.
+ */
 const ANNOUNCE_AFTER = 10;
 const ANNOUNCE_EVERY = 3600;
-/** Of each way to one device; the oldest makes space. */
-const MOST_LINES = 4;
-/** A flushed message comes on each line, with a random tag that tells its copies from other messages. */
+/** The most connections to one peer over each transport. Above it, the oldest is closed. */
+const MAX_LINES = 4;
+/**
+ * The length of the random tag on a flushed message, which is sent on every connection and
+ * deduplicated by that tag.
+ */
 const TAG_BYTES = 8;
-const MOST_TAGS = 65_536;
+const MAX_TAGS = 65_536;
 
-/** Of one message of the application: it fits a frame on every kind of line. */
+/**
+ * The size limit of an application message, chosen so that it fits one frame on every transport.
+ */
 const MAX_MESSAGE_BYTES = 500_000;
 
 interface Replication {
   readonly line: Line;
-  /** What the other device says of the ledger. */
+  /** Receives the peer's ledger synchronization messages. */
   readonly inbox: Inbox;
   readonly close: () => void;
 }
@@ -71,21 +83,24 @@ interface Replication {
 /** A device's authenticated, encrypted connections to the other members. It replicates the ledger over them. @tier advanced */
 export class DeviceNetwork {
   readonly #options: DeviceNetworkOptions;
-  /** By the peers' ids, the best line first. */
+  /** The open connections by peer id, best first. */
   readonly #lines = new Map<string, readonly Line[]>();
-  /** What runs over the best line to a peer. */
+  /** The ledger replication with each peer, which runs over the best connection. */
   readonly #replicators = new Map<string, Replication>();
-  /** The last digest of this ledger that the peer on a line has confirmed to be that of its own. */
+  /**
+   * For each connection, the last digest of this ledger that the peer has confirmed as equal to its
+   * own.
+   */
   readonly #agreed = new WeakMap<Line, Uint8Array>();
   readonly #inboxes = new Map<string, Inbox>();
-  /** Of the flushed messages that have been delivered. */
+  /** The tags of the flushed messages that have been delivered, to drop their copies. */
   readonly #tags = new Set<string>();
-  /** The peers that `onChange` has announced. */
+  /** The ids of the peers that count as online, as last reported through `onChange`. */
   readonly #online = new Set<string>();
-  /** Ids of the devices that it is about to reach directly. */
+  /** Ids of the peers to which a direct connection is being opened. */
   readonly #dialled = new Set<string>();
-  /** Gives up the connections whose other end is still to prove who it is. */
-  readonly #unproved = new Set<AbortController>();
+  /** One abort controller for each connection whose handshake is still in progress. */
+  readonly #handshakes = new Set<AbortController>();
   readonly #unsubscribe: () => void;
   #isClosed = false;
 
@@ -102,7 +117,10 @@ export class DeviceNetwork {
     return [...this.#online];
   }
 
-  /** Whether the connection to a device is direct or relayed; `undefined` if there is none. */
+  /**
+   * Returns whether the connection to a device is direct or relayed, or `undefined` if there is
+   * none.
+   */
   wayTo(peer: string): Way | undefined {
     return this.#online.has(peer) ? this.#lines.get(peer)?.[0]?.way : undefined;
   }
@@ -111,15 +129,15 @@ export class DeviceNetwork {
   add(channel: WatchedChannel, way: Way): void {
     const { device, ledger, time, onRefusal, afterWriting } = this.#options;
     if (this.#isClosed) return channel.close();
-    const giving = new AbortController();
-    this.#unproved.add(giving);
-    const cancel = time.at(time.epoch() + PROOF_WITHIN, () => giving.abort());
-    secureChannel(heldBack(channel, afterWriting), { device, ledger, signal: giving.signal })
+    const handshake = new AbortController();
+    this.#handshakes.add(handshake);
+    const cancel = time.at(time.epoch() + HANDSHAKE_TIMEOUT, () => handshake.abort());
+    secureChannel(heldBack(channel, afterWriting), { device, ledger, signal: handshake.signal })
       .then(({ peer, channel: secure }) => this.#addLine(peer, { ...channel, ...secure }, way))
       .catch((error: unknown) => onRefusal?.(error))
       .finally(() => {
         cancel();
-        this.#unproved.delete(giving);
+        this.#handshakes.delete(handshake);
       });
   }
 
@@ -165,9 +183,9 @@ export class DeviceNetwork {
   }
 
   /**
-   * Calls back if a round trip shows that this ledger has the events that the peer has written until now. A line carries new
-   * events in order, so it is enough that the two ledgers were equal once.
-   *
+   * Calls back if a round trip shows that this ledger has all events that the peer has written so
+   * far. A connection carries new events in order, so it is enough that the two ledgers were equal
+   * once.
    * @internal
    */
   readFrom(peer: string, onRead: () => void): void {
@@ -182,7 +200,7 @@ export class DeviceNetwork {
   /** Closes all connections and accepts no new ones. */
   close(): void {
     this.#isClosed = true;
-    for (const giving of this.#unproved) giving.abort();
+    for (const handshake of this.#handshakes) handshake.abort();
     this.#unsubscribe();
     this.flush();
     for (const { channel } of [...this.#lines.values()].flat()) channel.close();
@@ -198,7 +216,8 @@ export class DeviceNetwork {
     const signals = new Inbox();
     const lines = (): readonly Line[] => this.#lines.get(peer) ?? [];
     const onMessage = (kind: number | undefined, content: Uint8Array): void => {
-      // The other device may take another line for the best.
+      // Accept ledger messages on any connection, since the peer may consider a different one the
+      // best.
       if (kind === LEDGER) this.#replicators.get(peer)?.inbox.receive(content);
       else if (kind === APPLICATION) this.#inboxOf(peer).receive(content);
       else if (kind === FLUSHED) this.#receiveFlushed(peer, content);
@@ -210,12 +229,13 @@ export class DeviceNetwork {
     const isBackedUp = (): boolean => lines().some((each) => !isDirect(each) && !each.isAbsent);
     const line = new Line({ way, channel, time: this.#options.time, onMessage, isBackedUp });
     line.send(DIGEST, this.#digest());
-    // The newest first: the other device may have gone and come back before anybody noticed.
+    // Prefer the newest connection, since the peer may have reconnected before the loss of the old
+    // one was noticed.
     const all = [line, ...lines()];
     const direct = all.filter(isDirect);
     const relayed = all.filter((each) => !isDirect(each));
-    this.#use(peer, [...direct, ...relayed]);
-    for (const some of [direct, relayed]) some[MOST_LINES]?.channel.close();
+    this.#setLines(peer, [...direct, ...relayed]);
+    for (const some of [direct, relayed]) some[MAX_LINES]?.channel.close();
     line.start();
     if (way === "relayed") {
       this.#announce(peer, line);
@@ -228,7 +248,7 @@ export class DeviceNetwork {
     });
     channel.onClose(() => {
       signals.close();
-      this.#use(
+      this.#setLines(
         peer,
         lines().filter((each) => each !== line),
       );
@@ -241,7 +261,7 @@ export class DeviceNetwork {
     const tags = this.#tags;
     const tag = content.subarray(0, TAG_BYTES).join();
     if (tags.has(tag)) return;
-    if (tags.size >= MOST_TAGS) tags.clear();
+    if (tags.size >= MAX_TAGS) tags.clear();
     tags.add(tag);
     this.#inboxOf(peer).receive(content.subarray(TAG_BYTES));
   }
@@ -257,7 +277,10 @@ export class DeviceNetwork {
     return this.#options.ledger.shared().digest("");
   }
 
-  /** Says where this device is while there is no direct line: that can be lost on the way, and so can the line. */
+  /**
+   * Sends this device's address to the peer, with backoff, for as long as there is no direct
+   * connection. Both the message and the connection can be lost.
+   */
   #announce(peer: string, line: Line): void {
     const { address, time } = this.#options;
     if (address === undefined) return;
@@ -276,7 +299,9 @@ export class DeviceNetwork {
     line.channel.onClose(() => cancel());
   }
 
-  /** Has the two speak without anybody in between, and again when that line is lost. */
+  /**
+   * Negotiates a direct connection through `findLine`, and again whenever that connection is lost.
+   */
   #findLine(peer: string, signals: Signals): void {
     const { findLine, device, onRefusal } = this.#options;
     findLine?.(signals, device.id < peer)
@@ -287,13 +312,17 @@ export class DeviceNetwork {
       .catch((error: unknown) => onRefusal?.(error));
   }
 
-  /** Of two devices that others can reach, one connects to the other. */
+  /**
+   * Connects to the address that a peer has announced. If both devices listen, only the one with
+   * the lower id dials.
+   */
   #dial(peer: string, theirs: Uint8Array): void {
     const { dial, device, address, onRefusal } = this.#options;
     const isConnected = this.#lines.get(peer)?.some(isDirect) === true;
     const isCalled = address !== undefined && device.id > peer;
     if (dial === undefined || isConnected || isCalled) return;
-    // A device that says thousands is not to have this one call at thousands of doors.
+    // Allow one attempt at a time, so that a peer cannot make this device connect to thousands of
+    // addresses at once.
     if (this.#dialled.has(peer)) return;
     this.#dialled.add(peer);
     dial(new TextDecoder().decode(theirs))
@@ -302,8 +331,8 @@ export class DeviceNetwork {
       .finally(() => this.#dialled.delete(peer));
   }
 
-  /** Keeps the two ledgers equal over the best of these. */
-  #use(peer: string, lines: readonly Line[]): void {
+  /** Sets a peer's connections, and moves ledger replication to the best of them. */
+  #setLines(peer: string, lines: readonly Line[]): void {
     const [best] = lines;
     if (best === undefined) this.#lines.delete(peer);
     else this.#lines.set(peer, lines);
@@ -322,7 +351,10 @@ export class DeviceNetwork {
     this.#replicators.set(peer, { line: best, inbox, close: () => replicator.close() });
   }
 
-  /** Asks the peer to confirm this ledger's digest, unless it has. A peer whose own ledger changes asks in turn. */
+  /**
+   * Returns true unless the peer has confirmed this ledger's digest, and then asks it to. A peer
+   * whose own ledger changes asks in the same way.
+   */
   #mayDiffer(line: Line): boolean {
     const digest = this.#digest();
     if (equalBytes(digest, this.#agreed.get(line) ?? new Uint8Array())) return false;

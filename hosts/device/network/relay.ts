@@ -1,4 +1,4 @@
-/** Meeting the account's other devices at a relay. */
+/** The entry point for connecting a device to its account's relay. */
 import { RelayConnection } from "./account-relay.ts";
 import type { RelayOptions } from "./account-relay.ts";
 import { connectClient } from "./connect.ts";
@@ -6,7 +6,7 @@ import type { AccountPlace } from "../transport/place.ts";
 
 export type { AccountPlace, RelayConnection };
 
-/** Connects a device with its account by way of a relay. */
+/** Connects to the relay and joins the account's channel there. */
 export async function connectRelay(
   place: AccountPlace,
   options: RelayOptions,

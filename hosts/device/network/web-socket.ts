@@ -1,4 +1,7 @@
-/** Channels over WebSockets: those of browsers, and on Node those of `ws`. */
+/**
+ * Adapts WebSockets to `Channel`s, for direct connections between devices. It uses the browser's
+ * WebSocket, or `ws` in Node.
+ */
 import WebSocket from "isomorphic-ws";
 import { isArrayBuffer, isError } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -6,30 +9,33 @@ import type { Channel } from "../../../runtime/ledger/sync/channel.ts";
 import { MAX_FRAME_BYTES } from "../../../runtime/ledger/sync/sync-frames.ts";
 import { Inbox } from "../../../runtime/ledger/sync/inbox.ts";
 
-/** What a message may have more than a frame: it is sealed. */
+/** The bytes that encryption may add to a frame. */
 const SEALING_BYTES = 64;
-/** So long the other end has to open a connection, in milliseconds. */
+/** The timeout of the WebSocket handshake, in milliseconds. */
 export const OPEN_WITHIN_MS = 10_000;
 export const SOCKET_OPTIONS = {
   maxPayload: MAX_FRAME_BYTES + SEALING_BYTES,
   perMessageDeflate: false,
   handshakeTimeout: OPEN_WITHIN_MS,
   closeTimeout: 1000,
-  // Pongs would pile up for a peer that pings and does not read. `DeviceNetwork` has pings of its own.
+  // Automatic pongs would pile up for a peer that pings and does not read. `DeviceNetwork` has
+  // pings of its own.
   autoPong: false,
 };
-/** So many bytes may wait for a slow peer; more are lost, and found missing when the ledgers are compared. */
-const MOST_WAITING = 8 * 1024 * 1024;
+/**
+ * The most bytes buffered for a slow peer. Further messages are dropped, and the next comparison of
+ * ledgers repairs the loss.
+ */
+const MAX_BUFFERED_BYTES = 8 * 1024 * 1024;
 
 /**
- * Connects to a device that listens.
- *
- * @throws ProtocolError `InvalidInput` where nobody answers there
+ * Opens a direct connection to a listening device.
+ * @throws ProtocolError `InvalidInput` if the URL is invalid or the connection fails
  */
 export async function dialDevice(url: string): Promise<Channel> {
   if (!/^wss?:\/\//.test(url)) throw unreachable("needs a ws:// or wss:// URL", url);
   const socket = new WebSocket(url, [], SOCKET_OPTIONS);
-  // What the other end says comes as soon as it is open.
+  // Attach the listeners before the socket opens, since the peer sends its first message at once.
   const channel = channelOf(socket);
   await new Promise<void>((resolve, reject) => {
     socket.addEventListener("open", () => resolve());
@@ -47,16 +53,17 @@ export function channelOf(socket: WebSocket): Channel {
     if (isArrayBuffer(data)) inbox.receive(new Uint8Array(data));
   });
   socket.addEventListener("close", () => inbox.close());
-  // A connection that breaks is closed; without a listener, it would end the process.
+  // Without an error listener, a broken connection would crash the process.
   socket.addEventListener("error", () => socket.close());
   return inbox.channel({
     send: (message) => {
-      if (socket.readyState === WebSocket.OPEN && socket.bufferedAmount < MOST_WAITING)
+      if (socket.readyState === WebSocket.OPEN && socket.bufferedAmount < MAX_BUFFERED_BYTES)
         socket.send(message);
     },
     close: () => {
       socket.close();
-      // At once: the other end may never answer, or go on sending.
+      // Close the inbox without waiting, since the peer may never answer the close frame, or may
+      // keep sending.
       inbox.close();
     },
   });

@@ -1,4 +1,7 @@
-/** The log client over a WebSocket. Subscriptions and unacknowledged requests survive reconnections. */
+/**
+ * The client of the relay's log protocol, over a WebSocket. Subscriptions and unacknowledged
+ * requests survive reconnections.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { atOnce } from "../../../runtime/platform/files.ts";
 import type { AfterWriting } from "../../../runtime/platform/files.ts";
@@ -26,14 +29,17 @@ interface Request {
 const RETRY_MS = 1000;
 const REPORT_AFTER_FAILURES = 15;
 const CLOSE_WAIT_MS = 3000;
-/** Above this backlog, topic messages are dropped. */
+/** Topic messages are dropped while the socket has this many bytes buffered. */
 const MAX_BUFFERED_BYTES = 8 * 1024 * 1024;
 
 export class WebSocketLogClient implements LogClient {
   readonly #options: LogClientOptions;
   readonly #afterWriting: AfterWriting;
   readonly #socket: LogSocket;
-  /** The frames to send on each new connection, by id. */
+  /**
+   * The active subscriptions and unacknowledged requests by id, which are sent again on each new
+   * connection.
+   */
   readonly #standing = new Map<number, ClientFrame>();
   readonly #requests = new Map<number, Request>();
   readonly #readers = new Map<number, (page: LogPage) => void>();
@@ -132,7 +138,10 @@ export class WebSocketLogClient implements LogClient {
     };
   }
 
-  /** Waits briefly for outstanding acknowledgements, on a new connection if this one is down or dead. */
+  /**
+   * Closes after waiting briefly for outstanding acknowledgements, on a new connection if this one
+   * is down or dead.
+   */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -208,7 +217,10 @@ export class WebSocketLogClient implements LogClient {
   }
 }
 
-/** The relay closes the connection on an invalid frame, which would then be sent again for ever. */
+/**
+ * Throws for an invalid frame before it is queued. The relay would close the connection on it, and
+ * it would be sent again forever.
+ */
 function valid(frame: ClientFrame): ClientFrame {
   if (isValidFrame(frame)) return frame;
   throw new ProtocolError({

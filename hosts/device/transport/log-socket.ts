@@ -19,12 +19,15 @@ import type { ClientFrame, ServerFrame } from "../../wire/log-frames.ts";
 
 export interface LogSocketOptions {
   readonly url: string;
-  /** In milliseconds, whatever the account's epochs are. */
+  /** A clock that counts milliseconds, whatever the length of the account's epochs. */
   readonly clock: TimeSource;
   readonly random: RandomBytes;
-  /** Called once per outage: at once if the first attempt fails, otherwise when it lasts. */
+  /**
+   * Called once per outage: at once if the first attempt fails, and otherwise when the outage has
+   * lasted 15 seconds.
+   */
   readonly onError: (error: unknown) => void;
-  /** The server speaks only Automerge's sync protocol. The socket has stopped. */
+  /** Called if the server speaks only Automerge's sync protocol. The socket has then stopped. */
   readonly onAutomerge: () => void;
 }
 
@@ -32,12 +35,18 @@ interface Listener {
   readonly onOpen: () => void;
   readonly onFrame: (frame: ServerFrame) => void;
   readonly onDrop: () => void;
-  /** A relay that watches has been silent for so long, although it was asked. */
+  /**
+   * Called when a relay that monitors its clients has been silent for `ms` milliseconds despite
+   * pings.
+   */
   readonly onSilence: (ms: number) => void;
 }
 
 const INTERVAL_MS = 5000;
-/** In intervals. A link may stall for `ANSWER_WITHIN` and lose nothing, whereas closing it loses the messages on their way. */
+/**
+ * The ping and timeout limits here are in units of `INTERVAL_MS`. `ANSWER_WITHIN` is generous
+ * because a stalled link loses nothing, whereas closing it loses the messages in flight.
+ */
 const PING_EVERY = 2;
 const WATCHED_PING_EVERY = 5;
 const ANSWER_WITHIN = 4;
@@ -58,17 +67,20 @@ export class LogSocket {
   #progressAt = -Infinity;
   #pingedAt = -Infinity;
   #unansweredPings = 0;
-  /** Since the last frame was sent; with a relay that does not watch, since the last ping. */
+  /**
+   * The number of intervals since the last frame was sent, or since the last ping if the relay does
+   * not monitor its clients.
+   */
   #quietIntervals = 0;
-  /** Whether a frame has been sent since the last one came. */
-  #hasSpoken = false;
-  /** The silent interval in which the relay was first pinged. */
+  /** True if a frame has been sent since the last one was received. */
+  #awaitsReply = false;
+  /** The interval of the current silence in which the relay was first pinged, or `Infinity`. */
   #askedIn = Infinity;
   #watches = false;
   readonly #assembler = new Assembler();
   #isClosed = false;
   #patience = MIN_PATIENCE;
-  /** When the current outage is to be reported; `Infinity` once it has been. */
+  /** The time at which the current outage is to be reported, or `Infinity` once it has been. */
   #reportAt: number | undefined = 0;
 
   constructor(options: LogSocketOptions, listener: Listener) {
@@ -81,13 +93,13 @@ export class LogSocket {
     return this.state === "open" && this.#watches;
   }
 
-  /** Data is moving in one direction or the other, and a ping waits behind it. */
+  /** True if data is moving in either direction, and a ping is queued behind it. */
   get isCongested(): boolean {
     const isMoving = this.#options.clock.epoch() < this.#progressAt + INTERVAL_MS;
     return this.state === "open" && isMoving && this.#unansweredPings > 0;
   }
 
-  /** Connects again at once, unless the connection is being opened or is in use. */
+  /** Reconnects at once, unless the connection is being opened or is in use. */
   revive(): void {
     const silence = this.#options.clock.epoch() - this.#heardAt;
     const isInUse = silence < SILENT_AFTER_MS || this.bufferedBytes > 0 || this.isCongested;
@@ -128,10 +140,10 @@ export class LogSocket {
     return this.#socket.bufferedBytes;
   }
 
-  /** The frame is dropped while there is no connection. */
+  /** Sends a frame, or drops it if there is no connection. */
   send(frame: ClientFrame): void {
     if (this.#watches) this.#quietIntervals = 0;
-    this.#hasSpoken = true;
+    this.#awaitsReply = true;
     if (this.state === "open") this.#socket.send(encodeFrame(frame));
   }
 
@@ -141,12 +153,16 @@ export class LogSocket {
     this.#down();
   }
 
-  /** Each end must hear from the other. Any frame will do, so a connection in use needs no pings. */
+  /**
+   * Sends a ping when one is due. Each end must hear from the other, but any frame will do, so a
+   * busy connection needs no pings.
+   */
   #keepAlive(silentIntervals: number): void {
     this.#quietIntervals += 1;
     if (silentIntervals === 1) this.#askedIn = Infinity;
-    // A connection in use is asked early, so that a dead one is replaced early.
-    const limit = this.#hasSpoken || this.#unansweredPings > 0 ? PING_EVERY : WATCHED_PING_EVERY;
+    // Ping sooner if a frame is unanswered, so that a dead connection is replaced sooner when it is
+    // in use.
+    const limit = this.#awaitsReply || this.#unansweredPings > 0 ? PING_EVERY : WATCHED_PING_EVERY;
     const isOverdue = silentIntervals >= limit && this.#askedIn === Infinity;
     if (isOverdue || this.#quietIntervals >= this.#pingEvery()) {
       this.#askedIn = Math.min(this.#askedIn, silentIntervals);
@@ -166,7 +182,10 @@ export class LogSocket {
     this.send({ type: "ping" });
   }
 
-  /** The ping shows whether there is a queue. It also keeps a hidden tab heard, which the relay's pings cannot reach now. */
+  /**
+   * Records that data is moving, and pings to find out whether it is queued. The ping also keeps a
+   * hidden tab's connection alive while the relay's own pings are stuck in the queue.
+   */
   #noteProgress(): void {
     const now = (this.#progressAt = this.#heardAt = this.#options.clock.epoch());
     const pause = this.#unansweredPings > 0 ? PING_EVERY * INTERVAL_MS : SILENT_AFTER_MS;
@@ -177,7 +196,7 @@ export class LogSocket {
     if (this.isWatched) this.#listener.onSilence(MIN_PATIENCE * INTERVAL_MS);
   }
 
-  /** Returns whether the frame was valid. */
+  /** Handles one frame, reassembling pieces. Returns false if the frame is invalid. */
   #read(bytes: Uint8Array): boolean {
     const frame = readServerFrame(bytes);
     if (frame?.type === "piece") {
@@ -190,9 +209,10 @@ export class LogSocket {
 
   #receive(frame: ServerFrame): void {
     this.#heardAt = this.#options.clock.epoch();
-    this.#hasSpoken = false;
+    this.#awaitsReply = false;
     if (this.state === "open") {
-      // A greeting alone does not reset the back-off: the relay may close the connection right after it.
+      // Reset the backoff only on a real answer, since the relay may close the connection right
+      // after its greeting.
       if (frame.type === "pong" || frame.type === "result") this.#socket.failures = 0;
       if (frame.type !== "pong") return this.#listener.onFrame(frame);
       if (frame.isUnasked === true) return this.#noteProgress();
@@ -217,7 +237,7 @@ export class LogSocket {
   #lost({ cause, closed }: ConnectionLoss): void {
     if (closed === undefined && this.state === "open") {
       this.#noteSilence();
-      // The link may only be very slow, so the next connection waits longer.
+      // The link may only be very slow, so double the timeout for the next connection.
       this.#patience = Math.min(2 * this.#patience, MAX_PATIENCE);
     }
     const isRefused = closed?.code === CLOSE.revoked || closed?.code === CLOSE.subscriptions;

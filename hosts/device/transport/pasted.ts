@@ -1,14 +1,17 @@
-/** Relay URLs and codes as users paste them from a terminal, a chat or an email. */
+/** Parses relay URLs and codes that users paste from a terminal, a chat or an email. */
 import { invalidAddress, requireAddress } from "./place.ts";
 import type { RelayAccess } from "./place.ts";
 
-/** Line wrapping with its indentation or reply marks, and invisible characters such as a BOM. */
+/**
+ * Matches line wrapping with its indentation or reply marks, and invisible characters such as a
+ * BOM.
+ */
 export const WRAPPING = /\\?[^\S\r\n]*[\r\n][\s>]*|\p{Cf}/gu;
 const QUOTED = /^[\p{QMark}`<(]+\s*(.*?)\s*[\p{QMark}`>)]+[.,;]?$/u;
 
 /**
- * The URL to store. An address for a `relayAdapter` belongs to the application and is left as it is.
- *
+ * Cleans up and validates a pasted relay URL. An address for a `relayAdapter` belongs to the
+ * application and is returned unchanged.
  * @throws ProtocolError `InvalidInput` if no WebSocket could connect to it
  */
 export function readAddress(pasted: string, access: RelayAccess): string {
@@ -21,7 +24,8 @@ export function readAddress(pasted: string, access: RelayAccess): string {
     .replaceAll(WRAPPING, "")
     .trim()
     .replace(QUOTED, "$1")
-    // Punctuation after the token of `aura relay` cannot be part of it.
+    // Strip punctuation after the hex token that `aura relay` prints, since it cannot be part of
+    // the token.
     .replace(/(?<=^[^/]*\/\/[^/]*\/[0-9a-f]{32})[/.,;:!?)'"]+$/, "");
   requireAddress(text, access);
   if (/[\s"<>`“”‘’«»\p{Cc}]/u.test(text)) throw invalidAddress("it contains a space or a quote");
@@ -37,7 +41,8 @@ export function readAddress(pasted: string, access: RelayAccess): string {
  * so each code is returned as its words, without the prefix.
  */
 export function codesIn(message: unknown, prefix: string): readonly (readonly string[])[] {
-  // Also reply marks, Markdown's escapes and the soft line breaks of quoted-printable mail, and escapes in HTML, JSON and links.
+  // Turn into spaces the reply marks, Markdown escapes, quoted-printable soft line breaks, and
+  // escapes of HTML, JSON and links.
   const spaced = String(message)
     .replaceAll(/%3A/gi, ":")
     .replaceAll(/<\/?(?:w?br|div|p) ?\/?>|&\w+;|\\[nrt]|%[02][\dAD]/gi, " ")
@@ -49,7 +54,7 @@ export function codesIn(message: unknown, prefix: string): readonly (readonly st
     .map((rest) => rest.split(" "));
 }
 
-/** What `read` makes of the fewest of `words` that it accepts. */
+/** Joins as few of the leading `words` as `read` accepts, and returns its result. */
 export function readWords<T>(
   words: readonly string[],
   read: (code: string) => T | undefined,
@@ -57,7 +62,8 @@ export function readWords<T>(
   let code = "";
   for (const word of words) {
     code += word;
-    // Markdown's emphasis and a dash are in the code's alphabet.
+    // Also try without trailing `_` and `-`, which may be Markdown emphasis or a dash although they
+    // are in the code's alphabet.
     for (let end = code.length; end >= code.length - 3; end -= 1) {
       const found = read(code.slice(0, end));
       if (found !== undefined) return found;

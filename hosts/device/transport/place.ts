@@ -1,4 +1,4 @@
-/** Where two devices meet. */
+/** The types that describe how to reach a relay channel, and the validation of relay URLs. */
 import type { NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { bytes, integer, optional } from "../../../runtime/schema.ts";
@@ -19,23 +19,32 @@ export interface RelayAccess {
 }
 
 export interface RelayPlace {
-  /** Of the relay: it begins with `ws:` or `wss:`, unless the devices have a `relayAdapter`. */
+  /** The relay's URL. It begins with `ws:` or `wss:`, unless the devices have a `relayAdapter`. */
   readonly url: string;
-  /** Secret bytes that those who meet there have, and nobody else. Invitation codes fix the field's name. */
+  /** The relay channel's secret key. The field's name is part of the format of invitation codes. */
   readonly roomKey: Uint8Array;
 }
 
 export const CHANNEL_KEY_BYTES = 32;
-/** An invitation has the address, and is to be short enough to copy. */
+/** The longest relay URL. An invitation code contains the URL, and must be short enough to copy. */
 export const MAX_URL_LENGTH = 500;
 
-/** Where an account meets at its relay. */
+/** The keys of an account's current relay channel. */
 export interface ChannelSecret {
-  /** 32 secret bytes that all members of the account have, and nobody else. Stored and sent under this name. */
+  /**
+   * The channel's 32-byte key, which only the account's members have. The field's name is part of
+   * the stored and wire formats.
+   */
   readonly roomKey: Uint8Array;
-  /** How many had left the account when it came here. Those who have left since know the secret. */
+  /**
+   * The number of members that had been removed when this key was introduced. Members removed since
+   * then know the key.
+   */
   readonly left: number;
-  /** The secret of the account's notices. Absent in its first relay channel: it is a hash of that one's. */
+  /**
+   * The permanent key of the board, where key rotations are announced. Absent before the first
+   * rotation, when it is derived from `roomKey`.
+   */
   readonly boardKey?: Uint8Array | undefined;
 }
 
@@ -47,7 +56,10 @@ export const channelSecretFields = {
   boardKey: optional(bytes(CHANNEL_KEY_BYTES)),
 };
 
-/** @throws ProtocolError `InvalidInput` for an address that the device could not connect to */
+/**
+ * Checks a relay URL's scheme and length.
+ * @throws ProtocolError `InvalidInput` for an address that the device could not connect to
+ */
 export function requireAddress(url: string, { relayAdapter }: RelayAccess): void {
   const isWebSocket = URL.canParse(url) && /^wss?:$/.test(new URL(url).protocol);
   if (url.length <= MAX_URL_LENGTH && (isWebSocket || relayAdapter !== undefined)) return;
@@ -62,7 +74,10 @@ export function requireAddress(url: string, { relayAdapter }: RelayAccess): void
   );
 }
 
-/** Never quotes the URL, which contains the relay's token. */
+/**
+ * Builds the error for an invalid relay URL. It never quotes the URL, which contains the relay's
+ * token.
+ */
 export function invalidAddress(reason?: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",

@@ -2,7 +2,10 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { peerText } from "../../../runtime/event/peer-text.ts";
 
-/** By HTTP status, or by OpenSSL's words for an answer in plain text. */
+/**
+ * Explanations of connection failures, keyed by HTTP status, or by OpenSSL's message for a server
+ * that answers without TLS.
+ */
 const CAUSES: Readonly<Record<string, string>> = {
   401: "its token is wrong or revoked",
   429: "the account has too many connections",
@@ -10,7 +13,10 @@ const CAUSES: Readonly<Record<string, string>> = {
   "wrong version": "it has no TLS: use ws://",
 };
 
-/** @param cause the socket's error message; browsers give none */
+/**
+ * Builds the error for a relay that cannot be reached.
+ * @param cause the socket's error message; browsers give none
+ */
 export function relayUnreachable(url: string, cause: string = ""): ProtocolError {
   const reason =
     CAUSES[/(?<=server response: )\d+|wrong version/.exec(cause)?.[0] ?? ""] ?? peerText(cause);

@@ -1,4 +1,7 @@
-/** A client whose transport can be replaced, because the kind of server is known only once it has answered. */
+/**
+ * A relay client whose transport can be replaced, because the kind of server is known only once it
+ * has answered.
+ */
 import { sha256, toHex } from "../../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { RelayClient, RelayLog, RelayTopic, TopicListener } from "../../wire/relay-client.ts";
@@ -51,7 +54,10 @@ export class SwitchingClient implements RelayClient {
   }
 }
 
-/** Delivers each message once, and this client's own without waiting for the relay. */
+/**
+ * Wraps a remote log so that each message is delivered once, and this client's own messages without
+ * waiting for the relay.
+ */
 class LocalLog implements RelayLog {
   readonly #messages = new Map<string, Uint8Array>();
   readonly #own: Uint8Array[] = [];

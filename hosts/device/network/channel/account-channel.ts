@@ -1,6 +1,7 @@
 /**
- * The relay channel in which an account meets. Whoever leaves the account knows its secret: so those who stay move to
- * another one. A device that was off finds the notice of that on the account's board, and follows.
+ * The encrypted relay channel through which an account's members communicate. A removed member
+ * knows the channel's key, so the others rotate it. A device that was offline finds the
+ * announcement of the new key on the `Board`, and follows.
  */
 import type { Device } from "../../../../runtime/event/device.ts";
 import { oneByOne } from "../../../../runtime/event/one-by-one.ts";
@@ -36,23 +37,27 @@ export interface AccountChannelOptions {
   readonly onPiece?: () => void;
   /** Called after a reconnection, and on entering a channel. */
   readonly onConnect?: () => void;
-  /** Called after the board, the account or the announced moves have changed. */
+  /** Called after the key announcements, the account or the announced relay moves have changed. */
   readonly onRefresh?: () => void;
   readonly device: Device;
   readonly ledger: MemoryLedger;
   readonly time: TimeSource;
   readonly kept: ChannelSecret;
-  /** Keeps where the account meets from now on. */
+  /** Stores the new channel secret after a rotation. */
   readonly keep: (secret: ChannelSecret) => void;
   readonly found: (channel: WatchedChannel) => void;
   readonly onError: (error: unknown) => void;
-  /** A device that is catching up after a restore asks for the channel key and does not rotate it. */
+  /**
+   * Returns true while a restored device is catching up. It then asks for the channel key, and does
+   * not rotate it.
+   */
   readonly isRestoring?: () => boolean;
 }
 
 /**
- * `locked-out`: the channel has a new key that this device cannot open. `incomplete`: messages that it has not read have
- * expired. `empty`: an Automerge mailbox has sent nothing yet.
+ * The progress of reading the account's channel. `locked-out`: the channel has a new key that this
+ * device cannot decrypt. `incomplete`: messages that it has not read have expired. `empty`: an
+ * Automerge mailbox has sent nothing yet.
  */
 export type ChannelState =
   | "disconnected"
@@ -63,17 +68,24 @@ export type ChannelState =
   | "loaded";
 
 /**
- * After a departure, the first device that is on waits so long, in epochs, and each after it a little longer. The letters
- * from which those who are off learn of the departure are in the old relay channel by then.
+ * Epochs that the first member waits after a removal before it rotates the channel key. Each
+ * further member waits `NEXT_AFTER` longer. By then the old channel holds the events from which
+ * offline devices learn of the removal.
  */
-const MOVES_AFTER = 10;
+const ROTATES_AFTER = 10;
 const NEXT_AFTER = 3;
-/** Instead of `MOVES_AFTER`, if the relay has lost the announcement of a key that is in use. */
+/**
+ * The shorter delay, in epochs, for repeating the announcement of the current key after the relay
+ * has lost it.
+ */
 const REPEATS_AFTER = 2;
-/** Instead of `MOVES_AFTER`, if a member asks for the key that is in use, as after joining during a rotation. */
+/**
+ * The shorter delay, in epochs, for answering a member that asks for the current key, as after
+ * joining during a rotation.
+ */
 const ANSWERS_AFTER = 1;
 
-/** Everything that uses the current channel key. */
+/** The components that depend on the current channel key, and are recreated after a rotation. */
 interface Parts {
   readonly meeting: Pick<Meeting, "close">;
   readonly moves: Moves;
@@ -89,7 +101,10 @@ export class AccountChannel {
   #kept: ChannelSecret;
   #parts: Parts;
   #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
-  /** The constitution at which this device is stuck, and the later channel that it reads. */
+  /**
+   * The state of `readAhead`: the constitution at which this device is stuck, and the later channel
+   * that it reads.
+   */
   #ahead: { readonly stuckAt: string; commitment?: string; stop?: () => void } | undefined;
   #pendingRefreshes = 0;
   #isClosed = false;
@@ -109,7 +124,7 @@ export class AccountChannel {
     this.refresh();
   }
 
-  /** Where the account meets now. */
+  /** The current channel secret. */
   get kept(): ChannelSecret {
     return this.#kept;
   }
@@ -129,7 +144,10 @@ export class AccountChannel {
     return this.mailboxes.state;
   }
 
-  /** Whether the relay may hold events that have not been applied, here or under a new key that is being opened. */
+  /**
+   * Returns true if the relay may hold unapplied events, in this channel or under a new key that is
+   * being decrypted.
+   */
   isBehind(): boolean {
     const { state } = this;
     if (state === "locked-out" && this.#pendingRefreshes > 0) return true;
@@ -137,8 +155,9 @@ export class AccountChannel {
   }
 
   /**
-   * Looks in the latest channel for the proof of the next change of members. It was left under the channel key of its
-   * time, which a restored device lacks and no other device keeps.
+   * Looks in the latest channel for the proof of the next change of members. The proof was
+   * originally posted under the channel key of its time, which a restored device lacks and no other
+   * device keeps.
    */
   readAhead(): void {
     this.#ahead?.stop?.();
@@ -150,16 +169,17 @@ export class AccountChannel {
     const { relay, ledger, device, onError } = this.#options;
     const ahead = this.#ahead;
     const logs = relay.logs?.();
-    const said = this.board.laterNotice();
+    const notice = this.board.laterNotice();
     if (ahead?.stuckAt !== ledger.state.constitution.hash) {
       this.#ahead = undefined;
       return ahead?.stop?.();
     }
-    if (logs === undefined || said === undefined || said.commitment === ahead.commitment) return;
+    if (logs === undefined || notice === undefined || notice.commitment === ahead.commitment)
+      return;
     const key = await this.board.laterKey();
     if (key === undefined || this.#isClosed || this.#ahead !== ahead) return;
     ahead.stop?.();
-    ahead.commitment = said.commitment;
+    ahead.commitment = notice.commitment;
     ahead.stop = readMailbox(logs, {
       relayChannel: new RelayChannel(key, device.random),
       ledger,
@@ -188,7 +208,8 @@ export class AccountChannel {
       this.#options.onConnect?.();
     };
     this.#options.onConnect?.();
-    // Peers that were met earlier would send the events of the mailbox a second time.
+    // Meet online peers only after the mailbox has loaded, or they would send its events a second
+    // time.
     const onLoaded = (): void => {
       meeting ??= new Meeting({ ...this.#options, relayChannel, random: device.random, onConnect });
       this.#options.onProgress?.();
@@ -213,7 +234,10 @@ export class AccountChannel {
     );
   }
 
-  /** Goes where the notices say, and has one written where there is none. */
+  /**
+   * Switches to the channel key that the announcements name. If a needed announcement is missing,
+   * it schedules writing one.
+   */
   async #follow(): Promise<void> {
     if (this.#isClosed) return;
     this.#options.onRefresh?.();
@@ -221,10 +245,11 @@ export class AccountChannel {
     const next = await this.board.direction(this.#kept);
     if (next !== undefined) return this.#move(next);
     const { ledger, device, isRestoring, onProgress } = this.#options;
-    // A voter that is locked out rotates the key again.
+    // A voter that cannot decrypt the new key rotates it again. Other members and restored devices
+    // must request it.
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);
     if (isRestoring?.() === true || !isVoter) await this.board.requestKey(this.#kept);
-    if (isRestoring?.() !== true && !this.board.isSettled(this.#kept)) this.#wait();
+    if (isRestoring?.() !== true && !this.board.isSettled(this.#kept)) this.#scheduleAnnouncement();
     onProgress?.();
   }
 
@@ -243,36 +268,42 @@ export class AccountChannel {
     this.refresh();
   }
 
-  /** Writes a notice later, where there is none by then. */
-  #wait(): void {
+  /** Schedules writing a key announcement, unless another member has written one by then. */
+  #scheduleAnnouncement(): void {
     const { time, relay, ledger, device } = this.#options;
-    // Whoever can be told nothing itself leaves it to the others.
+    // A member without a sealing key could not be sent the new key, so it leaves the announcement
+    // to the others.
     const place = ledger.state.constitution.members
       .filter(({ id }) => offeredBy(ledger, id).length > 0)
       .findIndex(({ id }) => id === device.id);
     if (place < 0 || this.#isClosed) return;
     const isOwed = this.board.owesKey(this.#kept);
-    const delay = this.board.lacksNotice(this.#kept) ? REPEATS_AFTER : MOVES_AFTER;
+    const delay = this.board.lacksNotice(this.#kept) ? REPEATS_AFTER : ROTATES_AFTER;
     const epoch = time.epoch() + (isOwed ? ANSWERS_AFTER : delay) + place * NEXT_AFTER;
     if (this.#timer !== undefined && !(isOwed && epoch < this.#timer.epoch)) return;
     this.#timer?.cancel();
     const cancel = time.at(epoch, () => {
       this.#timer = undefined;
-      // Without the relay, nobody would find it; and there may be one that this device has not heard of.
-      if (!relay.isConnected() || !this.storedSets.isCurrent) this.#wait();
-      else this.#inTurn(() => this.#write()).catch(this.#options.onError);
+      // Wait until the relay has been read. It may hold an announcement that this device has not
+      // seen, and nobody would find one written offline.
+      if (!relay.isConnected() || !this.storedSets.isCurrent) this.#scheduleAnnouncement();
+      else this.#inTurn(() => this.#announce()).catch(this.#options.onError);
     });
     this.#timer = { epoch, cancel };
   }
 
-  async #write(): Promise<void> {
+  async #announce(): Promise<void> {
     if (this.#isClosed || this.#options.isRestoring?.() === true) return;
     if (this.board.isSettled(this.#kept)) return;
     await this.board.write(this.#kept);
     this.#leaveProof();
   }
 
-  /** Nobody will refill the mailbox of the old key, so these messages are permanent. An Automerge mailbox never expires. */
+  /**
+   * Posts the proof of a removal without votes in the old channel, for offline members. The
+   * messages are permanent, since nobody will refill that mailbox. An Automerge mailbox needs none,
+   * since it never expires.
+   */
   #leaveProof(): void {
     const { relay, ledger, device } = this.#options;
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);

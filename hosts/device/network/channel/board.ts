@@ -1,7 +1,9 @@
 /**
- * The notices of an account: they say in which relay channel it meets. The board never moves, so a member finds it
- * however long it was off. Those who have left can read and write there, too: so beside the notices are the votes that
- * say who they are.
+ * The board, a relay log with the announcements (notices) of an account's channel key rotations.
+ * Its own key never changes, so a member finds it however long it was offline.
+ *
+ * Removed members can read and write it too. So announcements are signed, and the board also holds
+ * the membership votes that show who may sign.
  */
 import { equalBytes, labelled } from "../../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";
@@ -29,17 +31,23 @@ export interface BoardOptions {
   readonly relay: RelayClient;
   readonly device: Device;
   readonly ledger: MemoryLedger;
-  /** The announcement of the channel key that this device uses. */
+  /**
+   * Stores the announcement of the channel key that this device uses, to post again if the relay
+   * loses it.
+   */
   readonly lastNotice?: PositionStore<{ readonly encoded: Uint8Array }>;
 }
 
-/** More announcements than this before the last one are junk. */
+/**
+ * The highest serial of an announcement that is posted again, which takes that many copies. A
+ * higher one implies junk on the board.
+ */
 const MAX_REPEATS = 64;
 
 export class Board {
   readonly #reader: NoticeReader & Pick<BoardOptions, "ledger">;
   readonly #key: Uint8Array;
-  /** Its key never changes. */
+  /** The relay channel of the board itself, whose key never changes. */
   readonly relayChannel: RelayChannel;
   readonly #log: RelayLog;
   readonly #lastNotice: BoardOptions["lastNotice"];
@@ -47,14 +55,20 @@ export class Board {
   readonly #notices: ChannelNotice[] = [];
   readonly #forwards: ChannelNotice[] = [];
   readonly #requests: KeyRequest[] = [];
-  /** This device's requests, by the number of former members. */
+  /**
+   * The temporary sealing keys of this device's requests for the channel key, by the number of
+   * former members.
+   */
   readonly #requested = new Map<number, { readonly name: string; readonly secret: Uint8Array }>();
   readonly #isSigned = new Map<ChannelNotice, boolean>();
-  /** Hashes of the events that are here. */
+  /** Hashes of the ledger events that are on the board. */
   readonly #posted = new Set<string>();
-  /** Those that the ledger is given at the next look: its disk may be full. */
+  /**
+   * Events read from the board that `direction` has yet to pass to the ledger. They are queued
+   * because the disk may be full.
+   */
   readonly #unstored: (readonly Uint8Array[])[] = [];
-  /** Hears no more notices. */
+  /** Stops reading the board. */
   readonly close: () => void;
 
   constructor(options: BoardOptions, secret: ChannelSecret, onNotice: () => void) {
@@ -64,9 +78,9 @@ export class Board {
     this.relayChannel = new RelayChannel(this.#key, device.random);
     this.#reader = { device, ledger, logId: this.relayChannel.document("notices") };
     this.#log = relay.log(this.#reader.logId);
-    this.close = this.#log.read((letters) => {
+    this.close = this.#log.read((messages) => {
       const events: Uint8Array[] = [];
-      for (const opened of letters.flatMap((sealed) => this.relayChannel.open(sealed) ?? [])) {
+      for (const opened of messages.flatMap((sealed) => this.relayChannel.open(sealed) ?? [])) {
         const notice = readNotice(opened);
         const request = readKeyRequest(opened);
         const forward = readForward(opened);
@@ -82,15 +96,15 @@ export class Board {
   }
 
   /**
-   * Where to go from a relay channel; nothing where the notice that holds names that one, or cannot be opened, or there
-   * is none.
+   * Returns the channel secret to switch to from `from`. Returns `undefined` if there is no valid
+   * announcement, it names the same key, or this device cannot decrypt it.
    */
   async direction(from: ChannelSecret): Promise<ChannelSecret | undefined> {
     for (; this.#unstored[0] !== undefined; this.#unstored.shift())
       this.#reader.ledger.receive(this.#unstored[0], []);
-    const said = this.#holding(from);
+    const said = this.#noticeInForce(from);
     if (said === undefined) return undefined;
-    if (isOf(said, from)) {
+    if (announcesKey(said, from)) {
       this.#save(said);
       return undefined;
     }
@@ -101,29 +115,45 @@ export class Board {
     return undefined;
   }
 
-  /** Whether the account, of which this device is still a member, uses another channel key. */
+  /**
+   * Returns true if this device is still a member and the account has announced a different channel
+   * key.
+   */
   hasMovedFrom(kept: ChannelSecret): boolean {
     const { ledger, device } = this.#reader;
-    const said = this.#holding(kept);
-    return said !== undefined && !isOf(said, kept) && ledger.state.member(device.id) !== undefined;
+    const said = this.#noticeInForce(kept);
+    return (
+      said !== undefined &&
+      !announcesKey(said, kept) &&
+      ledger.state.member(device.id) !== undefined
+    );
   }
 
-  /** The voters that have announced a rotation for a removal that this device has not adopted. */
+  /**
+   * Returns the voters that have announced a rotation for a removal that this device has not
+   * adopted.
+   */
   aheadOfDevice(): readonly string[] {
-    const gone = this.#reader.ledger.state.constitution.former.length;
-    const later = this.#notices.filter((said) => said.left > gone && this.#isGood(said));
+    const removedCount = this.#reader.ledger.state.constitution.former.length;
+    const later = this.#notices.filter((said) => said.left > removedCount && this.#isByVoter(said));
     return [...new Set(later.map(({ from }) => from))];
   }
 
-  /** The last such announcement by any author, unverified. */
+  /**
+   * Returns the latest announcement for a removal that this device has not adopted. Its author is
+   * not verified.
+   */
   laterNotice(): ChannelNotice | undefined {
-    const gone = this.#reader.ledger.state.constitution.former.length;
+    const removedCount = this.#reader.ledger.state.constitution.former.length;
     return this.#notices
-      .filter(({ left }) => left > gone)
+      .filter(({ left }) => left > removedCount)
       .toSorted((a, b) => b.left - a.left || b.serial - a.serial)[0];
   }
 
-  /** Its key, which this device asks for if need be. A removed device may have chosen it, so it is only for reading. */
+  /**
+   * Returns the channel key of `laterNotice`, and requests it if it cannot be decrypted. A removed
+   * device may have chosen that key, so use it only for reading.
+   */
   async laterKey(): Promise<Uint8Array | undefined> {
     const said = this.laterNotice();
     if (said === undefined) return undefined;
@@ -132,27 +162,31 @@ export class Board {
     return key;
   }
 
-  /** Whether this device has asked for the current channel key, and still lacks it. */
+  /** Returns true if this device has asked for the current channel key, and still lacks it. */
   awaitsKey(kept: ChannelSecret): boolean {
     return this.#requested.size > 0 && this.hasMovedFrom(kept);
   }
 
-  /** Whether this device has announced the current channel key in place of another one. */
+  /**
+   * Returns true if this device has announced the current channel key in place of another valid one
+   * for the same removal.
+   */
   hasReplacedKey(kept: ChannelSecret): boolean {
     return (
-      this.#holding(kept)?.from === this.#reader.device.id &&
+      this.#noticeInForce(kept)?.from === this.#reader.device.id &&
       this.#notices.some(
-        (said) => said.left === kept.left && !isOf(said, kept) && this.#isGood(said),
+        (said) => said.left === kept.left && !announcesKey(said, kept) && this.#isByVoter(said),
       )
     );
   }
 
-  /** Asks the other devices for the current channel key, if this is not it. */
+  /** Asks the other devices for the current channel key, if `kept` is out of date. */
   async requestKey(kept: ChannelSecret): Promise<void> {
     if (!this.hasMovedFrom(kept)) return;
     const { ledger, device } = this.#reader;
     const left = ledger.state.constitution.former.length;
-    // A guardian that has left the old channel may lack this device's last offer.
+    // A recovery's new device also posts its latest sealing key here, since a guardian that has
+    // left the old channel may lack it.
     if (!this.#requested.has(left) && isNewcomer(ledger, device.id))
       this.#post(this.#lastOffer(device.id));
     await this.#request(left);
@@ -168,13 +202,16 @@ export class Board {
     );
   }
 
-  /** Whether nobody who has left knows the relay channel, and the board leads all to it who have posted their key. */
+  /**
+   * Returns true if no announcement is needed: no removed member knows the channel key, and it is
+   * sealed to every member that has posted a sealing key or a request.
+   */
   isSettled(kept: ChannelSecret): boolean {
     const { ledger } = this.#reader;
     const { members, former } = ledger.state.constitution;
     if (former.length === 0) return true;
-    const said = this.#holding(kept);
-    if (said?.left !== former.length || !isOf(said, kept)) return false;
+    const said = this.#noticeInForce(kept);
+    if (said?.left !== former.length || !announcesKey(said, kept)) return false;
     return (
       this.#answersAll(said) &&
       members
@@ -184,8 +221,9 @@ export class Board {
   }
 
   /**
-   * Posts this device's sealing key. One that has a vote writes a notice, too: of the relay channel that it is in, or
-   * of a new one where somebody who has left knows that. Other members only forward or repeat a voter's.
+   * Posts this device's sealing key and the membership. A voter also announces the current channel
+   * key, or a new one if a removed member knows it. Other members only forward or repeat a voter's
+   * announcement.
    */
   async write(kept: ChannelSecret): Promise<void> {
     const { ledger, device } = this.#reader;
@@ -204,29 +242,40 @@ export class Board {
     this.#log.append(this.relayChannel.seal(notice));
   }
 
-  /** Lets a member that was offline past the relay's retention learn who may sign announcements. */
+  /**
+   * Posts the membership votes, so that a member that was offline past the relay's retention learns
+   * who may sign announcements.
+   */
   postMembership(): void {
     const { ledger } = this.#reader;
     this.#post(ledger.events({ session: ledger.account, type: "AdoptConstitution" }));
   }
 
-  /** Whether this device has the current channel key, and the board does not announce it. */
+  /**
+   * Returns true if this device has the current channel key, and the board does not announce it.
+   */
   lacksNotice(kept: ChannelSecret): boolean {
     const { former } = this.#reader.ledger.state.constitution;
-    return kept.left === former.length && this.#holding(kept) === undefined;
+    return kept.left === former.length && this.#noticeInForce(kept) === undefined;
   }
 
-  /** Whether the channel key has been rotated, this device has the new one, and a member waits for it. */
+  /**
+   * Returns true if the channel key has been rotated, this device has the new one, and a member's
+   * request for it is unanswered.
+   */
   owesKey(kept: ChannelSecret): boolean {
     const { former } = this.#reader.ledger.state.constitution;
-    const said = this.#holding(kept);
-    return said?.left === former.length && isOf(said, kept) && !this.#answersAll(said);
+    const said = this.#noticeInForce(kept);
+    return said?.left === former.length && announcesKey(said, kept) && !this.#answersAll(said);
   }
 
-  /** Answers each newcomer's request once. Any other requester may be a device that the announcer has removed. */
+  /**
+   * As a guardian, forwards the channel key once to each new device of a recovery that requests it.
+   * Any other requester may be a device that the announcer has removed.
+   */
   async #forward(kept: ChannelSecret): Promise<void> {
     const { ledger, device } = this.#reader;
-    const said = this.#holding(kept);
+    const said = this.#noticeInForce(kept);
     if (said === undefined || !this.owesKey(kept)) return;
     const sent = this.#forwarded(said).flatMap(({ from, boxes }) =>
       from === device.id ? boxes : [],
@@ -236,7 +285,10 @@ export class Board {
         this.#log.append(this.relayChannel.seal(await makeForward(this.#reader, kept, requester)));
   }
 
-  /** The members' forwards of the announced key. Its commitment keeps them from passing on another. */
+  /**
+   * Returns the members' forwards of an announced key. They must match its commitment, so a member
+   * cannot pass on a different key.
+   */
   #forwarded({ left, commitment }: ChannelNotice): readonly ChannelNotice[] {
     const { members } = this.#reader.ledger.state.constitution;
     return this.#forwards.filter(
@@ -258,13 +310,17 @@ export class Board {
     this.#saved = said;
   }
 
-  /** Only a voter can sign an announcement. If the relay has lost it, the others post the one that they have. */
+  /**
+   * Posts the stored announcement again if the relay has lost it. This is for members without a
+   * vote, which cannot sign a new one.
+   */
   #repeatNotice(kept: ChannelSecret): void {
     const encoded = this.#lastNotice?.load()?.encoded;
     const said = encoded && readNotice(encoded);
     if (encoded === undefined || said === undefined || said.serial > MAX_REPEATS) return;
-    if (!isOf(said, kept) || this.#holding(kept) !== undefined) return;
-    // An announcement counts only on a board that has more of them than its serial.
+    if (!announcesKey(said, kept) || this.#noticeInForce(kept) !== undefined) return;
+    // Post several copies, since an announcement is valid only if the board has more announcements
+    // than its serial.
     for (let count = this.#notices.length; count <= said.serial; count += 1)
       this.#log.append(this.relayChannel.seal(encoded));
   }
@@ -283,25 +339,32 @@ export class Board {
     }).slice(-1);
   }
 
-  /** The latest of the latest departure that this device has heard of: all members see the same one there. */
-  #holding(from: ChannelSecret): ChannelNotice | undefined {
-    const gone = this.#reader.ledger.state.constitution.former.length;
+  /**
+   * Returns the valid announcement in force, which is the latest for the latest removal that this
+   * device knows of. All members choose the same one.
+   */
+  #noticeInForce(from: ChannelSecret): ChannelNotice | undefined {
+    const removedCount = this.#reader.ledger.state.constitution.former.length;
     return this.#notices
-      .filter(({ left }) => left === gone || (from.left < left && left < gone))
+      .filter(({ left }) => left === removedCount || (from.left < left && left < removedCount))
       .toSorted(
         (a, b) => b.left - a.left || b.serial - a.serial || (a.commitment < b.commitment ? -1 : 1),
       )
-      .find((said) => this.#isGood(said));
+      .find((said) => this.#isByVoter(said));
   }
 
-  /** Of a device with a vote: else whoever asks for a recovery could lead the guardians away from those who can veto it. */
-  #isGood(said: ChannelNotice): boolean {
+  /**
+   * Returns true if a voter signed the announcement. If any member could, the requester of a
+   * recovery could lead the guardians away from the devices that can veto it.
+   */
+  #isByVoter(said: ChannelNotice): boolean {
     return this.#isFrom(this.#reader.ledger.state.constitution.voters, said);
   }
 
   #isFrom(authors: readonly Member[], said: ChannelNotice): boolean {
     const author = authors.find(({ id }) => id === said.from);
-    // No notice could come after one with the highest of all numbers.
+    // Reject a serial beyond the number of announcements. Otherwise one with the maximum serial
+    // could never be superseded.
     if (author === undefined || said.serial >= this.#notices.length) return false;
     return getOrMake(this.#isSigned, said, () =>
       isSignedWith(author.signingKey, said, this.#reader),
@@ -309,6 +372,6 @@ export class Board {
   }
 }
 
-function isOf({ left, commitment }: ChannelNotice, kept: ChannelSecret): boolean {
+function announcesKey({ left, commitment }: ChannelNotice, kept: ChannelSecret): boolean {
   return left === kept.left && commitment === commitmentTo(kept.roomKey);
 }

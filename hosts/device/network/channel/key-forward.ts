@@ -1,6 +1,7 @@
 /**
- * A guardian passes the channel key to the new device of a recovery, which the voter that rotated the key does not know.
- * The notice is wrapped, so that no version takes it for an announcement.
+ * Lets a guardian pass the channel key to a recovery's new device, which the voter that rotated the
+ * key does not know. The message wraps an announcement, so that no release mistakes it for a
+ * rotation.
  */
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { bytes, fits, oneOf, record } from "../../../../runtime/schema.ts";
@@ -11,7 +12,7 @@ import type { ChannelNotice, NoticeReader, Recipient } from "./notice.ts";
 
 const schema = record({ version: oneOf(2), forwarded: bytes() });
 
-/** Whether a recovery has admitted the device, and has not given it a vote yet. */
+/** Returns true if a recovery has admitted the device, and has not given it a vote yet. */
 export function isNewcomer({ state }: Ledger, id: string): boolean {
   return (
     state.member(id)?.kind === "device" &&
@@ -19,7 +20,10 @@ export function isNewcomer({ state }: Ledger, id: string): boolean {
   );
 }
 
-/** Also seals to the requester's last offer, since the secret of a request does not outlast a restart. */
+/**
+ * Builds a message that forwards the channel key to a requester. It is also sealed to the
+ * requester's last offered key, since a request's temporary key does not survive a restart.
+ */
 export async function makeForward(
   reader: NoticeReader,
   { left, roomKey }: ChannelSecret,

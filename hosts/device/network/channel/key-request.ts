@@ -1,6 +1,7 @@
 /**
- * A restored device asks for the current channel key, which was sealed to a key that its backup lacks. It cannot use a
- * ledger event for this, because its latest events are in the channel that it cannot read.
+ * The request with which a restored device asks for the current channel key, which was sealed to a
+ * key that its backup lacks. It cannot be a ledger event, because the device's latest events are in
+ * the channel that it cannot read.
  */
 import { labelled } from "../../../../runtime/crypto/hash.ts";
 import { SEALING_KEY_BYTES } from "../../../../runtime/crypto/hpke.ts";
@@ -13,9 +14,9 @@ import type { NoticeReader, Recipient } from "./notice.ts";
 export interface KeyRequest {
   readonly version: 2;
   readonly from: string;
-  /** The number of former members. A request ends with the next removal. */
+  /** The number of former members. A request is valid only until the next removal. */
   readonly left: number;
-  /** A device's highest counts. */
+  /** Orders one device's requests. Only the one with the highest serial counts. */
   readonly serial: number;
   readonly key: Uint8Array;
   readonly signature: Uint8Array;
@@ -48,7 +49,7 @@ export function readKeyRequest(encoded: Uint8Array): KeyRequest | undefined {
   return reading.ok && fits(schema, reading.value) ? reading.value : undefined;
 }
 
-/** The latest valid request of each current member. */
+/** Returns the recipient key from each current member's latest valid request. */
 export function requesters(
   { ledger, logId }: NoticeReader,
   requests: readonly KeyRequest[],

@@ -1,10 +1,11 @@
 /**
- * Carries events between devices that are not online together, through one relay log. The ledger admits them like any
- * others: the mailbox decides nothing.
+ * The mailbox, a relay log that carries events between devices that are not online together. The
+ * ledger validates them like any other events.
  *
- * A device that reads the log from its start looks for a refill request, and appends one if there is none. Every device
- * that reads the request posts the events that do not follow it yet. This fills a new mailbox, and serves a device that
- * was offline past the retention. The request is a constant, so the relay stores it at most once per retention period.
+ * A device that reads the log from its start looks for a refill request, and appends one if there
+ * is none. Every device that reads the request posts all its events that do not yet follow it in
+ * the log. This fills a new mailbox, and serves a device that was offline past the retention. The
+ * request is a constant, so the relay stores it at most once per retention period.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { equalBytes, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
@@ -24,11 +25,14 @@ import { encode } from "../../../../runtime/value/cbor.ts";
 export interface LogMailboxOptions {
   readonly relayChannel: RelayChannel;
   readonly ledger: MemoryLedger;
-  /** Device id. */
+  /** This device's id. */
   readonly device: string;
   readonly time: TimeSource;
   readonly positions?: PositionStore;
-  /** A restored device only reads: a mailbox that it refilled from its backup would look complete. */
+  /**
+   * Returns true while a restored device is catching up. It then only reads, since a mailbox
+   * refilled from its backup would look complete.
+   */
   readonly isRestoring?: () => boolean;
   /** Called whenever the mailbox has been read as far as it can be. */
   readonly onLoaded: () => void;
@@ -37,19 +41,25 @@ export interface LogMailboxOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** In epochs. The events of other devices wait, because their authors usually post them. */
+/**
+ * Epochs before posting another device's event, which its author usually posts first. The constants
+ * below are also in epochs.
+ */
 const OTHERS_AFTER = 5;
 const REFILL_AFTER = 3;
 const SAVE_EVERY = 10;
 const REQUEST_EVERY = 30;
 
-/** Gives the ledger the events of a mailbox whose key is not trusted, and posts none there. Returns how to stop. */
+/**
+ * Reads the events of a mailbox whose key is not trusted into the ledger, and posts only a refill
+ * request. Returns a function that stops reading.
+ */
 export function readMailbox(
   logs: LogClient,
   { relayChannel, ledger, onError }: Pick<LogMailboxOptions, "relayChannel" | "ledger" | "onError">,
 ): () => void {
   const channel = relayChannel.document("events");
-  // The device's own mailbox reports a relay that refuses messages.
+  // Ignore a refusal, since the device's own mailbox reports a relay that refuses messages.
   logs.append(channel, refillRequest(relayChannel)).catch(() => undefined);
   return logs.read(channel, "", ({ messages }) => {
     try {
@@ -63,7 +73,10 @@ export function readMailbox(
   });
 }
 
-/** Posts one event in a mailbox that this device does not read. Nobody would post it again, so it does not expire. */
+/**
+ * Posts one event in a mailbox that this device does not read. The message is permanent, since
+ * nobody would post it again.
+ */
 export function postEvent(
   logs: LogClient,
   relayChannel: RelayChannel,
@@ -81,7 +94,7 @@ function refillRequest(relayChannel: RelayChannel): Uint8Array {
 }
 
 export class LogMailbox {
-  /** Hashes of own events that are known not to be in the mailbox. */
+  /** Hashes of this device's new events, which cannot be in the mailbox yet. */
   readonly fresh: Set<string> = new Set();
   readonly #logs: LogClient;
   readonly #options: LogMailboxOptions;
@@ -90,7 +103,10 @@ export class LogMailbox {
   readonly #outbox: MailboxOutbox;
   readonly #reportNewer: (bytes: Uint8Array | undefined) => void;
   readonly #unsubscribe: () => void;
-  /** Events from the mailbox that the ledger holds only in memory. The saved cursor stays before them. */
+  /**
+   * Hashes of mailbox events that the ledger cannot admit yet and holds only in memory. The saved
+   * cursor stays before them.
+   */
   readonly #waiting = new Set<string>();
   #cursor: string;
   #safeCursor: string;
@@ -129,13 +145,16 @@ export class LogMailbox {
     this.#read();
   }
 
-  /** `incomplete`: the relay no longer has everything that this device has missed. */
+  /**
+   * The progress of reading. `incomplete` means that some events that this device missed may have
+   * expired, and a refill is needed.
+   */
   get state(): "loading" | "incomplete" | "loaded" {
     if (!this.#isCurrent) return "loading";
     return this.#needsRefill ? "incomplete" : "loaded";
   }
 
-  /** Whether the relay may hold messages that have not been applied. */
+  /** True if the relay may hold messages that have not been applied. */
   get isBehind(): boolean {
     return this.#isChecking || !this.#isCurrent;
   }
@@ -149,7 +168,10 @@ export class LogMailbox {
     this.#read();
   }
 
-  /** Sends this device's latest events and saves the position: it may not be online again for days. */
+  /**
+   * Sends this device's latest events now and saves the read position, since the device may not be
+   * online again for days.
+   */
   flush(): void {
     if (this.#isClosed || this.#options.isRestoring?.() === true) return;
     this.#outbox.flush(this.fresh);
@@ -170,13 +192,19 @@ export class LogMailbox {
     this.#outbox.due.set(hash, this.#options.time.epoch() + (isOwn ? 1 : OTHERS_AFTER));
   }
 
-  /** An abort does not wait for the next tick: a peer that opens meanwhile would act on the session. */
+  /**
+   * Sends an abort without waiting for the next tick, since a peer that comes online meanwhile
+   * would act on the session.
+   */
   #sendAbort(): void {
     const isReadOnly = this.#isClosed || this.#options.isRestoring?.() === true;
     if (!isReadOnly && this.#logs.isConnected()) this.#outbox.flush(this.fresh);
   }
 
-  /** They are sent again unless a later page has them: the one in flight may predate their commit. */
+  /**
+   * Schedules the acknowledged events that have not been read back for sending again. The delay
+   * lets a later page deliver them, since this page may predate their commit.
+   */
   #expectUnread(): void {
     const epoch = this.#options.time.epoch() + REFILL_AFTER;
     for (const hash of this.#outbox.unread) this.#outbox.due.set(hash, epoch);
@@ -193,7 +221,7 @@ export class LogMailbox {
   #expectAll(): void {
     const { ledger, device, time } = this.#options;
     const now = time.epoch();
-    // Oldest first, so that a reader knows the author of each event.
+    // Post the oldest events first, so that a reader already knows each event's author as a member.
     const events = ledger
       .shared()
       .below("")
@@ -211,7 +239,7 @@ export class LogMailbox {
       try {
         this.#receive(page);
       } catch (error) {
-        // The disk may be full. The next tick reads this page again.
+        // The disk may be full. Stop reading, so that the next tick reads this page again.
         this.#stopReading?.();
         this.#stopReading = undefined;
         this.#isCurrent = false;
@@ -228,7 +256,8 @@ export class LogMailbox {
     const { ledger } = this.#options;
     if (isGap) this.#startOver();
     const events = messages.flatMap((message) => this.#open(message));
-    // The other members read the mailbox themselves, so nothing is forwarded to them.
+    // Mark the events as known to all members, who read the mailbox themselves, so that they are
+    // not forwarded.
     if (events.length > 0)
       ledger.receive(
         events,
@@ -293,7 +322,8 @@ export class LogMailbox {
     const { time, isRestoring } = this.#options;
     this.#cancelTimer = undefined;
     this.#read();
-    // The first page of the next connection wakes the mailbox again.
+    // Without a connection, stop ticking. The first page of the next connection wakes the mailbox
+    // again.
     if (!this.#logs.isConnected()) this.#isCurrent = false;
     if (isRestoring?.() === true) return this.#wake();
     this.#requestRefill();

@@ -1,4 +1,7 @@
-/** The events that a mailbox lacks, until the relay has acknowledged them. */
+/**
+ * Queues the events that the relay's mailbox lacks, and sends them in batches until the relay
+ * acknowledges them.
+ */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
@@ -13,16 +16,22 @@ interface OutboxOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/** Small enough to leave a slow link free for other traffic. A batch ends with the event that reaches it. */
+/**
+ * The target size of a batch, small enough to leave a slow link free for other traffic. A batch
+ * ends with the event that reaches this size.
+ */
 export const BATCH_BYTES: number = 32 * 1024;
 const MAX_FLUSHED_BATCHES = 128;
 /** Epochs until the next attempt, after the relay has refused a batch. */
 export const RETRY_AFTER = 30;
 
 export class MailboxOutbox {
-  /** The epoch from which each event is to be sent, by hash. */
+  /** Maps the hash of each queued event to the epoch from which it is to be sent. */
   readonly due: Map<string, number> = new Map();
-  /** Acknowledged, and not read back yet. They lie beyond the cursor, so no gap would show that the relay has lost them. */
+  /**
+   * Hashes of the events that were acknowledged but not yet read back. They lie beyond the cursor,
+   * so no gap would show that the relay has lost them.
+   */
   readonly unread: Set<string> = new Set();
   readonly #options: OutboxOptions;
   readonly #inFlight = new Set<string>();
@@ -45,7 +54,7 @@ export class MailboxOutbox {
       if (!this.#sendBatch((hash) => hashes.has(hash))) return;
   }
 
-  /** Reports the first of a series of refusals. */
+  /** Records that the relay refused a request, and reports the first of a series of refusals. */
   refused(error: unknown): void {
     if (error instanceof ProtocolError && error.code === "Aborted") return;
     if (this.#refusedAt === undefined) this.#options.onError(error);

@@ -1,8 +1,10 @@
 /**
- * The Automerge mailbox, for sync servers and format 1 devices. A relay keeps a row of documents; in each stand so many
- * letters, and a letter is a few events that a device had and the mailbox had not. Letters can be neither forged nor
- * taken away from those who have read them, and the ledger admits what is in them like anything else: the mailbox
- * decides nothing.
+ * The mailbox for Automerge sync servers and format 1 devices, which carries events between devices
+ * that are not online together. It is a series of Automerge documents, each holding a limited
+ * number of encrypted batches of events.
+ *
+ * The relay can neither forge a batch nor take it back from a device that has read it, and the
+ * ledger validates the events like any others.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
@@ -19,22 +21,31 @@ export interface MailboxOptions {
   readonly relay: RelayClient;
   readonly relayChannel: RelayChannel;
   readonly ledger: MemoryLedger;
-  /** Device id. */
+  /** This device's id. */
   readonly device: string;
   readonly time: TimeSource;
-  /** Told of the first message in a newer format. */
+  /** Called for the first message in a newer format. */
   readonly onError?: (error: unknown) => void;
   /** Called for each older message, until the mailbox has caught up. */
   readonly onPiece?: () => void;
 }
 
-/** A document with so many letters, beside the one that it begins with, is full. */
-const FULL = 128;
+/**
+ * The number of messages, besides the initial one, after which a document is full and the next is
+ * opened.
+ */
+const MAX_MESSAGES_PER_DOCUMENT = 128;
 
-/** Its own events a device posts in the next epoch, and those of others when they have had the time to. */
+/**
+ * Epochs before a device posts its own event, and (below) another device's event, whose author
+ * usually posts it first.
+ */
 const OWN_AFTER = 1;
 const OTHERS_AFTER = 5;
-/** Automerge does not say when a document is complete. Epochs without older messages stand for that, more if none has come. */
+/**
+ * Automerge does not signal when a document is complete. This many epochs without older messages
+ * are taken to mean that, or `QUIET_IF_EMPTY` if none has arrived.
+ */
 const QUIET = 2;
 const QUIET_IF_EMPTY = 5;
 
@@ -44,53 +55,63 @@ export class Mailbox {
     this.#options.onError?.(error),
   );
   readonly #documents: RelayLog[] = [];
-  /** Hashes of all events in the letters. */
+  /** Hashes of all events that are in the mailbox. */
   readonly #posted = new Set<string>();
-  /** What is to be posted, and from which epoch on. */
+  /** Maps the hash of each event to post to the epoch from which it is due. */
   readonly #due = new Map<string, number>();
-  /** Those of them that this device has written since it is on: no letter that is still to come has them. */
+  /**
+   * Hashes of the events that this device has written since it opened. No message still to arrive
+   * can contain them.
+   */
   readonly #fresh = new Set<string>();
-  /** Events of letters that the ledger has not stored yet: its disk may be full. */
+  /**
+   * Batches of received events that the ledger has not stored yet, because the disk may be full.
+   */
   readonly #unstored: (readonly Uint8Array[])[] = [];
   readonly #unsubscribe: () => void;
-  /** The last epoch in which a letter brought news, or there was no relay to bring any. */
+  /** The last epoch in which a message brought new events, or the relay was disconnected. */
   #readAt = -1;
-  /** Sends the last letter again. */
+  /** Sends the last posted message again, directly and without waiting for Automerge's sync. */
   #sendLast: () => void = () => undefined;
   #cancelTimer: () => void = () => undefined;
-  /** Whether the last log has delivered a message. */
+  /** True once the last document has delivered a message. */
   isLoaded = false;
-  /** The epoch of the connection or of the last older message, until the mailbox has caught up. */
+  /**
+   * The epoch of the connection or of the last old message. It is cleared once the mailbox has
+   * caught up.
+   */
   #quietSince: number | undefined;
   #connectedAt = 0;
   #isAwake = false;
   #isClosed = false;
 
-  /** @param fresh own events that the relay cannot have yet */
+  /** @param fresh hashes of this device's events that the relay cannot have yet */
   constructor(options: MailboxOptions, fresh: Iterable<string> = []) {
     this.#options = options;
     const { ledger } = options;
     this.noteConnection();
-    this.#begin();
+    this.#openNextDocument();
     this.#unsubscribe = ledger.subscribe((event) => this.#expect(event));
-    for (const hash of ledger.shared().below("")) this.#due.set(hash, this.#in(OTHERS_AFTER));
+    for (const hash of ledger.shared().below(""))
+      this.#due.set(hash, this.#epochAfter(OTHERS_AFTER));
     for (const hash of fresh) if (!this.#posted.has(hash)) this.#fresh.add(hash);
     this.#wake();
   }
 
-  /** Whether the messages that were stored before this connection may still be arriving. */
+  /** Returns true if messages that were stored before this connection may still be arriving. */
   isBehind(): boolean {
     if (this.#quietSince === undefined) return false;
-    if (this.#in(0) < this.#quietSince + (this.isLoaded ? QUIET : QUIET_IF_EMPTY)) return true;
+    if (this.#epochAfter(0) < this.#quietSince + (this.isLoaded ? QUIET : QUIET_IF_EMPTY))
+      return true;
     this.#quietSince = undefined;
     return false;
   }
 
   noteConnection(): void {
-    this.#quietSince = this.#connectedAt = this.#in(0);
+    this.#quietSince = this.#connectedAt = this.#epochAfter(0);
   }
 
-  /** Sends off what this device has just written: it may not be on again for days. */
+  /** Sends this device's new events now, since it may not be online again for days. */
   flush(): void {
     if (this.#isClosed) return;
     this.#sendLast();
@@ -103,7 +124,7 @@ export class Mailbox {
     this.#cancelTimer();
   }
 
-  #in(epochs: number): number {
+  #epochAfter(epochs: number): number {
     return this.#options.time.epoch() + epochs;
   }
 
@@ -111,15 +132,15 @@ export class Mailbox {
     if (this.#posted.has(hash)) return;
     const isOwn = author === this.#options.device;
     if (isOwn) this.#fresh.add(hash);
-    this.#due.set(hash, this.#in(isOwn ? OWN_AFTER : OTHERS_AFTER));
+    this.#due.set(hash, this.#epochAfter(isOwn ? OWN_AFTER : OTHERS_AFTER));
     this.#wake();
   }
 
-  /** Looks once an epoch, as long as there is something to post or to store. */
+  /** Schedules a tick for the next epoch, if there is something to post or to store. */
   #wake(): void {
     if (this.#isAwake || this.#isClosed || this.#due.size + this.#unstored.length === 0) return;
     this.#isAwake = true;
-    this.#cancelTimer = this.#options.time.at(this.#in(1), () => {
+    this.#cancelTimer = this.#options.time.at(this.#epochAfter(1), () => {
       this.#isAwake = false;
       this.#store();
       this.#post(this.#dueNow());
@@ -127,18 +148,19 @@ export class Mailbox {
     });
   }
 
-  /** Opens the next document, and reads what is in it, now and whenever more comes. */
-  #begin(): void {
+  /** Opens the next document of the series, and subscribes to its messages. */
+  #openNextDocument(): void {
     const { relay, relayChannel } = this.#options;
     const document = relay.log(relayChannel.document(`letters ${this.#documents.length}`));
     this.#documents.push(document);
     let count = 0;
-    document.read((letters) => {
+    document.read((messages) => {
       if (this.#isClosed) return;
-      count += letters.length;
+      count += messages.length;
       if (this.#documents.at(-1) === document) this.isLoaded = count > 1;
-      for (const each of letters) this.#read(each);
-      if (count > FULL && this.#documents.at(-1) === document) this.#begin();
+      for (const each of messages) this.#read(each);
+      if (count > MAX_MESSAGES_PER_DOCUMENT && this.#documents.at(-1) === document)
+        this.#openNextDocument();
     });
   }
 
@@ -147,19 +169,22 @@ export class Mailbox {
     const events = readBatch(opened);
     if (events === undefined) return this.#reportNewer(opened);
     const hashes = events.map(eventHash);
-    if (hashes.some((hash) => !this.#posted.has(hash))) this.#readAt = this.#in(0);
+    if (hashes.some((hash) => !this.#posted.has(hash))) this.#readAt = this.#epochAfter(0);
     for (const hash of hashes) this.#markPosted(hash);
     this.#unstored.push(events);
     this.#store();
     if (this.isBehind()) this.#noteBacklog(hashes);
   }
 
-  /** The current traffic of a busy account does not prolong the wait. */
+  /**
+   * Restarts the quiet period if the events predate this connection. A busy account's live traffic
+   * does not prolong the wait.
+   */
   #noteBacklog(hashes: readonly string[]): void {
     const isOld = (hash: string): boolean =>
       (this.#options.ledger.find(hash)?.epoch ?? 0) < this.#connectedAt;
     if (!hashes.some(isOld)) return;
-    this.#quietSince = this.#in(0);
+    this.#quietSince = this.#epochAfter(0);
     this.#options.onPiece?.();
   }
 
@@ -181,16 +206,19 @@ export class Mailbox {
     this.#fresh.delete(hash);
   }
 
-  /** What is not fresh may stand in the next letter that comes: it waits until the relay has sent all. */
+  /**
+   * Yields the events to post now. All but this device's new events wait until the relay has gone
+   * quiet, since the next message may contain them.
+   */
   *#dueNow(): Iterable<string> {
-    const now = this.#in(0);
+    const now = this.#epochAfter(0);
     if (!this.#options.relay.isConnected()) this.#readAt = now;
     yield* this.#fresh;
     if (now - this.#readAt < OTHERS_AFTER) return;
     for (const [hash, epoch] of this.#due) if (epoch <= now) yield hash;
   }
 
-  /** Posts as many of these events as fit one letter; false where there are none. */
+  /** Posts as many of these events as fit in one message. Returns false if there are none. */
   #post(hashes: Iterable<string>): boolean {
     const { ledger, relayChannel } = this.#options;
     const events: Uint8Array[] = [];

@@ -1,6 +1,7 @@
 /**
- * Chooses a channel's mailbox. The log is used if the relay has one. The Automerge mailbox is used if it has none, and
- * beside the log once an Automerge client has opened it: a format 1 device, or one with a `relayAdapter`.
+ * Chooses between the two kinds of mailbox for a channel. The log mailbox is used if the relay has
+ * logs, and the Automerge mailbox otherwise. Both are used once an Automerge client has opened the
+ * channel: a format 1 device, or one with a `relayAdapter`.
  */
 import { automergeMarker } from "../../../wire/log-client.ts";
 import type { NegotiatedClient } from "../../../wire/log-client.ts";
@@ -64,7 +65,7 @@ export class Mailboxes {
 
   /** Makes all devices fill the Automerge mailbox, for a client that will come later. */
   expectAutomerge(): void {
-    // If this fails, the client's arrival has the same effect.
+    // Ignore a failure, since the Automerge client's arrival has the same effect.
     this.#options.relay
       .logs?.()
       ?.append(this.#marker, new Uint8Array(), "until-truncated")

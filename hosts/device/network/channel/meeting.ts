@@ -1,9 +1,10 @@
 /**
- * Where devices that are there at the same time find each other. Each has a channel to each other one, which the relay
- * carries.
+ * Peer discovery and presence over a relay topic. Devices that are online together find each other
+ * here, and each pair gets a channel that the relay carries.
  *
- * A relay that watches its connections publishes a notice when one ends or goes silent, so its devices say nothing while
- * they are idle. Any other device says regularly that it is there, and is answered.
+ * A relay that *watches* its connections publishes a notice when one ends or goes silent, so its
+ * devices send nothing while idle. Otherwise, each device broadcasts a periodic greeting as a
+ * heartbeat.
  */
 import type { RandomBytes } from "../../../../dsl/model/action.ts";
 import { toHex } from "../../../../runtime/crypto/hash.ts";
@@ -21,40 +22,61 @@ export interface MeetingOptions {
   readonly relay: RelayClient;
   readonly relayChannel: RelayChannel;
   readonly time: TimeSource;
-  /** Told of the first message in a newer format. */
+  /** Called for the first message in a newer format. */
   readonly onError?: (error: unknown) => void;
   readonly random: RandomBytes;
-  /** Is given a channel to each device that comes. Nobody has proved yet who that is. */
+  /** Receives a channel to each peer that is discovered. The peer is not authenticated yet. */
   readonly found: (channel: WatchedChannel) => void;
   /** Called after each reconnection to the relay. */
   readonly onConnect?: () => void;
 }
 
-/** A device says so often, in epochs, that it is there. */
-const EVERY = 5;
-/** Who has said nothing while this device said so often that it is there is gone: its own sleep does not count. */
+/** The length of a greeting round, in epochs. */
+const ROUND_EPOCHS = 5;
+/**
+ * A peer that stays silent for this many rounds is dropped. Counting rounds instead of time ignores
+ * this device's own suspension.
+ */
 const GONE_AFTER = 6;
-/** Epochs after which a device that is reported silent counts as absent. Its channel stays, as it may only be delayed. */
+/**
+ * Epochs after which a peer that is reported silent counts as absent. Its channel stays open, as it
+ * may only be delayed.
+ */
 const GRACE = 4;
-/** Nobody who has got hold of the relay channel's secret is to fill this device's memory. */
-const MOST = 128;
-/** Channels to one peer between two announcements. Crossing open and close messages would otherwise echo for ever. */
-const MOST_ATTEMPTS = 2;
+/**
+ * The most peers tracked, so that an attacker with the channel key cannot exhaust this device's
+ * memory.
+ */
+const MAX_PEERS = 128;
+/**
+ * The most channels opened to one peer in one round. Crossing open and close messages would
+ * otherwise echo forever.
+ */
+const MAX_ATTEMPTS = 2;
 const NAME_BYTES = 16;
 
-/** What is said: that the sender is there, to all or to one; a message to one; or that there come no more. */
-interface Call {
-  /** Names a device from its start to its end. */
+/**
+ * A message on the topic: a greeting to all peers or to one, a payload for one peer, or the closing
+ * of a channel.
+ */
+interface TopicMessage {
+  /** The sender's random address, which lasts until it leaves the topic. */
   readonly from: Uint8Array;
   readonly to?: Uint8Array | undefined;
   readonly message?: Uint8Array | undefined;
-  /** `false` says that the relay watches the sender. Version 0.2 and earlier would drop a message with a new field for that. */
+  /**
+   * True closes the channel. False says that the relay watches the sender; this field is reused
+   * because version 0.2 and earlier drop messages with unknown fields.
+   */
   readonly isOver?: boolean | undefined;
-  /** In a notice: what has become of the sender's connection. */
+  /**
+   * Present in a notice that the relay publishes for the sender: whether its connection is `closed`
+   * or `silent`.
+   */
   readonly lost?: string | undefined;
 }
 
-const call = record<Call>({
+const topicMessage = record<TopicMessage>({
   from: bytes(NAME_BYTES),
   to: optional(bytes(NAME_BYTES)),
   message: optional(bytes({ max: 2 * MAX_FRAME_BYTES })),
@@ -63,17 +85,19 @@ const call = record<Call>({
 });
 const LIMITS = { maxBytes: 3 * MAX_FRAME_BYTES, maxDepth: 1 };
 
-interface Other {
+interface Peer {
   readonly inbox: Inbox;
-  /** Tells it, too. */
+  /** Closes the channel and notifies the peer. */
   readonly close: () => void;
-  /** Rounds since the other was heard, or was last known to be watched. */
+  /**
+   * The number of rounds since the peer was heard, or was last known to be watched by the relay.
+   */
   unheard: number;
-  /** Whether a notice would come if it were gone. */
+  /** True if the relay would publish a notice when this peer disconnects. */
   isWatched: boolean;
-  /** When the first message was sent to it since it was heard. */
+  /** The epoch of the first message sent to the peer since it was last heard. */
   askedAt?: number | undefined;
-  /** Set while it is overdue or absent. */
+  /** Cancels the timer of the grace period. Set while the peer is overdue or absent. */
   cancelGrace?: (() => void) | undefined;
   onPresence?: (presence: Presence) => void;
 }
@@ -85,7 +109,7 @@ export class Meeting {
   );
   readonly #own: Uint8Array;
   readonly #topic: RelayTopic;
-  readonly #others = new Map<string, Other>();
+  readonly #peers = new Map<string, Peer>();
   readonly #attempts = new Map<string, number>();
   #greetedAt = 0;
   #owesGreeting = true;
@@ -96,26 +120,29 @@ export class Meeting {
     this.#own = options.random(NAME_BYTES);
     this.#topic = options.relay.topic(options.relayChannel.document("meeting"), {
       address: toHex(this.#own),
-      onMessage: this.#hear,
-      onConnect: this.#arrive,
+      onMessage: this.#receive,
+      onConnect: this.#onConnect,
       notices: this.#notices(),
       onSilence: (ms) => {
-        const left = GONE_AFTER * EVERY - Math.ceil(ms / (options.time.epochMs ?? 1000));
-        for (const other of this.#others.values()) this.#miss(other, Math.max(0, left) + GRACE);
-        // The answers come as soon as a stalled connection moves again.
+        const left = GONE_AFTER * ROUND_EPOCHS - Math.ceil(ms / (options.time.epochMs ?? 1000));
+        for (const peer of this.#peers.values()) this.#suspect(peer, Math.max(0, left) + GRACE);
+        // Greet now, so that the peers' answers arrive as soon as the stalled connection recovers.
         this.#greet();
       },
     });
-    this.#sayHello();
+    this.#runRound();
   }
 
   close(): void {
     this.#cancelTimer();
-    for (const { close } of this.#others.values()) close();
+    for (const { close } of this.#peers.values()) close();
     this.#topic.close();
   }
 
-  /** With short epochs, greetings show sooner than the relay that a device is gone. */
+  /**
+   * Returns the notices for the relay to publish on this device's behalf. There are none with
+   * epochs under a second, where greetings detect a lost peer sooner than the relay.
+   */
   #notices(): Notices | undefined {
     if ((this.#options.time.epochMs ?? 1000) < 1000) return undefined;
     return {
@@ -129,124 +156,141 @@ export class Meeting {
     return this.#topic.isWatched?.() === true;
   }
 
-  /** Behind a queue, this device hears greetings too late to answer them. */
+  /**
+   * Returns true if this device must send periodic greetings: the relay does not watch it, or
+   * congestion makes it hear others' greetings too late to answer.
+   */
   #mustGreet(): boolean {
     return !this.#isWatched() || this.#topic.isCongested?.() === true;
   }
 
-  readonly #arrive = (): void => {
+  readonly #onConnect = (): void => {
     this.#options.onConnect?.();
-    this.#callRoll();
+    this.#recheckPeers();
   };
 
-  /** Greetings and notices may have been lost, in both directions. */
-  #callRoll(): void {
-    for (const other of this.#others.values()) {
-      // A relay takes a round to notice that one of its processes has died.
-      if (other.isWatched) other.unheard = 2;
-      other.isWatched = false;
+  /**
+   * Greets all peers and requires each to be heard again, since greetings and notices may have been
+   * lost in both directions.
+   */
+  #recheckPeers(): void {
+    for (const peer of this.#peers.values()) {
+      // Start the count at two rounds, since a relay takes one to notice that one of its processes
+      // has died.
+      if (peer.isWatched) peer.unheard = 2;
+      peer.isWatched = false;
     }
     this.#greet();
   }
 
-  /** One round: now, and again from time to time. */
-  #sayHello(): void {
+  /** Runs one round, which drops silent peers and greets if needed, and schedules the next. */
+  #runRound(): void {
     const { time } = this.#options;
     const isWatched = this.#isWatched();
     const isCongested = this.#topic.isCongested?.() === true;
     this.#attempts.clear();
-    for (const other of this.#others.values()) {
-      if (other.isWatched && isWatched) other.unheard = 1;
-      else if (!isCongested && (other.unheard += 1) > GONE_AFTER) other.inbox.close();
-      this.#owesGreeting ||= other.unheard > 2;
+    for (const peer of this.#peers.values()) {
+      if (peer.isWatched && isWatched) peer.unheard = 1;
+      else if (!isCongested && (peer.unheard += 1) > GONE_AFTER) peer.inbox.close();
+      this.#owesGreeting ||= peer.unheard > 2;
     }
     if (this.#owesGreeting || this.#mustGreet()) this.#greet();
-    this.#cancelTimer = time.at(time.epoch() + EVERY, () => this.#sayHello());
+    this.#cancelTimer = time.at(time.epoch() + ROUND_EPOCHS, () => this.#runRound());
   }
 
   #greet(): void {
     this.#greetedAt = this.#options.time.epoch();
     this.#owesGreeting = false;
-    this.#say({});
+    this.#publish({});
   }
 
-  #seal(said: Omit<Call, "from">): Uint8Array {
-    return this.#options.relayChannel.seal(encode({ from: this.#own, ...said }));
+  #seal(fields: Omit<TopicMessage, "from">): Uint8Array {
+    return this.#options.relayChannel.seal(encode({ from: this.#own, ...fields }));
   }
 
-  #say(said: Omit<Call, "from">): void {
-    const sealed = this.#seal(this.#isWatched() ? { isOver: false, ...said } : said);
-    this.#topic.publish(sealed, said.to && toHex(said.to));
+  #publish(fields: Omit<TopicMessage, "from">): void {
+    const sealed = this.#seal(this.#isWatched() ? { isOver: false, ...fields } : fields);
+    this.#topic.publish(sealed, fields.to && toHex(fields.to));
   }
 
-  readonly #hear = (sealed: Uint8Array): void => {
-    if (sealed.length === 0) return this.#callRoll();
+  readonly #receive = (sealed: Uint8Array): void => {
+    if (sealed.length === 0) return this.#recheckPeers();
     const opened = this.#options.relayChannel.open(sealed);
     const reading = opened && readCbor(opened, LIMITS);
-    if (reading?.ok !== true || !fits(call, reading.value)) return this.#reportNewer(opened);
+    if (reading?.ok !== true || !fits(topicMessage, reading.value))
+      return this.#reportNewer(opened);
     const { from, to, message, isOver, lost } = reading.value;
     const own = toHex(this.#own);
-    if (toHex(from) === own && lost !== undefined) return this.#callRoll();
+    if (toHex(from) === own && lost !== undefined) return this.#recheckPeers();
     if (toHex(from) === own || (to !== undefined && toHex(to) !== own)) return;
-    const known = this.#others.get(toHex(from));
+    const known = this.#peers.get(toHex(from));
     if (lost !== undefined)
-      return known && this.#miss(known, lost === "silent" ? GRACE : undefined);
-    // A hidden tab's timers fire once a minute, but its messages arrive on time.
-    const isLate = this.#options.time.epoch() >= this.#greetedAt + 2 * EVERY;
+      return known && this.#suspect(known, lost === "silent" ? GRACE : undefined);
+    // Greet from here if the timer is late. A hidden tab's timers fire only once a minute, but its
+    // messages arrive on time.
+    const isLate = this.#options.time.epoch() >= this.#greetedAt + 2 * ROUND_EPOCHS;
     if (isLate && this.#mustGreet()) this.#greet();
-    else if (this.#isWatched() && to === undefined && known !== undefined) this.#say({ to: from });
+    else if (this.#isWatched() && to === undefined && known !== undefined)
+      this.#publish({ to: from });
     if (isOver === true) return known?.inbox.close();
-    // What was said to a channel that is closed is not for the next one.
-    const other = known ?? (message === undefined ? this.#meet(from) : undefined);
-    this.#owesGreeting ||= other === undefined;
-    if (other === undefined) return;
-    other.cancelGrace?.();
-    other.cancelGrace = other.askedAt = undefined;
-    other.unheard = 0;
-    other.isWatched = isOver === false;
-    other.onPresence?.("present");
-    if (message !== undefined) other.inbox.receive(message);
+    // Only a greeting opens a channel. A payload from an unknown peer was meant for an earlier,
+    // closed channel.
+    const peer = known ?? (message === undefined ? this.#addPeer(from) : undefined);
+    this.#owesGreeting ||= peer === undefined;
+    if (peer === undefined) return;
+    peer.cancelGrace?.();
+    peer.cancelGrace = peer.askedAt = undefined;
+    peer.unheard = 0;
+    peer.isWatched = isOver === false;
+    peer.onPresence?.("present");
+    if (message !== undefined) peer.inbox.receive(message);
   };
 
-  /** Starts to count its rounds. Unless it is heard, it is absent after the epochs of `grace`. */
-  #miss(other: Other, grace: number | undefined): void {
+  /**
+   * Treats a peer as possibly gone, and starts counting its silent rounds. Unless it is heard, it
+   * is reported absent after `grace` epochs.
+   */
+  #suspect(peer: Peer, grace: number | undefined): void {
     const { time } = this.#options;
-    other.isWatched = false;
-    other.unheard ||= 1;
-    if (grace === undefined || other.cancelGrace !== undefined) return;
-    const onAbsent = (): void => other.onPresence?.("absent");
-    other.cancelGrace = time.at(time.epoch() + grace, onAbsent, "deadline");
-    other.onPresence?.("overdue");
+    peer.isWatched = false;
+    peer.unheard ||= 1;
+    if (grace === undefined || peer.cancelGrace !== undefined) return;
+    const onAbsent = (): void => peer.onPresence?.("absent");
+    peer.cancelGrace = time.at(time.epoch() + grace, onAbsent, "deadline");
+    peer.onPresence?.("overdue");
   }
 
-  #meet(to: Uint8Array): Other | undefined {
+  #addPeer(to: Uint8Array): Peer | undefined {
     const attempts = this.#attempts.get(toHex(to)) ?? 0;
-    if (this.#others.size >= MOST || attempts >= MOST_ATTEMPTS) return undefined;
+    if (this.#peers.size >= MAX_PEERS || attempts >= MAX_ATTEMPTS) return undefined;
     this.#attempts.set(toHex(to), attempts + 1);
     const inbox = new Inbox();
     const close = (): void => {
-      // Once this channel is closed, the message would close the next one.
-      if (this.#others.get(toHex(to)) === other) this.#say({ to, isOver: true });
+      // Notify the peer only if this channel is still the current one, or the message would close
+      // its successor.
+      if (this.#peers.get(toHex(to)) === peer) this.#publish({ to, isOver: true });
       inbox.close();
     };
-    const other: Other = { inbox, close, unheard: 0, isWatched: false };
-    this.#others.set(toHex(to), other);
-    // So that it knows of this device before it hears more.
-    this.#say({ to });
+    const peer: Peer = { inbox, close, unheard: 0, isWatched: false };
+    this.#peers.set(toHex(to), peer);
+    // Greet the peer first, so that it has a channel before any payload arrives.
+    this.#publish({ to });
     const send = (message: Uint8Array): void => {
       const now = this.#options.time.epoch();
-      // Its notice may have been lost.
-      if (now >= (other.askedAt ??= now) + EVERY) other.isWatched = false;
-      this.#say({ to, message });
+      // The peer has not answered for a whole round, so the relay's notice about it may have been
+      // lost.
+      if (now >= (peer.askedAt ??= now) + ROUND_EPOCHS) peer.isWatched = false;
+      this.#publish({ to, message });
     };
     const channel = inbox.channel({ send, close });
     channel.onClose(() => {
-      other.cancelGrace?.();
-      this.#others.delete(toHex(to));
-      // It may still be there, as after a handshake that came before its admission.
+      peer.cancelGrace?.();
+      this.#peers.delete(toHex(to));
+      // Greet again, since the peer may still be there, as after a handshake that failed because it
+      // was not yet a member.
       this.#owesGreeting = true;
     });
-    this.#options.found({ ...channel, onPresence: (handle) => void (other.onPresence = handle) });
-    return other;
+    this.#options.found({ ...channel, onPresence: (handle) => void (peer.onPresence = handle) });
+    return peer;
   }
 }

@@ -17,9 +17,9 @@ interface Move {
   readonly author: string;
   /** The old relay gets a `departure`. The new one gets an `arrival`, which overrides an earlier move away from it. */
   readonly kind: "departure" | "arrival";
-  /** The highest counts. */
+  /** Orders the moves. The one with the highest serial is in force. */
   readonly serial: number;
-  /** A hash of the old URL. */
+  /** A hash of the old relay's URL. */
   readonly from: string;
   readonly to: string;
   readonly signature: Uint8Array;
@@ -62,7 +62,10 @@ export class Moves {
     });
   }
 
-  /** Where a device that reached this relay at `url` should go. */
+  /**
+   * Returns the URL to move to for a device that reached this relay at `url`, or `undefined` if it
+   * should stay.
+   */
   destination(url: string): string | undefined {
     const moves = this.#valid();
     const [last] = moves;
@@ -71,12 +74,13 @@ export class Moves {
       moves.some(
         ({ kind, serial, to }) => kind === wanted && serial === last.serial && to === last.to,
       );
-    // With both kinds, the two URLs lead to this same relay, and a device that uses a third one keeps it.
+    // If this relay has both the departure and the arrival, the two URLs lead to the same relay. A
+    // device that uses a third URL keeps it.
     const applies = !has("arrival") || moves.some(({ from }) => from === hashUrl(url));
     return has("departure") && applies ? last.to : undefined;
   }
 
-  /** The encrypted messages for the two relays. */
+  /** Builds the signed, encrypted announcements for the old relay and the new one. */
   announce(from: string, to: string, epoch: number): Readonly<Record<Move["kind"], Uint8Array>> {
     const { device, relayChannel } = this.#options;
     const serial = Math.max(epoch, (this.#valid()[0]?.serial ?? 0) + 1);
@@ -95,7 +99,7 @@ export class Moves {
     return { departure: seal("departure"), arrival: seal("arrival") };
   }
 
-  /** The latest first. */
+  /** Returns the moves that a current voter has signed, latest first. */
   #valid(): readonly Move[] {
     const { voters } = this.#options.ledger.state.constitution;
     return this.#moves

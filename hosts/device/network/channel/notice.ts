@@ -1,7 +1,7 @@
 /**
- * Says to an account's members where they meet from now on, since one that knows the secret of the relay channel before
- * has left the account. The new secret is sealed to each that is to have it: to the key that it has offered last, whose
- * secret a device keeps however long it is off.
+ * The announcement (notice) of a new relay channel key, after a member that knew the old key has
+ * been removed. The new key is sealed to each member's last offered sealing key, whose secret a
+ * device keeps however long it is offline.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
@@ -17,31 +17,39 @@ import { offeredBy } from "../../../../runtime/session/sealing/offers.ts";
 import { CHANNEL_KEY_BYTES } from "../../transport/place.ts";
 
 interface Box {
-  /** Device id, and the name of the sealing key that it has offered. */
+  /**
+   * The recipient's device id. `key` is the name of the sealing key that this box is encrypted to.
+   */
   readonly to: string;
   readonly key: string;
   readonly sealed: Uint8Array;
 }
 
-interface Said {
-  /** Device id. */
+interface NoticeBody {
+  /** The author's device id. */
   readonly from: string;
-  /** How many have left the account: none of them is told. */
+  /** The number of members removed from the account so far. None of them is a recipient. */
   readonly left: number;
-  /** How many notices its author had seen: of two, the later one holds. */
+  /**
+   * The number of announcements that the author had seen. Of two announcements, the one with the
+   * higher serial wins.
+   */
   readonly serial: number;
-  /** Hash of the secret: no notice sends members to different relay channels. */
+  /** A hash of the new key, so that the author cannot give different keys to different members. */
   readonly commitment: string;
   readonly boxes: readonly Box[];
 }
 
-export interface ChannelNotice extends Said {
+export interface ChannelNotice extends NoticeBody {
   readonly signature: Uint8Array;
 }
 
 const INFO = "aura/notice/v2";
 const MAX_BOXES = 64;
-/** Names the sealing key that every backup of a device can derive. */
+/**
+ * The name of the sealing key that derives from a device's identity, so that every backup of the
+ * device has it.
+ */
 const OWN = "identity";
 const LIMITS = { maxBytes: 1 << 17, maxDepth: 4 };
 const notice = record<ChannelNotice>({
@@ -56,7 +64,10 @@ const notice = record<ChannelNotice>({
   signature: bytes(64),
 });
 
-/** Whose notices they are, and in which relay channel: the id of a document there names it. */
+/**
+ * The context for signing and reading announcements. `logId` identifies the board, to which
+ * signatures are bound.
+ */
 export interface NoticeReader {
   readonly device: Device;
   readonly ledger: Ledger;
@@ -70,7 +81,10 @@ export interface Recipient {
   readonly name: string;
 }
 
-/** A notice of a relay channel's secret, to all members of the account that can be sealed to. */
+/**
+ * Builds an announcement of the channel key `plaintext` for all members that have offered a sealing
+ * key, and for `requesters`.
+ */
 export async function makeNotice(
   reader: NoticeReader,
   serial: number,
@@ -80,7 +94,8 @@ export async function makeNotice(
   const { device, ledger } = reader;
   const { members, former, voters } = ledger.state.constitution;
   const offers = members.flatMap(({ id }) => lastOfferOf(ledger, id));
-  // Nobody could answer the key request of a sole device that is restored from an older backup.
+  // A sole device also seals to its identity key, since nobody could answer its key request after a
+  // restore from an older backup.
   const own =
     voters.length === 1
       ? [{ to: device.id, key: await sealingKeyOf(ownSecret(device)), name: OWN }]
@@ -98,7 +113,7 @@ export function lastOfferOf(ledger: Ledger, to: string): readonly Recipient[] {
     .map((offer) => ({ ...offer, to }));
 }
 
-/** A signed notice for exactly these recipients. */
+/** Builds a signed announcement for exactly these recipients. */
 export async function sealNotice(
   { device, ledger, logId }: NoticeReader,
   { left, serial }: Pick<ChannelNotice, "left" | "serial">,
@@ -110,14 +125,14 @@ export async function sealNotice(
   const boxes: Box[] = [];
   for (const { to, key, name } of recipients.slice(0, MAX_BOXES)) {
     const aad = aadOf(logId, about, to);
-    const letter = { recipient: key, info: INFO, aad, plaintext, entropy: random(64) };
-    // Whoever offers a malformed key is told nothing, and holds nobody up.
-    const sealed = (await seal(letter).catch(refusal)) ?? new Uint8Array();
+    const sealing = { recipient: key, info: INFO, aad, plaintext, entropy: random(64) };
+    // A recipient with a malformed key gets an empty box, so that it cannot block the announcement.
+    const sealed = (await seal(sealing).catch(ignoreInvalid)) ?? new Uint8Array();
     boxes.push({ to, key: name, sealed });
   }
-  const said = { ...about, boxes };
-  const signature = signatures.sign(device.signing.secretKey, spoken(ledger, logId, said));
-  return encode({ ...said, signature });
+  const body = { ...about, boxes };
+  const signature = signatures.sign(device.signing.secretKey, signedBytes(ledger, logId, body));
+  return encode({ ...body, signature });
 }
 
 export function readNotice(encoded: Uint8Array): ChannelNotice | undefined {
@@ -127,28 +142,31 @@ export function readNotice(encoded: Uint8Array): ChannelNotice | undefined {
 
 export function isSignedWith(
   key: Uint8Array,
-  said: ChannelNotice,
+  body: ChannelNotice,
   { ledger, logId }: NoticeReader,
 ): boolean {
-  return signatures.verify(key, spoken(ledger, logId, said), said.signature);
+  return signatures.verify(key, signedBytes(ledger, logId, body), body.signature);
 }
 
-/** The new secret; nothing where it was not sealed to this device, or to a key that it has used up. */
+/**
+ * Decrypts the announced channel key. Returns `undefined` if it was not sealed to a key that this
+ * device still has, or does not match the commitment.
+ */
 export async function openNotice(
-  said: ChannelNotice,
+  body: ChannelNotice,
   { device, logId }: NoticeReader,
   requested?: { readonly name: string; readonly secret: Uint8Array },
 ): Promise<Uint8Array | undefined> {
-  const boxes = said.boxes.filter(({ to }) => to === device.id);
+  const boxes = body.boxes.filter(({ to }) => to === device.id);
   const known = [requested ?? [], { name: OWN, secret: ownSecret(device) }]
     .flat()
     .find(({ name }) => boxes.some(({ key }) => key === name));
   const box = boxes.find(({ key }) => key === known?.name) ?? boxes[0];
   const secret = known?.secret ?? (box && (await device.erasable.load(secretOfKey(box.key))));
   if (box === undefined || secret === undefined) return undefined;
-  const aad = aadOf(logId, said, device.id);
-  const opened = await open(secret, { info: INFO, aad, sealed: box.sealed }).catch(refusal);
-  const isRight = opened?.length === CHANNEL_KEY_BYTES && commitmentTo(opened) === said.commitment;
+  const aad = aadOf(logId, body, device.id);
+  const opened = await open(secret, { info: INFO, aad, sealed: box.sealed }).catch(ignoreInvalid);
+  const isRight = opened?.length === CHANNEL_KEY_BYTES && commitmentTo(opened) === body.commitment;
   return isRight ? opened : undefined;
 }
 
@@ -160,21 +178,21 @@ export function commitmentTo(channelKey: Uint8Array): string {
   return toHex(labelled(`${INFO} commitment`, channelKey));
 }
 
-function refusal(error: unknown): undefined {
+function ignoreInvalid(error: unknown): undefined {
   if (error instanceof ProtocolError) return undefined;
   throw error;
 }
 
-type About = Omit<Said, "boxes">;
+type About = Omit<NoticeBody, "boxes">;
 
 function aadOf(logId: string, { from, left, serial }: About, to: string): Uint8Array {
   return lengthPrefixed(logId, from, String(left), String(serial), to);
 }
 
-function spoken(
+function signedBytes(
   { account }: Ledger,
   logId: string,
-  { from, left, serial, commitment, boxes }: Said,
+  { from, left, serial, commitment, boxes }: NoticeBody,
 ) {
   const plain = boxes.map(({ to, key, sealed }) => ({ to, key, sealed }));
   return labelled(INFO, account, logId, encode({ from, left, serial, commitment, boxes: plain }));

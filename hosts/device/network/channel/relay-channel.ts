@@ -1,6 +1,7 @@
 /**
- * A relay channel: the secret of those who meet there gives its documents their names, and hides what is in them. The
- * relay sees how much is said, and when; it can read and forge nothing.
+ * A relay channel, defined by a secret key that its users share. The key derives the names of the
+ * channel's logs and topics, and encrypts their messages. The relay sees sizes and timing, but can
+ * read and forge nothing.
  */
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
 import bs58check from "bs58check";
@@ -17,7 +18,7 @@ export class RelayChannel {
   readonly #messageKey: Uint8Array;
   readonly #random: RandomBytes;
 
-  /** @throws ProtocolError `InvalidInput` for a secret of another length */
+  /** @throws ProtocolError `InvalidInput` if the key has the wrong length */
   constructor(key: Uint8Array, random: RandomBytes) {
     if (key.length !== CHANNEL_KEY_BYTES) {
       throw new ProtocolError({
@@ -27,12 +28,16 @@ export class RelayChannel {
       });
     }
     this.#key = key;
-    // The labels say "room" because released devices derive the same keys and ids.
+    // The labels keep the word "room", because released devices derive their keys and ids from
+    // them.
     this.#messageKey = hkdf(key, "", "aura/room/messages/v1", 32);
     this.#random = random;
   }
 
-  /** The document of this name. Whoever does not have the secret finds none. */
+  /**
+   * Derives the id of this channel's log or topic with the given name. It cannot be guessed without
+   * the key.
+   */
   document(name: string): string {
     return bs58check.encode(hkdf(this.#key, name, "aura/room/document/v1", 16));
   }
@@ -42,7 +47,7 @@ export class RelayChannel {
     return concatBytes(nonce, this.#cipher(nonce).encrypt(message));
   }
 
-  /** Nothing where no device of the account has sealed it. */
+  /** Decrypts a message. Returns `undefined` if it was not encrypted under this channel's key. */
   open(sealed: Uint8Array): Uint8Array | undefined {
     if (sealed.length < NONCE_BYTES) return undefined;
     try {

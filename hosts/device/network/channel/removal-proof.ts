@@ -1,4 +1,7 @@
-/** What an offline member needs to follow a recovery or a loss, which have no votes to post on the board. */
+/**
+ * Collects the events that an offline member needs to verify a recovery or a loss, which remove
+ * devices without membership votes.
+ */
 import { EVENT_HASH } from "../../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
@@ -6,7 +9,10 @@ import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
 
 const PROTOCOLS = new Set(["recovery", "resharing", "protected-resharing"]);
 
-/** Empty if every change after the first `left` removals was voted for. No retention deletes these events. */
+/**
+ * Returns the proof of the removals after the first `left`, or no events if all of those were voted
+ * for. Retention never deletes these events.
+ */
 export function removalProof(ledger: MemoryLedger, left: number): readonly SignedEvent[] {
   const { state } = ledger;
   const voted = votedConstitutions(ledger);

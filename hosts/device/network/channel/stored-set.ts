@@ -19,7 +19,7 @@ import type { PositionStore } from "../../disk/mailbox-position.ts";
 import { BATCH_BYTES, RETRY_AFTER } from "./mailbox-outbox.ts";
 import type { RelayChannel } from "./relay-channel.ts";
 
-/** Where a device stopped reading, so that a restart downloads only what is new. */
+/** The saved read position in a stored set's log, so that a restart downloads only new messages. */
 export interface SetPosition {
   readonly channel: string;
   readonly cursor: string;
@@ -37,14 +37,23 @@ export const setPosition: Schema<SetPosition> = record<SetPosition>({
 });
 
 export interface SetContents {
-  /** Names the channel. */
+  /** The name from which the log's id is derived. */
   readonly name: string;
-  /** The set only grows, and nobody can truncate its log: not even a removed device that has the key. */
+  /**
+   * If true, the set only grows and nobody can truncate its log, not even a removed device that has
+   * the key.
+   */
   readonly isPermanent: boolean;
   readonly events: () => readonly SignedEvent[];
-  /** Epochs within which to look at the set again after this event; nothing if it cannot change the set. */
+  /**
+   * Returns the epochs within which to check the set again after this event, or `undefined` if the
+   * event cannot change the set.
+   */
   readonly delayAfter: (event: SignedEvent) => number | undefined;
-  /** Whether the event must reach the relay even over the quota. It takes the other missing events along. */
+  /**
+   * Returns true if the event must reach the relay even over the quota. The other missing events
+   * are sent with it.
+   */
   readonly isUrgent?: (event: SignedEvent) => boolean;
   readonly position?: PositionStore<SetPosition>;
 }
@@ -52,27 +61,27 @@ export interface SetContents {
 export interface StoredSetOptions {
   readonly relayChannel: RelayChannel;
   readonly ledger: MemoryLedger;
-  /** Device id. */
+  /** This device's id. */
   readonly device: string;
   readonly time: TimeSource;
-  /** A restored device only reads. */
+  /** Returns true while a restored device is catching up, during which it posts nothing. */
   readonly isRestoring?: () => boolean;
-  /** Whether the channel key has been rotated. A log under the old one is not refilled. */
+  /** Returns true if the channel key has been rotated. A log under the old key is not refilled. */
   readonly isSuperseded: () => boolean;
   /** Called when the set has been read to its end, and after each append. */
   readonly onProgress: () => void;
   readonly onError: (error: unknown) => void;
 }
 
-/** Epochs. The events of other members wait, because their authors usually post them. */
+/** Epochs before posting another member's event, which its author usually posts first. */
 const OTHERS_AFTER = 15;
-/** The most epochs between two attempts at a relay that refuses. */
+/** The longest backoff, in epochs, at a relay that refuses appends. */
 const MAX_PAUSE = 600;
-/** Superseded events that are tolerated beyond the size of the set. */
+/** The log is compacted when it holds this many events more than twice the set. */
 const SLACK = 32;
 
 export class StoredSet {
-  /** Whether the log has been read to its end on this connection. */
+  /** True if the log has been read to its end on this connection. */
   isCurrent = false;
   readonly #logs: LogClient;
   readonly #contents: SetContents;
@@ -82,16 +91,22 @@ export class StoredSet {
   readonly #unsubscribe: () => void;
   readonly #held: Set<string>;
   readonly #inFlight = new Set<string>();
-  /** The epoch at which each event that the log lacks is posted. */
+  /** Maps the hash of each event that the log lacks to the epoch at which it is to be posted. */
   #due = new Map<string, number>();
-  /** Events from the log that the ledger holds only in memory. The position is not saved while there are any. */
+  /**
+   * Hashes of events from the log that the ledger cannot admit yet and holds only in memory. The
+   * position is not saved while there are any.
+   */
   readonly #waiting = new Set<string>();
   #cursor: string;
-  /** The epochs of the first and the last refusal since an append has succeeded. */
+  /** The epochs of the first and the last refusal since the last successful append. */
   #refused: { readonly first: number; readonly last: number } | undefined;
   #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
   #stopReading: (() => void) | undefined;
-  /** Whether the log has had a gap since the last look at it. The authors of what it lacks may be offline. */
+  /**
+   * True if the relay has lost messages since the last tick. Missing events are then posted at
+   * once, since their authors may be offline.
+   */
   #hasLost = false;
   #isClosed = false;
 
@@ -110,37 +125,40 @@ export class StoredSet {
     this.#read();
   }
 
-  /** Whether the relay has every event of the set. */
+  /** True if the relay has every event of the set. */
   get isComplete(): boolean {
     return (
       this.isCurrent && this.#contents.events().every(({ hash }) => this.#held.has(nameOf(hash)))
     );
   }
 
-  /** Whether the last append failed, as over the quota. */
+  /** True if events are missing and the last append failed, as when the quota is full. */
   get isRefused(): boolean {
     return this.#refused !== undefined && !this.isComplete;
   }
 
-  /** Looks at the set again, after the roster changed without an event. */
+  /** Schedules a check of the set, for when the roster has changed without an event. */
   refresh(): void {
     this.#wake(1);
   }
 
-  /** Posts all that the log lacks without delay. */
+  /** Posts all events that the log lacks, without delay. */
   flush(): void {
     if (!this.#mayPost()) return;
     this.#post(this.#missing(this.#contents.events()));
     this.#save();
   }
 
-  /** As `flush`, in the relay's headroom. The next tick repeats and reports a refusal. */
+  /**
+   * Like `flush`, but uses the relay's headroom above the quota. A refusal is ignored, since the
+   * next tick retries and reports it.
+   */
   async flushOverQuota(): Promise<void> {
     const lacking = this.#contents.events().filter(({ hash }) => !this.#held.has(nameOf(hash)));
     if (this.#mayPost()) await this.#append(lacking, "headroom").catch(() => undefined);
   }
 
-  /** Deletes the log, once its successor under a new channel key is complete. */
+  /** Deletes the log. Call it once its successor under a new channel key is complete. */
   async discard(): Promise<void> {
     if (this.#cursor !== "") await this.#logs.truncate(this.#channel, this.#cursor);
   }
@@ -157,7 +175,7 @@ export class StoredSet {
       try {
         this.#receive(page);
       } catch (error) {
-        // The disk may be full. The next tick reads this page again.
+        // The disk may be full. Stop reading, so that the next tick reads this page again.
         this.#stopReading?.();
         this.#stopReading = undefined;
         this.isCurrent = false;
@@ -176,7 +194,8 @@ export class StoredSet {
     for (const opened of messages.map((message) => relayChannel.open(message))) {
       const events = readBatch(opened);
       if (events === undefined) this.#reportNewer(opened);
-      // An empty batch begins a replacement.
+      // An empty batch marks the start of a compaction: the whole set follows, and earlier messages
+      // will be deleted.
       else if (events.length === 0 && !this.#contents.isPermanent) this.#forget();
       else ledger.receive(events, members);
       for (const hash of (events ?? []).map(eventHash)) {
@@ -218,7 +237,8 @@ export class StoredSet {
     const now = time.epoch();
     this.#timer = undefined;
     this.#read();
-    // The first page of the next connection wakes the set again.
+    // Without a connection, stop ticking. The first page of the next connection wakes the set
+    // again.
     if (!this.#logs.isConnected()) this.isCurrent = false;
     if (!this.#mayPost()) return;
     const events = this.#contents.events();
@@ -238,7 +258,10 @@ export class StoredSet {
     this.#save();
   }
 
-  /** A quota can stay full for weeks, so the pause grows with the time since the first refusal. */
+  /**
+   * Returns the epoch of the next attempt after a refusal. A quota can stay full for weeks, so the
+   * pause grows with the time since the first refusal.
+   */
   #retryAt(missing: readonly SignedEvent[]): number {
     if (this.#refused === undefined) return -Infinity;
     const { first, last } = this.#refused;

@@ -1,6 +1,7 @@
 /**
- * The recovery set at the relay. The membership is under the board's key, so that every member can follow it without
- * the current channel key. The other records are under the channel key, which no removed device has.
+ * Stores the recovery set at the relay, in two logs. The membership is under the board's permanent
+ * key, so that every member can follow it without the current channel key. The other records are
+ * under the channel key, which no removed device has.
  */
 import type { NegotiatedClient } from "../../../wire/log-client.ts";
 import type { RelayChannel } from "./relay-channel.ts";
@@ -17,13 +18,16 @@ interface StoredSetsOptions extends Omit<StoredSetOptions, "relayChannel"> {
   readonly recoverySet?: RecoveryContents;
 }
 
-/** Empty with an Automerge sync server, whose mailbox never expires. */
+/**
+ * The two stored sets of an account. There are none at an Automerge sync server, whose mailbox
+ * never expires.
+ */
 export class StoredSets {
   readonly #options: StoredSetsOptions;
   readonly #stopWatching: (() => void) | undefined;
   #membership: StoredSet | undefined;
   #records: StoredSet | undefined;
-  /** The records under earlier channel keys. */
+  /** The record sets under earlier channel keys, which are waiting to be deleted. */
   readonly #superseded: StoredSet[] = [];
 
   constructor(options: StoredSetsOptions, board: RelayChannel) {
@@ -44,7 +48,7 @@ export class StoredSets {
     return this.#all.some(({ isRefused }) => isRefused);
   }
 
-  /** Moves the records to the channel of this key. */
+  /** Starts storing the records in this relay channel, as after a key rotation. */
   enter(relayChannel: RelayChannel): void {
     this.#records?.close();
     if (this.#records !== undefined) this.#superseded.push(this.#records);
@@ -88,7 +92,10 @@ export class StoredSets {
     );
   }
 
-  /** A copy that stays behind only takes space. */
+  /**
+   * Deletes the records under earlier channel keys once the current set is complete. A failure is
+   * ignored, since a leftover copy only takes space.
+   */
   #discardSuperseded(): void {
     const { ledger, device } = this.#options;
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device);
