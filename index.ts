@@ -1,15 +1,19 @@
 /** The names that an application needs. The subpath exports have the rest. */
 export {
   Home,
+  checkPartyReceipt,
+  contact,
   createAccount,
   hasAccount,
   joinAccount,
   needsPassphrase,
+  readCard,
 } from "./hosts/device/index.ts";
-export type { OpenHomeOptions, Policy } from "./hosts/device/index.ts";
+export type { HomeStatus, OpenHomeOptions, Policy } from "./hosts/device/index.ts";
 export { choreography, event, everyone, many, one, type } from "./dsl/index.ts";
 export { ProtocolError, accepted, rejected, uncounted } from "./dsl/index.ts";
 export type {
+  Agreed,
   HistoryEntry,
   HistoryEntryOf,
   Prompt,
@@ -17,5 +21,17 @@ export type {
   ProtocolErrorReason,
   Retry,
   RoleActions,
+  View,
 } from "./dsl/index.ts";
-export { ask, localAgents, wallClock } from "./runtime/index.ts";
+export { verifyStatement } from "./protocols/signing/statement.ts";
+export {
+  ask,
+  doubtOf,
+  keyFingerprint,
+  localAgents,
+  loggingTo,
+  spansTo,
+  wallClock,
+  withVersions,
+} from "./runtime/index.ts";
+export type { Orphan } from "./runtime/index.ts";

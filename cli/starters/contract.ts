@@ -90,7 +90,7 @@ void main();
 `;
 
 const trial = `/** The fixture for "aura simulate NAME", "aura attack NAME" and "aura explore NAME". */
-import { trialOf } from "aura-choreography/simulator";
+import { trialOf } from "aura-choreography/testing";
 ${imports}
 
 export const trial = trialOf({

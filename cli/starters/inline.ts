@@ -74,7 +74,7 @@ void main();
 `;
 
 const trial = `/** The fixture for "aura simulate NAME", "aura attack NAME" and "aura explore NAME". */
-import { trialOf } from "aura-choreography/simulator";
+import { trialOf } from "aura-choreography/testing";
 import { CONSTANT } from "./generated/NAME.protocol.js";
 
 export const trial = trialOf({

@@ -1,6 +1,5 @@
 /** Each role passes one function for each step that it takes. `fleet` runs them on simulated devices. */
-import { ProtocolError } from "aura-choreography";
-import { fleet } from "aura-choreography/testing";
+import { ProtocolError, fleet } from "aura-choreography/testing";
 import { bookseller } from "./generated/bookseller.protocol.ts";
 
 async function shopWith(budget: number): Promise<string> {

@@ -1,5 +1,5 @@
 /** One order, under injected faults: `npx aura simulate examples/02-checkout`. */
-import { trialOf } from "aura-choreography/simulator";
+import { trialOf } from "aura-choreography/testing";
 import { checkout } from "./generated/checkout.protocol.ts";
 import { shop } from "./shop.ts";
 

@@ -1,5 +1,5 @@
 /** A lottery in which each device has a ticket. */
-import { trialOf } from "aura-choreography/simulator";
+import { trialOf } from "aura-choreography/testing";
 import { server } from "./generated/lottery.server.ts";
 
 export const trial = trialOf({

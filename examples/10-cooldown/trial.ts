@@ -1,5 +1,5 @@
 /** Owners who look at their devices in time or not, and veto what they do not know. */
-import { trialOf } from "aura-choreography/simulator";
+import { trialOf } from "aura-choreography/testing";
 import { helper } from "./generated/cooldown.helper.ts";
 import { owner } from "./generated/cooldown.owner.ts";
 

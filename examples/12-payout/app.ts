@@ -1,6 +1,6 @@
 /** The application after an upgrade. `aura freeze choreography.ts --as v1` ran before the fee was raised. */
-import type { Home } from "aura-choreography/agent";
-import { withVersions } from "aura-choreography/runtime";
+import type { Home } from "aura-choreography";
+import { withVersions } from "aura-choreography";
 import { payout as v1 } from "./frozen/payout.v1/index.ts";
 import { payout } from "./generated/payout.protocol.ts";
 import type { Services } from "./services.ts";

@@ -1,5 +1,5 @@
 /** An approved payment: `aura simulate examples/12-payout`. */
-import { trialOf } from "aura-choreography/simulator";
+import { trialOf } from "aura-choreography/testing";
 import { payout } from "./generated/payout.protocol.ts";
 
 export const trial = trialOf({

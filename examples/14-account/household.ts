@@ -1,7 +1,6 @@
 /** The devices of Ada and her friends, each a `Home` with its own folder. */
-import { Home, createAccount, joinAccount } from "aura-choreography/agent";
-import type { OpenHomeOptions, Policy } from "aura-choreography/agent";
-import { accepted } from "aura-choreography/dsl";
+import { Home, accepted, createAccount, joinAccount } from "aura-choreography";
+import type { OpenHomeOptions, Policy } from "aura-choreography";
 import type { Member } from "aura-choreography/runtime";
 
 export type DeviceOptions = (id: string) => Omit<OpenHomeOptions, "policy">;

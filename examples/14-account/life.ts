@@ -1,6 +1,6 @@
 /** Years of an account's life, through the public methods of `Home`. */
-import type { Home } from "aura-choreography/agent";
-import { verifyStatement } from "aura-choreography/protocols";
+import type { Home } from "aura-choreography";
+import { verifyStatement } from "aura-choreography";
 import { toHex } from "aura-choreography/runtime";
 import type { Observer, Receipt } from "aura-choreography/runtime";
 import { Household } from "./household.ts";

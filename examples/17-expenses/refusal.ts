@@ -1,5 +1,5 @@
 /** The errors of `start` and `answer` that the request caused, in HTTP's terms. */
-import { ProtocolError } from "aura-choreography";
+import { ProtocolError } from "aura-choreography/server";
 
 export interface Refusal {
   readonly status: 200 | 403 | 404 | 409 | 422;

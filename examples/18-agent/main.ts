@@ -1,6 +1,5 @@
 /** Ann interrupts the first answer, and lets the second finish. */
-import { ask } from "aura-choreography";
-import { fleet } from "aura-choreography/testing";
+import { ask, fleet } from "aura-choreography/testing";
 import { agent } from "./generated/agent.protocol.ts";
 import { modelAt } from "./model.ts";
 import { startProvider } from "./provider.ts";

@@ -1,5 +1,5 @@
 /** Two answers, under injected faults: `npx aura simulate examples/18-agent`. Stop is sent at once, and so crosses Done. */
-import { trialOf } from "aura-choreography/simulator";
+import { trialOf } from "aura-choreography/testing";
 import { agent } from "./generated/agent.protocol.ts";
 
 export const trial = trialOf({

@@ -1,5 +1,5 @@
 /** Three months, under injected faults: `npx aura simulate examples/19-subscription`. */
-import { trialOf } from "aura-choreography/simulator";
+import { trialOf } from "aura-choreography/testing";
 import { subscription } from "./generated/subscription.protocol.ts";
 
 export const trial = trialOf({

@@ -1,7 +1,7 @@
 /** The server plays every role. Its store is the application's only state. */
-import { ask, type } from "aura-choreography";
+import { type } from "aura-choreography";
 import type { TimeSource } from "aura-choreography/runtime";
-import { serve } from "aura-choreography/server";
+import { ask, serve } from "aura-choreography/server";
 import type { Bank } from "./bank.ts";
 import { booking } from "./generated/booking.protocol.ts";
 

@@ -1,5 +1,5 @@
 /** Stand-ins for your login, for the calendar and for the payment provider's checkout. Anyone can use them. */
-import { ProtocolError } from "aura-choreography";
+import { ProtocolError } from "aura-choreography/server";
 import { Hono } from "hono";
 import type { Context } from "hono";
 import { getCookie, setCookie } from "hono/cookie";

@@ -1,5 +1,5 @@
 /** The users' routes. The service validates each form, and checks who may answer it. */
-import { ProtocolError } from "aura-choreography";
+import { ProtocolError } from "aura-choreography/server";
 import { systemEntropy } from "aura-choreography/runtime";
 import { Hono } from "hono";
 import type { Context } from "hono";

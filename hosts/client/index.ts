@@ -25,7 +25,11 @@ import type { Playing, RolesOf } from "../wire/roles.ts";
 
 export type { HistoryEntry, HistoryEntryOf } from "../../dsl/application/history.ts";
 export type { Prompt, PromptOf } from "../../dsl/application/prompt.ts";
+export { ProtocolError } from "../../dsl/errors/errors.ts";
+export type { RoleActions } from "../../dsl/model/actions-option.ts";
 export { ask } from "../../runtime/session/actions/ask.ts";
+export type { Orphan } from "../../runtime/session/journal/orphan.ts";
+export { withVersions } from "../../runtime/session/open/versions.ts";
 export type { ClientRoster } from "./session/session.ts";
 
 interface ClientSettings<Who> {

@@ -51,7 +51,12 @@ import { DatabaseLocation } from "./store/database-location.ts";
 import { route } from "./http/upgrades.ts";
 import { subprotocolOf } from "../wire/web-frames.ts";
 
+export { ProtocolError } from "../../dsl/errors/errors.ts";
+export type { RoleActions } from "../../dsl/model/actions-option.ts";
 export { ask } from "../../runtime/session/actions/ask.ts";
+export type { Orphan } from "../../runtime/session/journal/orphan.ts";
+export { withVersions } from "../../runtime/session/open/versions.ts";
+export { virtualClock } from "../../runtime/time/virtual-clock.ts";
 export type { ServedPrompt } from "./options/workflow-types.ts";
 export type {
   FamilySizes,

@@ -28,7 +28,13 @@ import { sameValue } from "../value/canonical.ts";
 import { namesResult } from "./runs/properties.ts";
 import type { End, Trial } from "./trial.ts";
 
+export { ProtocolError } from "../../dsl/errors/errors.ts";
+export type { RoleActions } from "../../dsl/model/actions-option.ts";
+export { ask } from "../session/actions/ask.ts";
 export type { FleetRun };
+export { runScenario } from "./runs/run-scenario.ts";
+export { swarm } from "./runs/swarm.ts";
+export { trialOf };
 
 /**
  * The options that `play` and `start` share: the session's participants, params, actions and each

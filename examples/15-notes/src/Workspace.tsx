@@ -1,4 +1,4 @@
-import type { HomeStatus } from "aura-choreography/agent";
+import type { HomeStatus } from "aura-choreography";
 import { useState } from "react";
 import type { ReactNode } from "react";
 import { Devices } from "./account/Devices.tsx";

@@ -1,5 +1,5 @@
 /** The server's actions. Printed lines stand in for a payment provider, which would deduplicate by the key. */
-import type { RoleActions } from "aura-choreography";
+import type { RoleActions } from "aura-choreography/server";
 import type { escrow } from "../contract/generated/escrow.protocol.ts";
 
 export const agent: RoleActions<typeof escrow, "agent"> = {

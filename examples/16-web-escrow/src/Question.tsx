@@ -1,5 +1,5 @@
 /** A form for one prompt. It has no rules of its own: it shows the issues that the contract's schema finds. */
-import { ProtocolError } from "aura-choreography/dsl";
+import { ProtocolError } from "aura-choreography/client";
 import { useActionState } from "react";
 import type { ReactNode } from "react";
 

@@ -1,4 +1,4 @@
-import type { ProtocolError } from "aura-choreography";
+import type { ProtocolError } from "aura-choreography/client";
 import { StrictMode } from "react";
 import type { ReactNode } from "react";
 import { createRoot } from "react-dom/client";

@@ -1,4 +1,4 @@
-import type { Home, HomeStatus } from "aura-choreography/agent";
+import type { Home, HomeStatus } from "aura-choreography";
 import type { ReactNode } from "react";
 import { ask } from "../device/questions.ts";
 import { Problem } from "../ui/Problem.tsx";

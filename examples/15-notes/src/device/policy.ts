@@ -2,7 +2,7 @@
 import type { Policy } from "aura-choreography";
 import type { KeyChange } from "aura-choreography/agent";
 import type { RecoveryRequest } from "aura-choreography/protocols";
-import { keyFingerprint } from "aura-choreography/runtime";
+import { keyFingerprint } from "aura-choreography";
 import type { Proposal } from "aura-choreography/runtime";
 import { COOLDOWN_SECONDS } from "../settings.ts";
 import { Store } from "../ui/store.ts";
