@@ -1,6 +1,7 @@
 /**
- * The command line that `aura` is made of, and its command `generate`, which works before anything
- * else is compiled. Exit code 0: all well; 1: refused, outdated or damaged; 2: bad input.
+ * The framework of the `aura` command line, and its `generate` command, which must work before the
+ * rest of the package is compiled. Exit codes: 0 for success, 1 for refused, outdated or damaged
+ * files, 2 for bad input.
  */
 import { createRequire } from "node:module";
 import { Command, CommanderError, Option } from "commander";
@@ -8,12 +9,12 @@ import { ProtocolError } from "../dsl/errors/errors.ts";
 import type { GenerateReport, OnFile } from "./generate.ts";
 import { explainedFileError } from "./files/text-file.ts";
 
-/** Where the command line runs and prints; injected, so that tests can watch it. */
+/** The working directory and output streams of the command line. Tests inject their own. */
 export interface CommandHost {
   readonly cwd: string;
   out(line: string): void;
   error(line: string): void;
-  /** Where long commands show their progress. */
+  /** The stream on which long commands show their progress. */
   readonly status?: StatusStream;
 }
 
@@ -32,8 +33,7 @@ export type AddCommand = (
 ) => void | Promise<void>;
 
 /**
- * Runs the one of `commands` that `args` names.
- *
+ * Runs the command that `args` selects among `commands`.
  * @returns the exit code
  */
 export async function runCommand(
@@ -82,10 +82,13 @@ const terminal: CommandHost = {
 /** Generates after each change, until the user presses Ctrl+C. */
 type Watch = (files: readonly string[], host: CommandHost) => Promise<void>;
 
-/** Shows the progress of `work`. */
+/** Runs `work` while displaying its progress. */
 type Track = <T>(host: CommandHost, work: (onFile?: OnFile) => T) => T;
 
-/** Both parameters need more than the generator. `watch` adds the option `--watch`. */
+/**
+ * Builds the `generate` command. `watch`, which adds the option `--watch`, and `track` are injected
+ * because they depend on code outside the generator.
+ */
 export function generateCommand(watch?: Watch, track: Track = (_, work) => work()): AddCommand {
   return (program, host, exit) => {
     const command = program

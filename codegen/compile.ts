@@ -1,4 +1,7 @@
-/** One pipeline from source to what each role does: read, check, project. */
+/**
+ * The compiler's pipeline for one source file: read its choreographies, check them, and project
+ * them onto their roles.
+ */
 import { posix } from "node:path";
 import { Project, ts } from "ts-morph";
 import type { SourceFile } from "ts-morph";
@@ -6,10 +9,10 @@ import type { DiagnosticCode } from "../dsl/check/diagnostics.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { checkActions } from "./check/actions.ts";
 import { checkFormat0Loops } from "./check/format0.ts";
-import { checkHeard } from "./check/branch-values.ts";
+import { checkBranchValues } from "./check/branch-values.ts";
 import { checkOperations } from "./check/operations.ts";
 import { checkSecrets } from "./check/secrets.ts";
-import { checkTurns } from "./check/iteration-counts.ts";
+import { checkIterationReads } from "./check/iteration-counts.ts";
 import { checkChoreography, unreadable } from "./problem.ts";
 import type { SourceProblem } from "./problem.ts";
 import { readChoreographies } from "./read/choreography.ts";
@@ -23,16 +26,19 @@ import { readScribble } from "./scribble/read-scribble.ts";
 import { readSource } from "./files/text-file.ts";
 import { refuseClashes } from "./write/imports.ts";
 
-/** What a file of choreographies compiles to. */
+/** The result of compiling one source file. */
 export interface Compilation {
-  /** Those that can be read. */
+  /** The choreographies that could be read, including those that break rules. */
   readonly choreographies: readonly SourceChoreography[];
-  /** What each of their roles does; empty where there are problems. */
+  /** The projection of each role of each choreography. Empty if there are any problems. */
   readonly locals: readonly ProjectedRole<SourceChoreography>[];
   readonly problems: readonly SourceProblem[];
 }
 
-/** A project without any files: nothing is resolved, for source is only read. */
+/**
+ * Returns an empty ts-morph project that resolves no imports or libraries, since the generator only
+ * parses source.
+ */
 export function openProject(): Project {
   const project = new Project({
     compilerOptions: {
@@ -53,9 +59,7 @@ export function openProject(): Project {
 
 /**
  * Compiles the choreographies of `file`, without running it.
- *
- * @param taken names that choreographies of files compiled before have, each with its folder; those
- *   of this file are added
+ * @param taken the `scriptsKey` of each choreography compiled so far; those of this file are added
  */
 export function compile(file: SourceFile, taken: Set<string> = new Set()): Compilation {
   const path = file.getFilePath();
@@ -70,8 +74,8 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
     const { problems: broken, locals } = checkChoreography(each);
     const read = () => [
       ...checkActions(each, file),
-      ...locals.flatMap(checkTurns),
-      ...checkHeard(each, locals),
+      ...locals.flatMap(checkIterationReads),
+      ...checkBranchValues(each, locals),
       ...checkFormat0Loops(each),
       ...checkOperations(each),
       ...checkSecrets(each),
@@ -91,7 +95,7 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
   return { choreographies, locals, problems: asProblems("AURA1802", clashes) };
 }
 
-/** The choreographies of the Scribble file `file`, or of its one `protocol`, and what is wrong in them. */
+/** Reads and checks the choreographies of a Scribble file, or only the one named `protocol`. */
 export function compileScribble(text: string, file: string, protocol?: string) {
   const unread: ProtocolError[] = [];
   const choreographies = attempt(unread, () => readScribble(text, file, protocol)) ?? [];
@@ -102,7 +106,10 @@ export function compileScribble(text: string, file: string, protocol?: string) {
   return { choreographies, problems: problems.map((problem) => inScribble(problem, text, file)) };
 }
 
-/** Where branches begin alike, the choice as it should be written, in the source's own language. */
+/**
+ * For branches that start with the same message (AURA1018), rewrites the advice to show the
+ * left-factored choice in Scribble syntax.
+ */
 function inScribble(problem: SourceProblem, text: string, file: string): SourceProblem {
   if (problem.code !== "AURA1018") return problem;
   const better = choiceWithBeginnings(parseScribble(text, file), problem.places[0]);
@@ -110,7 +117,7 @@ function inScribble(problem: SourceProblem, text: string, file: string): SourceP
   return { ...problem, todo: `Write what they have in common once: '${better}'` };
 }
 
-/** What the parser could not read of a file that holds choreographies. */
+/** Returns the syntax errors of `file`, if it holds choreographies. */
 function syntaxErrors(file: SourceFile): readonly ProtocolError[] {
   if (languageOf(file) === undefined) return [];
   const { compilerObject } = file.getProject().getProgram();
@@ -122,12 +129,15 @@ function syntaxErrors(file: SourceFile): readonly ProtocolError[] {
   });
 }
 
-/** The same for choreographies whose scripts would share files. */
+/**
+ * Returns a key that is equal for two choreographies if their scripts would have the same paths,
+ * ignoring case.
+ */
 export function scriptsKey({ file, global }: SourceChoreography): string {
   return posix.join(posix.dirname(file), global.name.toLowerCase());
 }
 
-/** Choreographies whose scripts would take the files of another's. */
+/** Returns an error for each choreography whose scripts would overwrite another's. */
 function sameNames(
   choreographies: readonly SourceChoreography[],
   taken: Set<string>,

@@ -32,7 +32,7 @@ export function runCli(
   });
   for (const add of [addGenerate, addCheck, addExplain, addImport, addDraw])
     void add(program, host, exit, args[0]);
-  // The usual action of `generate` loads the compiler asynchronously.
+  // Replace the usual action of `generate`, which loads the compiler asynchronously.
   program.commands[0]?.action((files: readonly string[], { check = false }: { check?: boolean }) =>
     printGenerated(generate({ files, check, cwd: host.cwd }), check, host, exit),
   );

@@ -1,4 +1,7 @@
-/** The compiler: choreographies read from source, checked, projected, written as local scripts. */
+/**
+ * The entry point of the generator, which reads choreographies from source, checks and projects
+ * them, and writes their scripts.
+ */
 export { generate } from "./generate.ts";
 export type { GenerateOptions, GenerateOutcome, GenerateReport } from "./generate.ts";
 

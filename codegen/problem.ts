@@ -1,4 +1,4 @@
-/** What is wrong in a file: a broken rule, or what cannot be read, each at its place. */
+/** Attaches source positions to rule violations and read errors, and formats them for users. */
 import { checkGlobal } from "../dsl/check/check.ts";
 import type { DiagnosticCode } from "../dsl/check/diagnostics.ts";
 import type { Part, Problem } from "../dsl/check/problem.ts";
@@ -10,12 +10,12 @@ import { BrokenRule } from "./read/source.ts";
 import type { PlacedChoreography, ProjectedRole, SourceCode } from "./read/source.ts";
 import { withDelays } from "../dsl/projection/delayed.ts";
 
-/** One mistake, with its place first and those of what has to do with it after. */
+/** One error in a source file. `places` has its position first, followed by related positions. */
 export interface SourceProblem {
   readonly code: DiagnosticCode;
-  /** What is wrong: a sentence without its full stop. */
+  /** The description of the problem, as a sentence without a full stop. */
   readonly what: string;
-  /** What to do: a sentence without its full stop. */
+  /** The advice for fixing it, as a sentence without a full stop. */
   readonly todo: string;
   readonly protocol?: string;
   readonly role?: string;
@@ -25,7 +25,10 @@ export interface SourceProblem {
   readonly places: readonly [SourceLocation, ...SourceLocation[]];
 }
 
-/** The rules that a choreography breaks, or, where it breaks none, what each of its roles does. */
+/**
+ * The result of checking a choreography: its problems or, if it has none, the projection of each
+ * role.
+ */
 interface Checked<Choreography> {
   readonly problems: readonly SourceProblem[];
   readonly locals: readonly ProjectedRole<Choreography>[];
@@ -55,7 +58,7 @@ function placed(
 ): SourceProblem {
   const [first, ...others] = also.map((part) => placeOfPart(part, choreography));
   const related = first === undefined ? [] : [first, ...others];
-  // A source without a session notation has its mistakes where the steps show them.
+  // A Scribble source has no session type to point at, so report the error at the offending step.
   const isWritten = at !== "session" || choreography.sessionPlace !== undefined;
   return {
     ...problem,
@@ -82,7 +85,10 @@ function placeOfPart(part: Part<SourceCode>, choreography: PlacedChoreography): 
   }
 }
 
-/** What `error` says of `file`, as a problem with its own rule, or else with the rule `code`. */
+/**
+ * Converts a read error in `file` to a problem. It keeps the error's own rule if it has one, and
+ * otherwise gets `code`.
+ */
 export function unreadable(
   code: DiagnosticCode,
   error: ProtocolError,
@@ -94,7 +100,7 @@ export function unreadable(
   return { code: rule, what, todo, ...rest, places: [source] };
 }
 
-/** `problem` with each file named as `nameOf` says. */
+/** Returns `problem` with each file path mapped through `nameOf`. */
 export function withFiles(
   { places: [first, ...others], ...problem }: SourceProblem,
   nameOf: (path: string) => string,
@@ -103,18 +109,21 @@ export function withFiles(
   return { ...problem, places: [named(first), ...others.map(named)] };
 }
 
-/** `problem` as an error, for whoever stops at it. */
+/** Converts `problem` to a `ProtocolError`, for callers that throw it. */
 export function errorOf(problem: SourceProblem): ProtocolError {
   const { code, what, todo, protocol, step, role, places } = problem;
   const where = {
-    // The sentence of any other rule names its role itself.
+    // The messages of the other rules already name the role.
     ...present({ protocol, step, role: code === "AURA1802" ? role : undefined }),
     source: places[0],
   };
   return new ProtocolError({ code: "NotProjectable", what, todo, where });
 }
 
-/** One problem for a person: what, what to do, its rule, and what else has to do with it. */
+/**
+ * Formats a problem for the terminal: its position, message, advice and rule, and then a line for
+ * each related position.
+ */
 export function problemLines(problem: SourceProblem): readonly string[] {
   const { code, step, places } = problem;
   const [at, ...others] = places.map(({ file, line, column }) => `${file}:${line}:${column}`);

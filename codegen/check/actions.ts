@@ -1,4 +1,7 @@
-/** The rule that only the source shows: what everyone computes is the same everywhere. */
+/**
+ * Checks that the functions which every device runs are deterministic and read only agreed values
+ * (AURA1807). This needs their source text, so only the generator can do it.
+ */
 import type { SourceFile } from "ts-morph";
 import { isDated } from "../../dsl/model/dates.ts";
 import { allSteps, ownerOf } from "../../dsl/model/global.ts";
@@ -17,7 +20,10 @@ import { expressionOf, placeOfNode } from "../read/source.ts";
 import type { SourceCode } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
 
-/** What everyone's functions are given beside facts, and what those are that take off a blinding. */
+/**
+ * The context fields that a shared function may read besides step values. A step with `unblinds`
+ * may also read those in `own`.
+ */
 const common = ["params", "session", "participants", "cast", "turn", "last", "idempotencyKey"];
 const own = ["self", "device", "entropy", "signal", "account", "epoch"];
 
@@ -26,12 +32,18 @@ const todoOfZone = "Use the getUTC and setUTC methods";
 const exemption =
   "if it cannot affect the result, as with a cache or a logger, mark its declaration /** @deterministic */";
 
-/** Spans and counts, and what their functions are given. */
+/**
+ * The options that hold a timeout or a count. A function in one of them may read only the fields in
+ * `ofAmounts`.
+ */
 const amounts = new Set(["within", "epochs", "atLeast", "atMost"]);
 const ofAmounts: ReadonlySet<string> = new Set(["params", "participants", "turn"]);
 const todoOfAmount = "Compute it from params, participants and turn only";
 
-/** What the functions of `choreography`, which `file` holds, make differ between devices. */
+/**
+ * Returns a problem for each shared function of the choreography whose result could differ between
+ * devices.
+ */
 export function checkActions(
   { global, exportName, places }: SourceChoreography,
   file: SourceFile,
@@ -42,7 +54,7 @@ export function checkActions(
     const all = [
       ...commonCode(step).map((code) => ({
         code,
-        given: isDated(step) && code === step.until ? ofDate(given) : given,
+        given: isDated(step) && code === step.until ? fieldsForDate(given) : given,
         todo,
       })),
       ...amountsIn(step).map((code) => ({ code, given: ofAmounts, todo: todoOfAmount })),
@@ -68,7 +80,10 @@ export function checkActions(
   });
 }
 
-/** The advice for a shared computation that reads a leader's optional broadcast. */
+/**
+ * Suggests `failover` if the label `read` is an optional broadcast by one family member, which that
+ * option would make agreed.
+ */
 function failoverAdvice(read: string | undefined, steps: Steps<SourceCode>): string | undefined {
   const step = allSteps(steps).find(({ label }) => label === read);
   if (step?.verb !== "broadcast" || step.only === undefined) return undefined;
@@ -76,20 +91,26 @@ function failoverAdvice(read: string | undefined, steps: Steps<SourceCode>): str
   return `Give '${step.label}' the option failover: true, so that a majority of '${step.by}' decides whether it counts`;
 }
 
-/** The functions of a step that say how long, or how many: every device comes to the same, or blames the others. */
+/**
+ * Returns a step's timeout and count functions. They must give the same result on every device, or
+ * honest devices would blame each other.
+ */
 function amountsIn(step: GlobalStep<SourceCode>): readonly SourceCode[] {
   return Object.entries<unknown>({ ...step }).flatMap(([name, value]) =>
     amounts.has(name) && isCode(value) ? value : [],
   );
 }
 
-/** The functions of a step that run on all devices, which go on from what they give. */
+/** Returns the functions of a step that every device runs, and whose results must agree. */
 export function commonCode(step: GlobalStep<SourceCode>): readonly SourceCode[] {
   return [...sharedFunctions(step), ...(isDated(step) ? [step.until] : [])];
 }
 
-/** A date belongs to no call of an action, and a monitor computes it too. */
-function ofDate(given: ReadonlySet<string>): ReadonlySet<string> {
+/**
+ * Removes the context fields that an `until` function does not get. A date is not tied to one
+ * action call, and a monitor computes it too.
+ */
+function fieldsForDate(given: ReadonlySet<string>): ReadonlySet<string> {
   return new Set(
     [...given].filter((name) => !["session", "idempotencyKey", "cast"].includes(name)),
   );

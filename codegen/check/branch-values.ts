@@ -1,6 +1,7 @@
 /**
- * The rule that only the source shows: what everyone computes from a branch of a recursion, all have of the same
- * turn. Who cannot tell the turns apart may still know that branch from an earlier one, or have forgotten it.
+ * Checks that a shared computation does not read a value from a branch inside a loop whose
+ * iterations some role cannot tell apart (AURA1808). That role may hold the value of an earlier
+ * iteration, or none.
  */
 import { allSteps } from "../../dsl/model/global.ts";
 import { agreedBy, knowledgeIn } from "../../dsl/model/knowledge.ts";
@@ -13,21 +14,27 @@ import { readsOf } from "../read/reads.ts";
 import { placeOfNode } from "../read/source.ts";
 import type { ProjectedRole, SourceCode } from "../read/source.ts";
 
-/** @param locals what each role of the choreography does */
-export function checkHeard(
+/**
+ * Returns a problem for each shared function that reads a branch's value which may be stale for
+ * some role.
+ * @param locals the projection of each role of the choreography
+ */
+export function checkBranchValues(
   { global }: SourceChoreography,
   locals: readonly ProjectedRole<SourceChoreography>[],
 ): readonly SourceProblem[] {
-  const blurred = locals.flatMap(({ role, body }) =>
+  const unobserved = locals.flatMap(({ role, body }) =>
     unobservedLoops(global, body).map(({ label, steps }) => ({ role, label, steps })),
   );
-  if (blurred.length === 0) return [];
+  if (unobserved.length === 0) return [];
   const { before } = knowledgeIn(global);
   return allSteps(global.steps).flatMap((step) =>
     commonCode(step).flatMap((code): readonly SourceProblem[] => {
       const who = "callee" in step ? Object.values(step.roles) : Object.keys(global.roles);
       for (const { name, place } of optionalIn(code, who, before.get(step) ?? new Map())) {
-        const found = blurred.find(({ role, steps }) => who.includes(role) && steps.includes(name));
+        const found = unobserved.find(
+          ({ role, steps }) => who.includes(role) && steps.includes(name),
+        );
         if (found === undefined) continue;
         const { role, label } = found;
         return [
@@ -44,7 +51,7 @@ export function checkHeard(
   );
 }
 
-/** What `code` can read of branches that may not have been taken. */
+/** Returns the agreed values that `code` may read and that were defined in a branch. */
 function optionalIn(code: SourceCode, who: readonly string[], known: KnownFacts) {
   const { names, whole } = readsOf(code);
   return agreedBy(who, known).flatMap((name) => {

@@ -1,4 +1,7 @@
-/** Finds the streams whose end would undo or report the side effects of earlier iterations. */
+/**
+ * Warns of streams whose end would undo or report the side effects of earlier iterations, because
+ * no commit point covers them (AURA1431).
+ */
 import { isCommitPoint } from "../../dsl/check/commits.ts";
 import {
   allSteps,
@@ -16,7 +19,10 @@ import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import type { SourceCode } from "../read/source.ts";
 import type { Risk } from "./risks.ts";
 
-/** A step of one role. Inside calls too, roles have their names in the stream's own choreography. */
+/**
+ * A step with the role that performs it. Roles inside callees are named as in the stream's own
+ * choreography.
+ */
 interface RoleStep {
   readonly step: GlobalStep<unknown>;
   readonly role: string;
@@ -28,12 +34,12 @@ export function commitRisks(global: GlobalType<SourceCode>): readonly Risk[] {
     if (step.verb !== "rec" || step.atMost !== UNTIL_CANCELLED) return [];
     const repeated = stepsBeforeAgain(step.steps, [step.label], false);
     const inside = roleSteps(repeated, Object.keys(global.roles), (role) => role);
-    const heard = rolesHeard(inside);
+    const reaching = rolesReachingCommit(inside);
     const effect = inside.find(
-      (each) => ("once" in each.step || "undo" in each.step) && !isCovered(each, inside, heard),
+      (each) => ("once" in each.step || "undo" in each.step) && !isCovered(each, inside, reaching),
     );
     if (effect === undefined) return [];
-    const [committer] = heard;
+    const [committer] = reaching;
     const [cause, todo] = wordsFor(effect.role, committer, global);
     const what = `${cause}, so a cancellation or failure undoes or reports '${effect.step.label}' of earlier iterations too`;
     return [{ code: "AURA1431", step, what, todo }];
@@ -61,9 +67,8 @@ function wordsFor(
 }
 
 /**
- * The steps, at any depth, after which one of `loops` can repeat.
- *
- * @param repeatsAfter whether one can repeat after the last of `steps`
+ * Returns the steps, at any depth, from which an `again` of one of `loops` can be reached.
+ * @param repeatsAfter whether such an `again` can be reached after the last of `steps`
  */
 export function stepsBeforeAgain(
   steps: Steps<unknown>,
@@ -85,28 +90,32 @@ export function stepsBeforeAgain(
 }
 
 /**
- * The senders of commit points, then the roles from which messages lead to one. The order of the steps does not
- * matter, because a chain can continue in the next iteration.
+ * Returns the senders of commit points, followed by the roles from which a chain of messages leads
+ * to one. The order of the steps does not matter, because a chain can continue in the next
+ * iteration.
  */
-function rolesHeard(steps: readonly RoleStep[]): ReadonlySet<string> {
-  const heard = new Set(steps.filter(({ step }) => isCommitPoint(step)).map(({ role }) => role));
-  for (const receiver of heard)
-    for (const { role, receivers } of steps) if (receivers.includes(receiver)) heard.add(role);
-  return heard;
+function rolesReachingCommit(steps: readonly RoleStep[]): ReadonlySet<string> {
+  const reaching = new Set(steps.filter(({ step }) => isCommitPoint(step)).map(({ role }) => role));
+  for (const receiver of reaching)
+    for (const { role, receivers } of steps) if (receivers.includes(receiver)) reaching.add(role);
+  return reaching;
 }
 
-/** The message of one selected member does not cover a step of its whole family. */
+/**
+ * Returns whether a message leads from the role of `effect` to a commit point. A message of one
+ * selected member does not cover a step of its whole family.
+ */
 function isCovered(
   effect: RoleStep,
   steps: readonly RoleStep[],
-  heard: ReadonlySet<string>,
+  reaching: ReadonlySet<string>,
 ): boolean {
   return steps
     .filter(
       ({ step, role }) => role === effect.role && ("only" in effect.step || !("only" in step)),
     )
     .some(
-      ({ step, receivers }) => isCommitPoint(step) || receivers.some((role) => heard.has(role)),
+      ({ step, receivers }) => isCommitPoint(step) || receivers.some((role) => reaching.has(role)),
     );
 }
 

@@ -1,4 +1,7 @@
-/** Finds a step whose own `within` can run out while its author is still, in time, at an earlier step. */
+/**
+ * Warns of a step whose own `within` can expire while its author is still legitimately waiting at
+ * an earlier step (AURA1632).
+ */
 import { numberOf } from "../../dsl/model/code.ts";
 import { lagsIn } from "../../dsl/delay/delays.ts";
 import type { StepLag } from "../../dsl/delay/delays.ts";
@@ -26,7 +29,10 @@ function hasOwnWithin({ step }: StepLag): boolean {
   return (step.isHeadWithin ?? step.until ?? step.interrupts) === undefined;
 }
 
-/** No length is enough to outlast a date. A callee gets its own warnings for its own dates. */
+/**
+ * Reports a fixed `within` whose author may still be waiting for a date, which no fixed length is
+ * sure to outlast. A callee's own dates are reported in the callee.
+ */
 function beforeDate(lag: StepLag): readonly Pick<Risk, "what" | "todo">[] {
   const { path, author, dates } = lag;
   const name = `'${path.join(".")}'`;
@@ -57,8 +63,9 @@ function shortWaits(lag: StepLag, all: readonly StepLag[]): readonly ShortWait[]
 }
 
 /**
- * The longest earlier step that `role` does not see. Steps that all have one deadline are left alone: it bounds the
- * network's delay, and no step is expected to use it up. A callee gets its own warnings.
+ * Returns the longest earlier step that `role` does not see, as the cause of its lag. Steps with
+ * the same deadline as this one are ignored: a uniform deadline bounds network delay, and no step
+ * is expected to use it up. Steps of the same callee are reported there.
  */
 function causeOf(lag: StepLag, role: string, all: readonly StepLag[]): StepLag | undefined {
   const at = all.indexOf(lag);
@@ -93,7 +100,10 @@ const UNITS = [
   ["m", 60],
 ] as const;
 
-/** In the form that the step uses, at one epoch a second. */
+/**
+ * Formats a duration like the step's `within`: in epochs if that is a number, and otherwise with a
+ * unit, at one epoch a second.
+ */
 function lengthText(seconds: number, written: unknown): string {
   if (typeof written !== "string") return `${seconds} epochs`;
   const [unit, size] = UNITS.find(([, each]) => seconds % each === 0 || seconds >= 48 * each) ?? [

@@ -1,4 +1,7 @@
-/** Finds waits that look like milliseconds, though a number counts epochs. A long wait is legal, so these are warnings. */
+/**
+ * Warns of timeouts that look like milliseconds, although a bare number counts epochs (AURA1606). A
+ * long wait is legal, so these are not errors.
+ */
 import { SyntaxKind, ts } from "ts-morph";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { allSteps } from "../../dsl/model/global.ts";
@@ -14,7 +17,11 @@ import type { SourceCode } from "../read/source.ts";
 
 const INTENDED = /\/\*[^]*?@epochs\b/;
 
-/** @param named shortens a file's path */
+/**
+ * Returns a warning for each `within` or `epochs` that looks like milliseconds and is not marked as
+ * intended.
+ * @param named shortens a file's path
+ */
 export function durationWarnings(
   { global, places, file, sessionPlace }: SourceChoreography,
   named: (path: string) => string,
@@ -40,13 +47,19 @@ export function durationWarnings(
   });
 }
 
-/** Round in thousands, and not better explained as hours in seconds, as 36,000 or 2,592,000 are. */
+/**
+ * Returns whether `count` is a round number of at least 1000 that is not better explained as whole
+ * hours in seconds, as 36,000 and 2,592,000 are.
+ */
 function looksLikeMilliseconds(count: number): boolean {
   const isHours = count % 3600 === 0 && count % 10_000 !== 0 && count % 45_000 !== 0;
   return count >= 1000 && count % 500 === 0 && !isHours;
 }
 
-/** As in `25 * 60`: minutes, hours or days, and no factor of a thousand. */
+/**
+ * Returns whether the literals of an expression suggest seconds, as in `25 * 60`: one is a multiple
+ * of 60, and none is a multiple of 1000.
+ */
 function countsSeconds(literals: readonly number[]): boolean {
   return (
     literals.length > 1 &&
@@ -61,7 +74,10 @@ function inWords(seconds: number): string {
   return `about ${Math.round(seconds / 60)} minutes`;
 }
 
-/** The value of an option of the step, or the head, in whose arguments `place` is. */
+/**
+ * Returns the expression of the option `name` in the step or header whose arguments contain
+ * `place`.
+ */
 function optionAt(place: SourceLocation | undefined, name: string): ts.Node | undefined {
   const options = (place && nodeAt(place))
     ?.getFirstAncestorByKind(SyntaxKind.CallExpression)
@@ -72,7 +88,10 @@ function optionAt(place: SourceLocation | undefined, name: string): ts.Node | un
   return read?.has(name) === true ? read.value(name).compilerNode : undefined;
 }
 
-/** The number that the source shows for `node`, which is `code` or is reached from it; otherwise `NaN`. */
+/**
+ * Statically evaluates `node`, which is `code` or is reached from it, to a number. Returns `NaN` if
+ * the source does not determine one.
+ */
 export function constantOf(code: SourceCode, node: ts.Node | undefined): number {
   const file = expressionOf(code)?.getSourceFile();
   return file === undefined || node === undefined
@@ -81,8 +100,9 @@ export function constantOf(code: SourceCode, node: ts.Node | undefined): number 
 }
 
 /**
- * The value of arithmetic on literals and constants, or of a function that returns it. It is `NaN` if it cannot be
- * known, or if a constant is marked as intended. The numbers that it meets are added to `literals`.
+ * Evaluates arithmetic on literals and constants, or a function that returns it. Returns `NaN` if
+ * the value is unknown or a constant is marked as intended. It appends the literals that it meets
+ * to `literals`.
  */
 function numberIn(
   code: ts.Node,

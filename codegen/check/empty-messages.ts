@@ -1,12 +1,18 @@
-/** Finds empty messages that seem to be their sender's decision, although without an action they are always sent. */
+/**
+ * Warns of empty messages that look like their sender's decision, but are always sent at once
+ * unless the role passes an action (AURA1631).
+ */
 import { allSteps, isEventStep, ownerOf, partsOf } from "../../dsl/model/global.ts";
 import type { GlobalStep, GlobalType, Steps } from "../../dsl/model/global.ts";
 import { isRace } from "../../dsl/model/races.ts";
 import type { SourceCode } from "../read/source.ts";
 import type { Risk } from "./risks.ts";
 
-/** A step that should not always happen at once, and what follows if it does. */
-interface Trap {
+/**
+ * A step that is probably not meant to happen unconditionally, with the consequence for the
+ * warning's text.
+ */
+interface Suspect {
   readonly step: GlobalStep<SourceCode>;
   readonly effect: string;
 }
@@ -23,8 +29,11 @@ export function emptyMessageRisks({ steps }: GlobalType<SourceCode>): readonly R
   });
 }
 
-/** After a `local` or a `wait` of its sender, that step decides whether the message is in time. */
-function optionalSteps(steps: Steps<SourceCode>): readonly Trap[] {
+/**
+ * Returns the optional steps, except those right after a `local` or `wait` of their sender, which
+ * then decides whether the message is in time.
+ */
+function optionalSteps(steps: Steps<SourceCode>): readonly Suspect[] {
   const inner = allSteps(steps).flatMap((step) => partsOf(step).map((part) => part.steps));
   return [steps, ...inner].flatMap((list) =>
     list.flatMap((step, index) => {
@@ -36,8 +45,11 @@ function optionalSteps(steps: Steps<SourceCode>): readonly Trap[] {
   );
 }
 
-/** The first message of each block of a race that has only required empty ones, or in which only the arbiter's steps follow it. */
-function wholeBlocks(all: Steps<SourceCode>): readonly Trap[] {
+/**
+ * Returns the empty messages that would win a race at once: each opens a block that otherwise has
+ * only required empty messages, or only steps of the arbiter.
+ */
+function wholeBlocks(all: Steps<SourceCode>): readonly Suspect[] {
   const isEmpty = (step: GlobalStep<SourceCode>): boolean =>
     isEventStep(step) && step.payload.isEmpty === true && step.onTimeout === undefined;
   return allSteps(all)

@@ -12,7 +12,10 @@ import { readsOf } from "../read/reads.ts";
 import { generatedFolder, placeOfNode } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
 
-/** Reads of an earlier iteration's labels, if the scripts about to be replaced are of format 0. */
+/**
+ * Reports functions that read a label of an earlier iteration, if the scripts about to be replaced
+ * are of format 0.
+ */
 export function checkFormat0Loops(choreography: SourceChoreography): readonly SourceProblem[] {
   const { global } = choreography;
   const steps = allSteps(global.steps);

@@ -1,4 +1,7 @@
-/** The rule that only the source shows: a role counts the turns that it is told of, and no others. */
+/**
+ * Checks that only roles which observe every iteration of a loop read `turn` and `last` (AURA1808).
+ * This needs the functions' source text, so only the generator can do it.
+ */
 import { datesOf } from "../../dsl/model/dates.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { knowledgeIn, knownTo } from "../../dsl/model/knowledge.ts";
@@ -11,16 +14,19 @@ import { placeOfNode } from "../read/source.ts";
 import type { ProjectedRole } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
 
-/** What the functions of a role read of turns that it cannot tell apart, and of what it was not told in them. */
-export function checkTurns({
+/**
+ * Reports a role's functions that read `turn` or `last` although the role cannot count iterations,
+ * or that read a `last` with values which it never receives.
+ */
+export function checkIterationReads({
   choreography: { global },
   role,
   body,
 }: ProjectedRole<SourceChoreography>): readonly SourceProblem[] {
   const recursions = recursionsOf(global, body);
   const dates = datesOf(global);
-  const told = toldTo(role, global);
-  // What everyone computes is in the script of every role: at the first it is judged.
+  const told = labelsKnownTo(role, global);
+  // Shared functions are in every role's script, so report them only for the first role.
   const isFirst = role === Object.keys(global.roles)[0];
   return allNodes(body).flatMap((node) => {
     const { label: step = "" } = node;
@@ -28,7 +34,7 @@ export function checkTurns({
     if (innermost === undefined) return [];
     const { label, atMost, last = [], agreed = [] } = innermost;
     const until = "until" in node ? dates[node.until]?.until : undefined;
-    return countingIn({ ...node, until }).flatMap(
+    return iterationReadsIn({ ...node, until }).flatMap(
       ({ name, place, isCommon }): readonly SourceProblem[] => {
         const problem = (what: string, todo: string) => {
           const where = { protocol: global.name, role, step, places: [place] as const };
@@ -59,28 +65,28 @@ export function checkTurns({
   });
 }
 
-/** Labels of all that a role is ever told. */
-function toldTo(role: string, global: SourceChoreography["global"]): ReadonlySet<string> {
+/** Returns the labels of all values that `role` knows at any point. */
+function labelsKnownTo(role: string, global: SourceChoreography["global"]): ReadonlySet<string> {
   const { before, atEnd } = knowledgeIn(global);
   return new Set([...before.values(), atEnd].flatMap((known) => knownTo([role], known)));
 }
 
-/** A function that reads the turn, or the one before. */
-interface Counting {
+/** A place where a function reads `turn` or `last`. */
+interface IterationRead {
   readonly name: string;
   readonly place: SourceLocation;
-  /** Everyone computes it alike. */
+  /** True if every device runs the function and must get the same result. */
   readonly isCommon: boolean;
 }
 
-/** Functions that everyone runs, where a node says what they are given. */
+/** The options whose function is shared by all roles if the instruction has `given`. */
 const commonOptions: ReadonlySet<string> = new Set(["action", "decide", "params"]);
 
-/** Where the functions of `node` read the turn, or the one before. */
-function countingIn(node: object): readonly Counting[] {
+/** Returns the places where the functions of the instruction `node` read `turn` or `last`. */
+function iterationReadsIn(node: object): readonly IterationRead[] {
   return Object.entries<unknown>({ ...node }).flatMap(([option, code]) => {
     if (!isCode(code) || option === "event" || option === "choreography") return [];
-    // A check is given the payload first.
+    // The context is the second parameter of `accept`, after the payload.
     const reads = readsOf(code, option === "accept" ? 1 : 0);
     return ["turn", "last"].flatMap((name) => {
       const found = reads.names.get(name);

@@ -1,4 +1,7 @@
-/** Finds the imports by which the protocol of one role still gets another role's code. */
+/**
+ * Warns of imports through which the generated protocol of a single role still loads another role's
+ * code.
+ */
 import { dirname, resolve } from "node:path";
 import { ts } from "ts-morph";
 import { allNodes } from "../../dsl/projection/script.ts";
@@ -18,18 +21,21 @@ import { readText } from "../files/text-file.ts";
 /** An import that leads from a role's protocol to a file with other roles' code. */
 interface Leak {
   readonly role: Role;
-  /** The import in a generated module. */
+  /** The import declaration, in a generated module, at which the import chain starts. */
   readonly first: ts.Node;
   readonly file: string;
   readonly owners: readonly string[];
-  /** The file is a choreography's, or it loads further modules for the other roles. */
+  /**
+   * True if the file holds the other roles' inline actions, or loads further modules for those
+   * roles.
+   */
   readonly isSerious: boolean;
 }
 
 /**
- * A module with functions of several roles is common, and harmless where every device has all roles. It gets a warning
- * only if it loads more for the other roles, or if the project imports the role's protocol.
- *
+ * Returns a warning for each leak that matters. A module with functions of several roles is common,
+ * and harmless if every device has all roles. So it is reported only if it loads more for the other
+ * roles, or if the project imports the role's protocol.
  * @param generated the text of generated files, by path
  * @param named shortens a file's path
  */
@@ -44,7 +50,7 @@ export function leakWarnings(
       .filter((role) => generated.has(roleProtocolPath(role)))
       .flatMap((role) => leaksOf(role, roles, imports))
       .filter(({ isSerious, role }) => isSerious || imports.isImported(roleProtocolPath(role)));
-    // One for each import, whichever roles it concerns.
+    // Warn once per import, however many roles it affects.
     const once = new Map(leaks.toReversed().map((leak) => [specifierOf(leak.first), leak]));
     return [...once.values()].toReversed().map((leak) => warningOf(leak, named));
   });
@@ -100,7 +106,7 @@ function leaksOf(role: Role, roles: readonly Role[], imports: Imports): readonly
   });
 }
 
-/** All that the author wrote into these roles' scripts. */
+/** Returns the syntax nodes of all user code in the scripts of `roles`. */
 function codeOf(roles: readonly Role[]): readonly ts.Node[] {
   return roles
     .flatMap(rolesWithin)
@@ -112,7 +118,10 @@ function codeOf(roles: readonly Role[]): readonly ts.Node[] {
     .flatMap((value) => (isCode(value) ? (expressionOf(value)?.compilerNode ?? []) : []));
 }
 
-/** `roots`, the declarations that they use at any depth, and the names of the packages that those use. */
+/**
+ * Returns `roots`, the declarations that they use transitively, and the names of the packages that
+ * those use.
+ */
 function reachOf(roots: readonly ts.Node[], graph: ModuleGraph): ReadonlySet<ts.Node | string> {
   const reached = new Set<ts.Node | string>(roots);
   for (const each of reached) {
@@ -130,7 +139,7 @@ function fileOf(node: ts.Node): string {
   return resolve(placeOfNode(node).file);
 }
 
-/** The imports of generated modules and of the user's, as they are at run time. */
+/** The run-time import graph of the generated modules and the user's modules. */
 class Imports {
   readonly #generated: ReadonlyMap<string, string>;
   readonly #resolver = new Resolver();
@@ -141,7 +150,10 @@ class Imports {
     this.#generated = generated;
   }
 
-  /** Each module that `path` loads, with the import by which generated code first leads to it. */
+  /**
+   * Returns each module that `path` loads transitively, with the import through which generated
+   * code first reaches it.
+   */
   loadedBy(path: string): ReadonlyMap<string, ts.Node | undefined> {
     const loaded = new Map<string, ts.Node | undefined>([[path, undefined]]);
     for (const [file, first] of loaded) {
@@ -153,7 +165,7 @@ class Imports {
     return loaded;
   }
 
-  /** Whether a source of the package imports the generated module `path`. */
+  /** Returns whether any source file of the package imports the generated module `path`. */
   isImported(path: string): boolean {
     const folder = packageFolder(resolve(path, "../.."));
     const sources =

@@ -1,6 +1,6 @@
 /**
- * Finds local time in code whose results devices compare. These are warnings: the program is right while its devices share
- * a time zone, and earlier releases generated it.
+ * Warns of local time in code whose results devices compare. It is not an error, because the
+ * program is correct while its devices share a time zone, and earlier releases accepted it.
  */
 import { allSteps } from "../../dsl/model/global.ts";
 import { commonCode } from "./actions.ts";
@@ -12,7 +12,11 @@ import type { SourceChoreography } from "../read/choreography.ts";
 import { expressionOf, placeOfNode } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
 
-/** @param named shortens a file's path */
+/**
+ * Returns a warning for each schema, `accept` or shared function that depends on the device's time
+ * zone.
+ * @param named shortens a file's path
+ */
 export function localTimeWarnings(
   { global, params, file }: SourceChoreography,
   named: (path: string) => string,

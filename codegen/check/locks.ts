@@ -1,4 +1,7 @@
-/** Finds locks that pass the rules and exclude nobody, block their own session, or expire while they are held. */
+/**
+ * Warns of locks that pass the rules but exclude nobody, block their own session, or expire while
+ * they are held (AURA1530 to AURA1533).
+ */
 import { sameCode } from "../../dsl/model/code.ts";
 import { allSteps, calleesIn, partsOf } from "../../dsl/model/global.ts";
 import type { Acquire, Callee, GlobalStep, Steps } from "../../dsl/model/global.ts";
@@ -12,20 +15,29 @@ import { isCode } from "../read/option-text.ts";
 type Step = GlobalStep<unknown>;
 type Taking = Acquire<unknown>;
 
-/** The protocol that takes the account's locks. */
+/** The name of the built-in protocol that acquires an account's lock. */
 const TAKE_LOCK = "take-lock";
 const GIVE_LOCK = "give-lock";
 
 export function lockRisks(global: Callee): readonly Risk[] {
-  return [retaken, renamed, called, releasedEarly, outlasted].flatMap((find) => find(global));
+  return [
+    releasesThatAcquire,
+    aliasedLocks,
+    plainCallsThatLock,
+    releasedEarly,
+    shortLeases,
+  ].flatMap((find) => find(global));
 }
 
 function acquiresIn(steps: Steps<unknown>): readonly Taking[] {
   return allSteps(steps).filter((step) => step.verb === "acquire");
 }
 
-/** One choreography can do both if its params tell it which. */
-function retaken({ steps }: Callee): readonly Risk[] {
+/**
+ * Finds a `release` that runs the choreography which acquires the lock. One choreography may do
+ * both if its params differ.
+ */
+function releasesThatAcquire({ steps }: Callee): readonly Risk[] {
   return allSteps(steps).flatMap((step) => {
     if (step.verb !== "release") return [];
     const { name } = step.callee;
@@ -41,7 +53,7 @@ function retaken({ steps }: Callee): readonly Risk[] {
   });
 }
 
-function renamed({ steps }: Callee): readonly Risk[] {
+function aliasedLocks({ steps }: Callee): readonly Risk[] {
   const all = allSteps(steps);
   const takenIn = (step: Step): readonly Taking[] => {
     if (step.verb === "acquire") return [step];
@@ -72,7 +84,11 @@ function renamed({ steps }: Callee): readonly Risk[] {
   );
 }
 
-/** @param isOwn whether both are steps of one choreography, where the same names mean the same */
+/**
+ * Returns whether two `acquire` steps take the same underlying lock.
+ * @param isOwn whether both are steps of one choreography, so that equal names have the same
+ * meaning
+ */
 function isOneLock(first: Taking, second: Taking, isOwn: boolean): boolean {
   if (first.callee.name !== second.callee.name) return false;
   const hasSameRoles =
@@ -82,8 +98,11 @@ function isOneLock(first: Taking, second: Taking, isOwn: boolean): boolean {
   return one === undefined ? isOwn && sameCode(first.params, second.params) : one === other;
 }
 
-/** A choreography that returns the grant is itself a way to take the lock, for its caller's `acquire`. */
-function called({ steps, result }: Callee): readonly Risk[] {
+/**
+ * Finds a plain `call` that takes a lock. It is allowed if the choreography returns the grant,
+ * since it then serves as the callee of an `acquire`.
+ */
+function plainCallsThatLock({ steps, result }: Callee): readonly Risk[] {
   const takers = new Set([TAKE_LOCK, ...acquiresIn(steps).map(({ callee }) => callee.name)]);
   return allSteps(steps).flatMap((step) => {
     if (step.verb !== "call" || !takers.has(step.callee.name) || step.label === result) return [];
@@ -105,7 +124,7 @@ function releasedEarly({ steps }: Callee): readonly Risk[] {
       ),
     );
     if (taking.callee.name === TAKE_LOCK) givers.add(GIVE_LOCK);
-    // A call of the choreography that takes the lock has a warning already.
+    // `plainCallsThatLock` already warns of a call to the choreography that takes the lock.
     givers.delete(taking.callee.name);
     const held = operationIn(taking.params);
     const gives = (step: Step): boolean => {
@@ -129,7 +148,7 @@ function operationIn(params: unknown): string | undefined {
   return isCode(params) ? operationOf(params) : undefined;
 }
 
-/** The steps, nested ones too, that come before the release on their path. */
+/** Returns the steps, including nested ones, that precede the release of `lock` on their path. */
 function whileHeld(steps: Steps<unknown>, lock: string): readonly Step[] {
   const endsHold = (step: Step): boolean => {
     if (step.verb === "release") return step.lock === lock;
@@ -145,12 +164,13 @@ function whileHeld(steps: Steps<unknown>, lock: string): readonly Step[] {
   ]);
 }
 
-function outlasted({ steps }: Callee): readonly Risk[] {
+function shortLeases({ steps }: Callee): readonly Risk[] {
   return acquiresIn(steps).flatMap((step) => {
     const { params } = step;
     const lease = isCode(params) ? constantOf(params, fieldOf(params, "lease")) : Number.NaN;
     const held = untilRelease(stepsAfter(step, steps) ?? [], step.lock);
-    // Terms that depend on parameters follow the number, and only add to it.
+    // Read only the formula's constant term. The terms that depend on parameters can only add to
+    // it.
     const epochs = Number(/^\d+(?= \+|$)/.exec(lengthOf({ roles: {}, steps: held }))?.[0] ?? 0);
     if (!(epochs > lease)) return [];
     if (isUnbounded(String(epochs)))
@@ -169,7 +189,7 @@ function outlasted({ steps }: Callee): readonly Risk[] {
   });
 }
 
-/** The rest of the list that holds `target`, and of each list around that. */
+/** Returns the steps that follow `target` in its own list and in each enclosing list. */
 function stepsAfter(target: Step, steps: Steps<unknown>): Steps<unknown> | undefined {
   for (const [index, step] of steps.entries()) {
     const inner =
@@ -183,7 +203,10 @@ function stepsAfter(target: Step, steps: Steps<unknown>): Steps<unknown> | undef
   return undefined;
 }
 
-/** The same steps with their constants as numbers. Each path ends where it releases the lock. */
+/**
+ * Returns `steps` with constant amounts replaced by numbers, and with each path cut off where it
+ * releases `lock`.
+ */
 function untilRelease(steps: Steps<unknown>, lock: string): Steps<unknown> {
   const cut = <Part extends { readonly steps: Steps<unknown> }>(part: Part): Part => ({
     ...part,

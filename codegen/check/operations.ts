@@ -1,4 +1,7 @@
-/** Rule AURA1516, for operations written as literals or constants. The runtime checks computed ones. */
+/**
+ * Checks that a `release` names the same operation as its `acquire` (AURA1516), if both are
+ * literals or constants. The runtime checks computed ones.
+ */
 import { ts } from "ts-morph";
 import { allSteps } from "../../dsl/model/global.ts";
 import type { SourceProblem } from "../problem.ts";
@@ -15,7 +18,8 @@ export function checkOperations({ global }: SourceChoreography): readonly Source
   return steps.flatMap((release): readonly SourceProblem[] => {
     if (release.verb !== "release") return [];
     const released = operationOf(release.params);
-    // One choreography that both takes and releases may be told which by its `operation`.
+    // If one choreography both acquires and releases, its `operation` may select which, so the two
+    // need not match.
     const acquired = steps.flatMap((step) => {
       if (step.verb !== "acquire" || step.lock !== release.lock) return [];
       return [step.callee.name === release.callee.name ? undefined : operationOf(step.params)];
@@ -35,13 +39,16 @@ export function checkOperations({ global }: SourceChoreography): readonly Source
   });
 }
 
-/** The `operation` that a params function returns, if the source shows it. */
+/** Returns the `operation` field of a params function's result, if the source determines it. */
 export function operationOf(params: SourceCode): string | undefined {
   const value = fieldOf(params, "operation");
   return value !== undefined && ts.isStringLiteralLike(value) ? value.text : undefined;
 }
 
-/** The expression for a field of what a params function returns, if the source shows it. */
+/**
+ * Returns the expression for the field `name` of a params function's result, if the source
+ * determines it.
+ */
 export function fieldOf(params: SourceCode, name: string): ts.Node | undefined {
   const expression = expressionOf(params);
   if (expression === undefined) return undefined;
@@ -52,7 +59,10 @@ export function fieldOf(params: SourceCode, name: string): ts.Node | undefined {
   return resultOf(field, graph);
 }
 
-/** An object's properties, with those that it spreads. `undefined` stands for any that the source does not show. */
+/**
+ * Returns an object's properties, including those that it spreads. `undefined` stands for
+ * properties that cannot be determined.
+ */
 function propertiesOf(
   code: ts.Node,
   graph: ModuleGraph,
@@ -66,7 +76,10 @@ function propertiesOf(
   );
 }
 
-/** Looks through constants, and through functions that only declare constants and return an expression. */
+/**
+ * Resolves `code` to an expression, through constants and through functions that only declare
+ * constants and return.
+ */
 function resultOf(
   code: ts.Node | undefined,
   graph: ModuleGraph,

@@ -1,4 +1,7 @@
-/** Finds the steps whose timeout ends a session after a commit point, and before the side effects that settle it. */
+/**
+ * Warns of steps whose timeout would end a session after a commit point but before a later side
+ * effect, such as a payout or a refund (AURA1432).
+ */
 import { isCommitPoint } from "../../dsl/check/commits.ts";
 import { isDated } from "../../dsl/model/dates.ts";
 import {
@@ -15,14 +18,14 @@ import type { Risk } from "./risks.ts";
 
 type Step = GlobalStep<unknown>;
 
-/** What surrounds a sequence of steps, for one role that sends commit points. */
+/** The context of a sequence of steps, for one role that sends commit points. */
 interface Around {
   readonly role: string;
-  /** A commit point of the role that can come before the sequence. */
+  /** A commit point of the role that can precede the sequence. */
   readonly commit?: Step | undefined;
-  /** A side effect of the role that can come after it. */
+  /** A side effect of the role that can follow the sequence. */
   readonly effect?: Step | undefined;
-  /** The first messages of branches. They cannot be optional. */
+  /** The first messages of all branches, which cannot be made optional. */
   readonly firsts: ReadonlySet<Step>;
 }
 
@@ -51,7 +54,8 @@ function risksIn(steps: Steps<unknown>, outer: Around): readonly Risk[] {
 function risksAt(step: Step, around: Around): readonly Risk[] {
   const { role, commit, effect } = around;
   if (step.verb === "rec") {
-    // An iteration that settles itself leaves nothing to pay. With a side effect after the loop, it may.
+    // A commit point inside the loop carries over to later iterations only if a side effect follows
+    // the loop. Otherwise each iteration settles itself.
     const repeated = effect && stepsOf(role, step.steps).find(isCommitPoint);
     return risksIn(step.steps, { ...around, commit: commit ?? repeated });
   }
@@ -75,7 +79,10 @@ function adviceFor(step: Step, { role, firsts }: Around): string {
     : `Make it optional, or race it with a wait at '${role}'`;
 }
 
-/** The role's own message is sent whenever the role gets there, unless it has a date. */
+/**
+ * Returns whether a timeout of `step` can end the session for `role`. The role's own message is
+ * sent whenever the role reaches it, so it can time out only if it has a date.
+ */
 function canTimeOut(step: Step, role: string | undefined): boolean {
   const isIn = (steps: Steps<unknown>, player = role): boolean =>
     steps.some((each) => canTimeOut(each, player));
@@ -87,7 +94,7 @@ function canTimeOut(step: Step, role: string | undefined): boolean {
     : partsOf(step).some((part) => isIn(part.steps));
 }
 
-/** The role's steps at any depth, also in calls. */
+/** Returns the steps that `role` performs, including nested steps and those in callees. */
 function stepsOf(role: string | undefined, steps: Steps<unknown>): Steps<unknown> {
   if (role === undefined) return [];
   return allSteps(steps).flatMap((step) => {

@@ -1,4 +1,7 @@
-/** Finds blocks of a race that time out, stay open or win when their author would not expect it. */
+/**
+ * Warns of race blocks that time out, stay open or win when their author would not expect it
+ * (AURA1324, AURA1325, AURA1328).
+ */
 import { amountText, numberOf, sameCode } from "../../dsl/model/code.ts";
 import { allSteps, calleesIn, canBeMissing, isEventStep, partsOf } from "../../dsl/model/global.ts";
 import type {
@@ -30,12 +33,16 @@ export function raceRisks({ steps }: GlobalType<unknown>): readonly Risk[] {
     );
 }
 
-/** A first message that takes the head's `within`, although a rival block can last longer. Its own `within` is taken to be meant. */
+/**
+ * Finds a block's first message that uses the header's `within` although a rival block can last
+ * longer. An explicit `within` is assumed to be intended.
+ */
 function earlyTimeouts(block: Block, rivals: readonly Block[]): readonly Risk[] {
   return firstSteps(block.steps).flatMap((step): Risk | [] => {
     if (!isEventStep(step) || step.isHeadWithin !== true || canBeMissing(step)) return [];
     if (isPolled(step, block)) return [];
-    // Of two blocks, the one with fewer steps interrupts the other. A timer is meant for any block.
+    // Assume that the block with fewer steps is meant to interrupt the other. A rival with a longer
+    // sleep counts regardless of size.
     const rival = rivals.find(
       (other) =>
         canOutlast(withoutReactions(other.steps), step.within) &&
@@ -54,7 +61,10 @@ function earlyTimeouts(block: Block, rivals: readonly Block[]): readonly Risk[] 
   });
 }
 
-/** A first message whose long deadline keeps the race open after a rival block has timed out on its way. */
+/**
+ * Finds a block's first message whose long deadline keeps the race open after a rival block has
+ * timed out midway.
+ */
 function lateTimeout(
   step: GlobalStep<unknown>,
   block: Block,
@@ -78,7 +88,10 @@ function lateTimeout(
   ];
 }
 
-/** The required messages that more steps follow. An arbiter's later messages are its reactions, and are left out. */
+/**
+ * Returns the required messages of `block` that can time out before its last step. The arbiter's
+ * later messages are immediate reactions, so they are left out.
+ */
 function missableIn(block: Block, arbiter: string): readonly EventStep<unknown>[] {
   const steps = withCalled(block.steps).filter((step) => partsOf(step).length === 0);
   const firsts = firstSteps(block.steps);
@@ -97,7 +110,10 @@ function mayEndBefore(early: EventStep<unknown>, late: EventStep<unknown>): bool
   return short === undefined || long === undefined || short < long;
 }
 
-/** A timer's message is sent as soon as its sleep ends, and an abort at once. */
+/**
+ * Drops the steps that take no time: an abort, and a message that directly follows its sender's
+ * sleep.
+ */
 function withoutReactions(steps: Steps<unknown>): Steps<unknown> {
   return steps.filter((step, at) => {
     const before = steps[at - 1];
@@ -106,7 +122,10 @@ function withoutReactions(steps: Steps<unknown>): Steps<unknown> {
   });
 }
 
-/** In a loop that sleeps, a message is sent by a program, at once, and each iteration has a new deadline. */
+/**
+ * Returns whether `step` is in a loop that sleeps. A program sends such a message at once, and each
+ * iteration has a new deadline.
+ */
 function isPolled(step: GlobalStep<unknown>, block: Block): boolean {
   return withCalled(block.steps)
     .filter(({ verb }) => verb === "rec")
@@ -119,7 +138,7 @@ function hasLongerSleep({ steps }: Block, { within }: EventStep<unknown>): boole
   return sleeps.some((sleep) => canOutlast([sleep], within));
 }
 
-/** The number of messages and sleeps. A loop is longer than any sequence. */
+/** Returns the number of messages and sleeps in a block, or `Infinity` if it loops. */
 function sizeOf(block: Block): number {
   const all = withCalled(block.steps);
   if (all.some(({ verb }) => verb === "again")) return Infinity;
@@ -141,7 +160,7 @@ function firstSteps([first]: Steps<unknown>): Steps<unknown> {
 }
 
 function optionalEnd({ steps }: Block): readonly Risk[] {
-  // A later choice is taken to handle a first message that is missing.
+  // Assume that a later choice handles a missing first message.
   const isDecidedOn = allSteps(steps).some(({ verb }) => verb === "choice");
   return steps
     .filter((step) => canBeMissing(step) && !("atLeast" in step))

@@ -1,4 +1,6 @@
-/** Steps of a valid choreography that may not give the protection that they seem to. */
+/**
+ * A warning about a step of a valid choreography that may not give the protection that it seems to.
+ */
 import { SyntaxKind } from "ts-morph";
 import type { DiagnosticCode } from "../../dsl/check/diagnostics.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
@@ -9,14 +11,14 @@ import { nodeAt } from "../read/source.ts";
 export interface Risk {
   readonly code: DiagnosticCode;
   readonly step: GlobalStep<unknown>;
-  /** A sentence without its full stop, like `todo`. */
+  /** The description of the risk. Like `todo`, it is a sentence without a full stop. */
   readonly what: string;
   readonly todo: string;
 }
 
 /**
- * The warnings for the risks that the author has not allowed.
- *
+ * Formats `risks` as warnings, except those that the step suppresses with an allow comment in its
+ * options.
  * @param named shortens a file's path
  */
 export function riskWarnings(

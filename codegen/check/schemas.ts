@@ -1,6 +1,7 @@
 /**
- * Finds schemas that depend on the device, such as a check that a date is in the future: a receiver that refuses what the
- * sender accepted blames the sender. These are warnings, because earlier releases generated such programs.
+ * Warns of schemas whose result depends on the device, such as a check that a date is in the
+ * future. A receiver that rejects what the sender accepted would blame the sender. It is not an
+ * error, because earlier releases accepted such programs.
  */
 import { ts } from "ts-morph";
 import { allSteps } from "../../dsl/model/global.ts";
@@ -11,7 +12,10 @@ import { keyOf } from "../reach/syntax.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { expressionOf, placeOfNode } from "../read/source.ts";
 
-/** @param named shortens a file's path */
+/**
+ * Returns a warning for each params or event schema that uses a source of nondeterminism.
+ * @param named shortens a file's path
+ */
 export function schemaWarnings(
   { global, params, file }: SourceChoreography,
   named: (path: string) => string,
@@ -32,7 +36,10 @@ export function schemaWarnings(
   });
 }
 
-/** A default, which the sender fixes, or a description, as Zod, Valibot and ArkType write them. */
+/**
+ * Returns whether `node` is a default value, which only the sender evaluates, or a description, in
+ * Zod, Valibot or ArkType.
+ */
 function isHarmless(node: ts.Node): boolean {
   const { parent } = node;
   if (ts.isArrayLiteralExpression(parent))

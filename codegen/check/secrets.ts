@@ -1,4 +1,7 @@
-/** Rule AURA1830, for schemas whose source shows a `secret`. The compiler and the runtime check the others. */
+/**
+ * Checks that secrets travel only in sealed steps (AURA1830), for schemas whose source visibly uses
+ * `secret`. The compiler and the runtime check the others.
+ */
 import { ts } from "ts-morph";
 import { allSteps, isEventStep } from "../../dsl/model/global.ts";
 import type { SourceProblem } from "../problem.ts";
@@ -43,10 +46,13 @@ function declaresSecret(code: SourceCode): boolean {
   return holdsSecret(expression.compilerNode, graphOf(expression.getSourceFile()), new Set());
 }
 
-/** Calls whose schema may lack a field of the one that they are given. */
+/** Matches the schema methods whose result may omit a field of their input. */
 const MAY_DROP = /^(?:pick|omit|keyof|extend|safeExtend|merge|get|at|exclude|extract|map|filter)$/;
 
-/** Follows only what certainly becomes part of the schema, so that no sound program is refused. */
+/**
+ * Returns whether the schema `code` certainly contains a `secret`. It follows only definite uses,
+ * so that no correct program is rejected.
+ */
 function holdsSecret(code: ts.Node | undefined, graph: ModuleGraph, seen: Set<ts.Node>): boolean {
   if (code === undefined || seen.has(code)) return false;
   seen.add(code);
@@ -77,7 +83,7 @@ function holdsSecret(code: ts.Node | undefined, graph: ModuleGraph, seen: Set<ts
   return functions.length > 0 ? functions.map(returnedBy).some(holds) : holds(method?.expression);
 }
 
-/** The declarations that a name, or a member of a constant, stands for. */
+/** Returns the declarations that a name, or a member of a constant, refers to. */
 function declarationsOf(node: ts.Node, graph: ModuleGraph): readonly ts.Node[] {
   let root = node;
   while (ts.isPropertyAccessExpression(root)) root = root.expression;
@@ -95,7 +101,7 @@ function nameOf(declaration: ts.Node): string | undefined {
     : "";
 }
 
-/** The expression of a function that only returns one. */
+/** Returns the result expression of a function whose body is a single expression or `return`. */
 function returnedBy(declaration: ts.Node): ts.Node | undefined {
   const node = valueOf(declaration) ?? declaration;
   const body = ts.isFunctionLike(node) && "body" in node ? node.body : undefined;

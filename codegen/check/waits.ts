@@ -1,4 +1,7 @@
-/** Finds roles that act while another role still sleeps, for vetoes or until a date. */
+/**
+ * Warns of roles that can act while another role is still waiting for vetoes or for a date
+ * (AURA1630, AURA1634).
+ */
 import { allSteps, isEventStep, ownerOf, receiversOf, rolesAt } from "../../dsl/model/global.ts";
 import type { Callee, GlobalStep, Steps } from "../../dsl/model/global.ts";
 import { isRace, rolesIn } from "../../dsl/model/races.ts";
@@ -8,18 +11,24 @@ import { isCode } from "../read/option-text.ts";
 interface OpenWait {
   /** The label of the `wait`. */
   readonly wait: string;
-  /** A later message to the role, which it continues without after a timeout or a veto. */
+  /**
+   * The label of a later optional message to the role. The role continues without it after a
+   * timeout or a veto, so it does not signal the wait's end.
+   */
   readonly optional?: string;
-  /** The wait is in another block of a `parallel` step, so no message can tell of its end. */
+  /**
+   * Set if the wait is in another block of a `parallel` step, so that no message can signal its
+   * end.
+   */
   readonly isParallel?: true;
 }
 
-/** The roles that have not heard of a wait's end. */
+/** The roles that do not yet know that a wait has ended, each with that wait. */
 type Unaware = ReadonlyMap<string, OpenWait>;
 
 type Step = GlobalStep<unknown>;
 
-/** The option that marks the waits to follow. */
+/** The option that selects which `wait` steps a walk tracks. */
 type WaitOption = "vetoedBy" | "until";
 
 export function earlyDateRisks(global: Callee): readonly Risk[] {
@@ -52,7 +61,7 @@ function adviceFor(role: string, { optional, isParallel }: OpenWait): string {
 }
 
 class WaitWalk {
-  /** The first step in which each unaware role acts. */
+  /** The violations found: the first step in which each unaware role acts. */
   readonly early = new Map<Step, OpenWait & { readonly role: string }>();
   readonly #roles: readonly string[];
   readonly #option: WaitOption;
@@ -90,7 +99,8 @@ class WaitWalk {
       case "local":
         return this.#act(step, before);
       case "choice": {
-        // A decision may depend on whether an optional message came.
+        // A decider that has waited for an optional message may base its decision on it, so it
+        // counts as informed.
         const informed = rolesAt(step.by, this.#roles).filter(
           (role) => before.get(role)?.optional !== undefined,
         );
@@ -107,18 +117,20 @@ class WaitWalk {
         return new Map();
       case "parallel": {
         const ends = step.blocks.map(({ steps }) => this.sequence(steps, before));
-        // Only one block of a race counts, so a step may end the wait in another.
+        // Only one block of a race counts, so a step may deliberately cut short a wait in another
+        // block.
         if (isRace(step)) {
           // The arbiter's record tells the race's roles that a date has come.
           const isTold = this.#option === "until" && !union(ends).has(step.first);
           return without(union(ends), isTold ? rolesIn(step, this.#roles) : []);
         }
-        // A step beside a date is meant to run before it.
+        // Only vetoes are checked across blocks. A step in parallel with a date is meant to run
+        // before that date.
         for (const block of this.#option === "vetoedBy" ? step.blocks : []) {
           const others = step.blocks.flatMap((other) => (other === block ? [] : other.steps));
-          this.#beside(block.steps, waitIn({ steps: others }, this.#option));
+          this.#checkParallelBlock(block.steps, waitIn({ steps: others }, this.#option));
         }
-        // A role has heard of an earlier wait's end if it has in any block.
+        // A role knows that an earlier wait has ended if it learns so in any block.
         const told = [...before.keys()].filter((role) => ends.some((end) => !end.has(role)));
         return without(union(ends), told);
       }
@@ -129,8 +141,11 @@ class WaitWalk {
     }
   }
 
-  /** A role runs its blocks concurrently, so even the one that waits can act early in another. */
-  #beside(block: Steps<unknown>, wait: string | undefined): void {
+  /**
+   * Reports the steps of `block` that run in parallel with `wait`. A role runs its blocks
+   * concurrently, so even the waiting role can act early.
+   */
+  #checkParallelBlock(block: Steps<unknown>, wait: string | undefined): void {
     if (wait === undefined) return;
     const walk = new WaitWalk(this.#roles, this.#option);
     walk.sequence(block, new Map(this.#roles.map((role) => [role, { wait, isParallel: true }])));
@@ -144,7 +159,10 @@ class WaitWalk {
     return without(unaware, [role]);
   }
 
-  /** What a callee does during its own waits is reported where it is declared. */
+  /**
+   * Tracks waits into and out of a call. Steps that run during the callee's own waits are reported
+   * where the callee is declared.
+   */
   #call(step: Extract<Step, { readonly callee: Callee }>, before: Unaware): Unaware {
     const { callee, roles } = step;
     const players = Object.entries(roles);
@@ -166,7 +184,7 @@ class WaitWalk {
   }
 }
 
-/** Whether the step's inline code names `label`. */
+/** Returns whether the step's inline code mentions `label`. */
 function mentions(step: Step, label: string | undefined): boolean {
   return (
     label !== undefined &&

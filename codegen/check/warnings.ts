@@ -1,4 +1,4 @@
-/** The risks in choreographies that do not stop generation. */
+/** Collects the generator's warnings: risks in a choreography that do not stop generation. */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { planStreams } from "../../dsl/projection/streams.ts";
 import { deadlineRisks } from "./deadlines.ts";
@@ -18,7 +18,10 @@ import { placeOfNode } from "../read/source.ts";
 import { riskWarnings } from "./risks.ts";
 import type { Risk } from "./risks.ts";
 
-/** @param named shortens a file's path */
+/**
+ * Returns the warnings for all `choreographies`, without duplicates.
+ * @param named shortens a file's path
+ */
 export function warningsIn(
   choreographies: readonly SourceChoreography[],
   named: (path: string) => string,
@@ -35,7 +38,10 @@ export function warningsIn(
   ];
 }
 
-/** Scripts that seem out of date may be right: regenerating them without an import's code would spoil their digest. */
+/**
+ * Throws if a digest depends on an import that cannot be read. Scripts that seem out of date may
+ * then be correct, and regenerating them would give a wrong digest.
+ */
 export function requireReadableImports(
   choreographies: readonly SourceChoreography[],
   named: (path: string) => string,

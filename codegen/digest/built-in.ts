@@ -7,12 +7,18 @@ import type { SourceCode } from "../read/source.ts";
 import { hashOf, structureOf } from "./structure.ts";
 
 interface Release {
-  /** The start of the hash of its steps. */
+  /**
+   * A prefix of the hash of the released protocol's steps. While it matches, the protocol keeps
+   * `digest`.
+   */
   readonly steps: string;
   readonly digest: string;
 }
 
-/** For a payload or a computation that a released device would read differently, add a protocol with a new name. */
+/**
+ * The digests of the released protocols, by name. To change a payload or a computation in a way
+ * that a released device would read differently, add a protocol with a new name.
+ */
 const released: Readonly<Record<string, Release>> = {
   count: {
     steps: "00ff8f5bb38e2cd1",
@@ -55,7 +61,8 @@ const released: Readonly<Record<string, Release>> = {
     digest: "52cd1ca5b84bbaeb076c055af6c601abda742875fb638aa74f13a898ded6a38d",
   },
   "take-lock": {
-    // `Meet` lasts as long as on a released device, unless the params are ones that it refuses.
+    // The optional param `uncontended` can skip the sleep `Meet`. Released devices refuse that
+    // param, and without it the steps are theirs, so the digest is kept.
     steps: "c456bdebc7b43f92",
     digest: "1cf126465e1e51e1b2cc25549f224051a1861289f562938c7e8a408235f8a396",
   },

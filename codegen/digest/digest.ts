@@ -1,4 +1,7 @@
-/** The digest of a choreography: devices run a session together only if theirs are equal. */
+/**
+ * Computes the digest of a choreography, the hash that identifies its version. Devices share a
+ * session only if their digests are equal.
+ */
 import { graphOf } from "../reach/graph.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import { readChoreographies } from "../read/choreography.ts";
@@ -13,19 +16,20 @@ import { hashOf, structureOf } from "./structure.ts";
 import type { UnreadImport } from "./unread.ts";
 
 export interface Digested {
-  /** SHA-256, hex. */
+  /** The SHA-256 digest, in hex. */
   readonly digest: string;
   /** The files with declarations that the digest covers. */
   readonly files: readonly string[];
-  /** The imports whose code it should cover, and does not. */
+  /** The imports whose code the digest should cover, but which could not be read. */
   readonly unread: readonly UnreadImport[];
 }
 
 const known = new WeakMap<SourceChoreography, Digested>();
 
 /**
- * Covers the steps, the schemas, the functions that everyone computes, the user's code that these reach, and the
- * choreographies that it calls. It leaves out one role's actions and checks, so that fixing one needs no new version.
+ * Returns the digest of a choreography. It covers the steps, the schemas, the shared functions, the
+ * user code that these reach, and the callees. It excludes a single role's actions and checks, so
+ * that fixing one needs no new version.
  */
 export function digestOf(choreography: SourceChoreography): Digested {
   const digested = known.get(choreography) ?? computeDigest(choreography, []);
@@ -46,7 +50,8 @@ function computeDigest(
   const treeOf = (code: SourceCode): Tree => canonical.treeOf(expressionOf(code)?.compilerNode);
   const calleeOf = (name: string, path = file): Tree => {
     const place = `${path}#${name}`;
-    // By name only: upgrading this package does not change a user's digest.
+    // A built-in callee counts by name only, so that upgrading this package does not change a
+    // user's digest. So does a recursive call.
     if (isBuiltIn(path) || callers.includes(place)) return name;
     const found = readChoreographies(source.getProject().getSourceFileOrThrow(path), []);
     const callee = found.find((each) => each.global.name === name);
@@ -76,7 +81,10 @@ function computeDigest(
   };
 }
 
-/** All arguments count, also one that only a role's code uses: they are what tells instances apart. */
+/**
+ * Returns the canonical trees of a fragment instance's arguments. All of them count, even one that
+ * only a role's code uses, because they distinguish instances.
+ */
 function argumentsOf({ owner, arguments: given }: Instance) {
   const code = new CanonicalCode(graphOf(owner));
   return { code, trees: given.map((each) => code.treeOf(each)) };

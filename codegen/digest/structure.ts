@@ -1,4 +1,7 @@
-/** The steps of a choreography as data to hash. A new option may only add to it where the option is used. */
+/**
+ * Converts the steps of a choreography to the data that its digest hashes. A new option may add to
+ * that data only in steps that use it, so that existing digests do not change.
+ */
 import { createHash } from "node:crypto";
 import type {
   Call,
@@ -12,12 +15,14 @@ import { everyone } from "../../dsl/model/role.ts";
 import type { SourceCode } from "../read/source.ts";
 import type { Tree } from "./canonical.ts";
 
-/** How one kind of digest represents the author's code. */
+/**
+ * The functions with which one kind of digest (current, legacy or built-in) represents user code.
+ */
 interface CodeForms {
   readonly event: (event: SourceCode) => Tree;
-  /** A function that everyone computes. */
+  /** Represents a function that every device runs. */
   readonly action: (action: SourceCode) => Tree;
-  /** A deadline, a count, or `only`. */
+  /** Represents a deadline, a count, or an `only` selector. */
   readonly option: (value: SourceCode | string | number) => Tree;
   readonly callee: (name: string, file: string | undefined) => Tree;
 }
@@ -132,7 +137,7 @@ function structureOfPart(
   return [part.label, part.steps.map((each) => structureOfStep(each, code))];
 }
 
-/** What a step has beside its verb's own, where it has it. */
+/** Returns the entries for a message's optional settings. An absent option adds nothing. */
 function marksOf(step: EventStep<SourceCode>, code: CodeForms): readonly Tree[] {
   const { sealed, only, pins } = { sealed: undefined, only: undefined, pins: undefined, ...step };
   return [
@@ -156,7 +161,9 @@ function dateOf(
   return until === undefined ? [] : ["until", code.action(until)];
 }
 
-/** `inputs` is one role's code, and so is left out. */
+/**
+ * Returns the entries for a call with `each`. `inputs` is a single role's code, and so is left out.
+ */
 function eachOf(step: Call<SourceCode>, code: CodeForms): readonly Tree[] {
   const { each, atLeast = 0, within = 0, onTimeout = "" } = step;
   if (each === undefined) return [];

@@ -5,28 +5,33 @@ import { accessOn, isReference, specifierOf } from "../reach/syntax.ts";
 import type { Target } from "../reach/targets.ts";
 
 export interface UnreadImport {
-  /** The first use of it. */
+  /** The first use of the import. */
   readonly use: ts.Node;
   readonly cause: string;
 }
 
-/** Why `node`, which refers to `targets`, does not lead to the code that will run. */
+/**
+ * Returns the reason why the reference `node`, resolved to `targets`, does not lead to the code
+ * that will run, or `undefined` if it does.
+ */
 export function whyUnread(node: ts.Node, targets: readonly Target[]): string | undefined {
   const absent = targets.find((target) => target.kind === "library" && target.isAbsent);
-  // A query, as in "./terms.md?raw", is a bundler's: no build makes it a module.
+  // An import with a query, such as "./terms.md?raw", is handled by a bundler. No build would make
+  // it resolve.
   if (absent?.kind === "library")
     return absent.module.includes("?")
       ? undefined
       : `the import "${absent.module}" does not resolve`;
   const specifier = specifierOf(node) ?? importOf(node);
   if (specifier === undefined) return undefined;
-  // The declaration of an enum has its values.
+  // Enums are exempt, because a declaration file includes their values.
   const files = targets.flatMap((each) =>
     each.kind === "code" && !ts.findAncestor(each.part, ts.isEnumDeclaration)
       ? each.part.getSourceFile()
       : [],
   );
-  // An unfinished or outdated build: only declarations, an empty file, or no such export.
+  // These are signs of an unfinished or outdated build: only declarations, an empty file, or a
+  // missing export.
   const isUnbuilt =
     files.some(
       ({ isDeclarationFile, statements }) => isDeclarationFile || statements.length === 0,
@@ -36,7 +41,7 @@ export function whyUnread(node: ts.Node, targets: readonly Target[]): string | u
   return isUnbuilt ? `the import "${specifier}" has no code for ${use.getText()}` : undefined;
 }
 
-/** The module that a name is imported from. */
+/** Returns the specifier of the module from which the name `node` is imported. */
 function importOf(node: ts.Node): string | undefined {
   if (!isReference(node)) return undefined;
   const file = node.getSourceFile();

@@ -1,11 +1,11 @@
-/** The global type as a Mermaid sequence diagram: who tells whom what, and in which order. */
+/** Renders a global type as a Mermaid sequence diagram. */
 import { amountText } from "../../dsl/model/code.ts";
 import type { Branch, Call, GlobalStep, GlobalType, Send, Wait } from "../../dsl/model/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import { unlessVetoed } from "../write/describe.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 
-/** The text of the diagram. */
+/** Returns the Mermaid source of the choreography's sequence diagram. */
 export function drawSequence<Code>(global: GlobalType<Code>): string {
   const roles = Object.keys(global.roles);
   const participants = roles.map((role) => {
@@ -66,11 +66,11 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
       return drawParts("alt", "else", step.branches, `(${who})`, kinds);
     }
     case "rec": {
-      const turns =
+      const title =
         step.atMost === UNTIL_CANCELLED
           ? `${step.label}, until cancelled`
           : `${step.label}, up to ${amountText(step.atMost)} iterations`;
-      return [`loop ${escaped(turns)}`, ...nested(drawSteps(step.steps, kinds)), "end"];
+      return [`loop ${escaped(title)}`, ...nested(drawSteps(step.steps, kinds)), "end"];
     }
     case "again":
       return [noteOver(roles, `repeat ${step.label}`)];
@@ -95,7 +95,10 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
   }
 }
 
-/** An arrow to each of `to`; to itself where a family is told by its members, or nobody else is. */
+/**
+ * Returns an arrow from `from` to each role in `to`. The arrow to itself is drawn only if `from` is
+ * a family or there is no other receiver.
+ */
 function arrows(
   from: string,
   to: readonly string[],
@@ -143,7 +146,7 @@ interface Nested {
   readonly roles: Readonly<Record<string, string>>;
 }
 
-/** The roles that play in a nested choreography, in the order in which they stand. */
+/** Returns the roles that take part in a call, in the diagram's order. */
 function playing({ roles }: Nested, all: readonly string[]): readonly string[] {
   const ours = new Set(Object.values(roles));
   return all.filter((role) => ours.has(role));
@@ -214,24 +217,24 @@ function quorum({ atLeast }: { readonly atLeast: unknown }): string {
   return atLeast === "all" ? "(all)" : `(at least ${amountText(atLeast)})`;
 }
 
-/** `text` with every character escaped that could mean something to Mermaid's grammars. */
+/** Escapes every character of `text` that could be Mermaid syntax. */
 export function escaped(text: string): string {
   return text.replaceAll(/[^\w .,*?()|=+-]/gu, (sign) => `#${sign.codePointAt(0) ?? 0};`);
 }
 
-/** Words of Mermaid's grammar that a participant cannot be named. */
+/** Mermaid keywords, which cannot be used as a participant's id. */
 const reserved = new Set(
   "accdescr acctitle activate actor alt and as autonumber box break create critical deactivate destroy details else end left link links loop note off opt option over par participant properties rect right sequencediagram title wrap".split(
     " ",
   ),
 );
 
-/** The name of a role in a diagram. */
+/** Returns a role's id in the diagram, with a `_` appended if its name is a keyword. */
 function participant(role: string): string {
   return reserved.has(role.toLowerCase()) ? `${role}_` : role;
 }
 
-/** `lines`, each one level further in. */
+/** Indents `lines` by one level. */
 export function nested(lines: readonly string[]): readonly string[] {
   return lines.map((line) => `  ${line}`);
 }

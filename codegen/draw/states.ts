@@ -1,17 +1,17 @@
-/** What a role does as a Mermaid state diagram: a state for each instruction. */
+/** Renders one role's local type as a Mermaid state diagram, with a state for each instruction. */
 import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts";
 import { describeNode, stepsByLabel } from "../write/describe.ts";
 import type { StepsByLabel } from "../write/describe.ts";
 import type { ProjectedRole, SourceCode } from "../read/source.ts";
 import { escaped, nested } from "./sequence.ts";
 
-/** Where an arrow comes from, and what is written on it. */
+/** A pending transition: its source state, and the label on its arrow. */
 interface Exit {
   readonly state: string;
   readonly label?: string;
 }
 
-/** The text of the diagram. */
+/** Returns the Mermaid source of the role's state diagram. */
 export function drawStates({ choreography: { global }, role, body }: ProjectedRole): string {
   const drawing = new Drawing(stepsByLabel(global.steps));
   const exits = drawing.body(body, [{ state: "[*]" }], new Map());
@@ -29,7 +29,10 @@ class Drawing {
     this.steps = steps;
   }
 
-  /** Draws `body` from `entries` on; `loops` are the states of the loops around it. */
+  /**
+   * Draws `body`, connecting `entries` to its first state, and returns its exits. `loops` maps each
+   * enclosing loop to its state.
+   */
   body(
     body: ProjectedBody<SourceCode>,
     entries: readonly Exit[],
@@ -92,7 +95,7 @@ class Drawing {
     );
   }
 
-  /** A state for `node`, entered from `entries`. */
+  /** Adds a state for `node`, with transitions from `entries`, and returns its id. */
   private enter(node: ProjectedNode<SourceCode>, entries: readonly Exit[]): string {
     const state = this.state();
     this.lines.push(`${state} : ${escaped(describeNode(node, this.steps).replace(/\.$/, ""))}`);

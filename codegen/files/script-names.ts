@@ -1,9 +1,18 @@
-/** The file and the constant of a role's script. Both have the role's name where that is safe. */
+/**
+ * The names of generated files, and of the constants that hold scripts. They use the role's name
+ * wherever that is safe.
+ */
 
-/** `p.d.ts` would be a declaration file; the other two are generated for every protocol. */
+/**
+ * Role names that cannot be used in a file name as they are. `p.d.ts` would be a declaration file,
+ * and the other two are generated for every protocol.
+ */
 const reservedParts: ReadonlySet<string> = new Set(["d", "protocol", "events"]);
 
-/** The file name without its extension, unique also on file systems that ignore case. */
+/**
+ * Returns the file name of a role's script, without its extension. It is unique even on file
+ * systems that ignore case.
+ */
 export function scriptFile(protocol: string, role: string, roles: readonly string[]): string {
   const folded = role.toLowerCase();
   const rank = roles.filter((other) => other.toLowerCase() === folded && other > role).length;
@@ -14,27 +23,42 @@ export function scriptFile(protocol: string, role: string, roles: readonly strin
 /** A CommonJS module can export these names, but not declare them. */
 export const commonJsNames: readonly string[] = ["exports", "module", "require"];
 
-/** The local name of a role's script. No role has an underscore. */
+/**
+ * Returns the identifier for a role's script. The suffix `_script` cannot collide, because role
+ * names have no underscore.
+ */
 export function scriptBinding(role: string, taken: readonly string[] = []): string {
   return commonJsNames.includes(role) || taken.includes(role) ? `${role}_script` : role;
 }
 
-/** The file, without its extension, of the protocol for one role alone. No protocol's name has a dot. */
+/**
+ * Returns the file name, without its extension, of the protocol for a single role. It cannot
+ * collide, because protocol names have no dot.
+ */
 export function roleProtocolFile(protocol: string, role: string, roles: readonly string[]): string {
   return `${scriptFile(protocol, role, roles)}.protocol`;
 }
 
-/** The file, without its extension, of the outlines of all roles. No role has a hyphen. */
+/**
+ * Returns the file name, without its extension, of the outlines of all roles. It cannot collide,
+ * because role names have no hyphen.
+ */
 export function outlinesFile(protocol: string): string {
   return `${protocol}.role-outlines`;
 }
 
-/** The file, without its extension, of an instance's values: those that roles share, or from 1 on, one other. */
+/**
+ * Returns the file name, without its extension, of a module with a fragment instance's values.
+ * Number 0 holds those that roles share, and each higher number holds one other value.
+ */
 export function valuesFile(protocol: string, number: number): string {
   return `${protocol}.${number === 0 ? "shared-values" : `value-${number}`}`;
 }
 
-/** Whether a generated file is a role's protocol or holds outlines. Version 0.2 wrote neither. */
+/**
+ * Returns whether a generated file is a single role's protocol or the outlines. Version 0.2 wrote
+ * neither.
+ */
 export function isRoleModule(fileName: string): boolean {
   return /^[^.]+\.(?:[^.]+\.protocol|role-outlines)\.[cm]?[jt]s$/.test(fileName);
 }

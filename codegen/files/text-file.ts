@@ -1,4 +1,7 @@
-/** Users' files: read alike in any Unicode encoding and with any line ends, and refused with the real cause. */
+/**
+ * Reads users' text files in UTF-8 or UTF-16 with any line ends, and reports the real cause if one
+ * cannot be read.
+ */
 import { accessSync, constants, lstatSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { isError } from "../../dsl/support/built-ins.ts";
@@ -9,14 +12,13 @@ import type { Fault } from "../../dsl/errors/file-error.ts";
 
 const BROKEN_LINK = "it is a link that leads nowhere";
 
-/** TypeScript source. As in the compiler, a malformed byte becomes U+FFFD. */
+/** Reads a TypeScript source file. As in the compiler, a malformed byte becomes U+FFFD. */
 export function readSource(path: string): string {
   return decodeText(readFileSync(path));
 }
 
 /**
- * Why there is no file at `path`; `undefined` if there is one.
- *
+ * Returns the reason why `path` is not a file, or `undefined` if it is one.
  * @param todo the advice if the path names nothing, or a folder
  */
 function whyNoFile(path: string, todo: string): Fault | undefined {
@@ -31,7 +33,7 @@ function whyNoFile(path: string, todo: string): Fault | undefined {
   }
 }
 
-/** The text of a file, or why it cannot be read. */
+/** Returns the text of a file, or the reason why it cannot be read. */
 export function readText(path: string): string | Fault {
   const todo = "Name a text file that can be read";
   let bytes: Uint8Array;
@@ -50,7 +52,10 @@ export function readText(path: string): string | Fault {
   }
 }
 
-/** @throws ProtocolError `InvalidInput`, naming the file and the cause */
+/**
+ * Returns the text of `file`, which is relative to `cwd`.
+ * @throws ProtocolError `InvalidInput`, naming the file and the cause
+ */
 export function requireText(file: string, cwd: string): string {
   const text = readText(resolve(cwd, file));
   if (typeof text === "string") return text;
@@ -61,7 +66,10 @@ export function requireText(file: string, cwd: string): string {
   });
 }
 
-/** Runs a file operation; a failure names `path` and the cause. */
+/**
+ * Runs a file operation, and turns its failure into a `ProtocolError` that names `path` and the
+ * cause.
+ */
 export function onDisk<T>(path: string, act: () => T): T {
   try {
     return act();
@@ -71,8 +79,8 @@ export function onDisk<T>(path: string, act: () => T): T {
 }
 
 /**
- * What a path that the user gave names; `undefined` if nothing is there.
- *
+ * Returns whether a path that the user gave is a file or a folder, or `undefined` if it does not
+ * exist.
  * @throws ProtocolError `InvalidInput` if it cannot be read, with the cause
  */
 export function lookUp(name: string, cwd: string): "file" | "folder" | undefined {
@@ -99,7 +107,10 @@ export function isFileError(error: unknown): error is Error & { readonly path: s
   return isError(error) && "syscall" in error && "path" in error && typeof error.path === "string";
 }
 
-/** Explains a failure at a file that was found along the way, such as an import. Other errors stay as they are. */
+/**
+ * Turns a file system error into a `ProtocolError`, for files that the user did not name, such as
+ * imports. Other errors are returned unchanged.
+ */
 export function explainedFileError(error: unknown, cwd: string): unknown {
   if (!isFileError(error)) return error;
   return fileError(

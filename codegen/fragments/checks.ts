@@ -1,4 +1,7 @@
-/** Applies a fragment's checks to an instance, as far as their conditions follow from literals. */
+/**
+ * Evaluates the `if (…) throw` argument checks of a fragment for one instance, as far as their
+ * conditions follow from literals.
+ */
 import { ts } from "ts-morph";
 import { unwrapped } from "../reach/syntax.ts";
 import { termOf } from "./evaluate.ts";
@@ -8,6 +11,7 @@ import { originOf, unexpandable } from "./origin.ts";
 type Known = { readonly is: Literal } | undefined;
 
 /**
+ * Fails if one of the argument checks of the fragment in `frame` would throw.
  * @param instance the outermost call, which has the author's arguments
  * @throws ProtocolError `NotProjectable` if a check of the frame's fragment would throw
  */

@@ -1,4 +1,7 @@
-/** Copies a fragment's code, and gives each parameter, constant and import that it uses a top-level name. */
+/**
+ * Copies a fragment's code into an instance. Each parameter, constant and import that the code uses
+ * becomes a top-level name of the instance.
+ */
 import { ts } from "ts-morph";
 import { accessOn, unwrapped } from "../reach/syntax.ts";
 import { keyIn, localOf } from "./evaluate.ts";
@@ -8,7 +11,9 @@ import { declarationsOf, isInType, isUse } from "./names.ts";
 import { pieceFor, unexpandable } from "./origin.ts";
 import type { Piece } from "./origin.ts";
 
-/** What some code uses, and whether only as a type. */
+/**
+ * The top-level names that a piece of code uses, and for each whether it is used only as a type.
+ */
 export type Uses = Map<Name, { readonly typeOnly: boolean }>;
 
 /** A top-level name of the instance: an import, or a declaration. */
@@ -21,14 +26,14 @@ export interface Name {
 
 export interface Context {
   readonly frame: Frame | undefined;
-  /** Gets the names that the copied code uses. */
+  /** Collects the names that the copied code uses. */
   readonly uses: Uses;
 }
 
 type Pieces = readonly Piece[];
 
 export class Copier {
-  /** Each after those that it uses. */
+  /** The instance's top-level names, in dependency order. */
   readonly names: Name[] = [];
   readonly #evaluator: Evaluator;
   readonly #topLevel: TopLevelNames;
@@ -42,7 +47,10 @@ export class Copier {
     this.#taken = new Set(reserved);
   }
 
-  /** The text of `root`, with the instance's names. `replace` can give the text of a node inside it. */
+  /**
+   * Returns the text of `root`, rewritten to use the instance's names. `replace` can supply the
+   * text for any node inside it.
+   */
   copy(root: ts.Node, context: Context, replace?: (node: ts.Node) => Pieces | undefined): Pieces {
     const file = root.getSourceFile();
     const pieces: Piece[] = [];
@@ -66,12 +74,18 @@ export class Copier {
     return pieces;
   }
 
-  /** The instance's name for a module's top-level name, which it must import. */
+  /**
+   * Imports the top-level name `use` into the instance instead of copying it, and returns its local
+   * name.
+   */
   imported(use: ts.Identifier, uses: Uses, typeOnly: boolean): string {
     return noted(this.#ofModule(use, false), uses, typeOnly);
   }
 
-  /** The node that a name of the instance replaces, and that name. */
+  /**
+   * Returns the node to replace for the identifier `use`, and its name in the instance, or
+   * `undefined` if it stays unchanged.
+   */
   #renamed(use: ts.Identifier, { frame, uses }: Context): readonly [ts.Node, Pieces] | undefined {
     const [declaration] = declarationsOf(use);
     if (declaration === undefined) return undefined;
@@ -96,7 +110,10 @@ export class Copier {
     return as(name, node);
   }
 
-  /** A member of an options object gets a name of its own, so that a script need not import the others. */
+  /**
+   * Follows the property accesses on `use`, as in `options.price`, and returns the outermost access
+   * with its keys. Each member gets its own name, so that a script need not import the others.
+   */
   #membersRead(use: ts.Identifier, local: ts.Node, frame: Frame): readonly [ts.Node, string[]] {
     const keys: string[] = [];
     let node: ts.Node = use;
@@ -133,7 +150,10 @@ export class Copier {
     ];
   }
 
-  /** The declared type, for a value that takes its type from its context. Any other keeps its own, which is more exact. */
+  /**
+   * Returns the type annotation for a copied value that relies on contextual typing. Any other
+   * value gets none, since its inferred type is more exact.
+   */
   #typeOf(local: ts.Node, keys: readonly string[], value: Value, context: Context): Pieces {
     const text = (words: string): Piece => pieceFor(local, words);
     const path = [...keys];
@@ -182,7 +202,10 @@ export class Copier {
     }
   }
 
-  /** Only the compiler could infer a type argument. It has checked the fragment for all of them. */
+  /**
+   * Declares an alias for a fragment's type parameter. An omitted type argument becomes `any`,
+   * since only the compiler could infer it, and it has checked the fragment for all arguments.
+   */
   #typeArgument(parameter: ts.TypeParameterDeclaration, frame: Frame): Name {
     const { fragment, call, caller } = frame;
     const given = call.typeArguments?.[fragment.code.typeParameters?.indexOf(parameter) ?? 0];
@@ -220,7 +243,7 @@ export class Copier {
       });
   }
 
-  /** The name of what `key` identifies, declared or imported on first use. */
+  /** Returns the instance's name for the given key, and declares or imports it on first use. */
   #name(
     [first, second]: readonly [unknown, unknown],
     wanted: string,
@@ -248,7 +271,7 @@ function noted(name: Name, uses: Uses, typeOnly: boolean): string {
   return name.local;
 }
 
-/** A scope below the module's. */
+/** Returns whether `node` opens a scope below the module's top level. */
 function isInner(node: ts.Node): boolean {
   return (
     ts.isFunctionLike(node) ||

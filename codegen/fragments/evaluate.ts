@@ -1,4 +1,7 @@
-/** Works out, without running anything, what a fragment's parameters and constants stand for in one instance. */
+/**
+ * A partial evaluator that works out the values of a fragment's parameters and constants in one
+ * instance, without running any user code.
+ */
 import { ts } from "ts-morph";
 import type { ModuleGraph } from "../reach/graph.ts";
 import { mutationsIn } from "../reach/mutations.ts";
@@ -13,18 +16,21 @@ import { unexpandable } from "./origin.ts";
 export interface Frame {
   readonly fragment: Fragment;
   readonly call: ts.CallExpression;
-  /** Of the fragment that holds `call`. */
+  /** The frame of the fragment that contains `call`, if a fragment does. */
   readonly caller: Frame | undefined;
 }
 
-/** An expression, with the call that gives its fragment's parameters their values. */
+/** An unevaluated expression, with the frame that binds its fragment's parameters. */
 export interface Term {
   readonly kind: "term";
   readonly node: ts.Node;
   readonly frame: Frame | undefined;
 }
 
-/** A member or a default stays in this form if only running the code could resolve it. */
+/**
+ * A symbolic value. The kinds `member` and `default` remain if only running the code could resolve
+ * a property access or a default.
+ */
 export type Value =
   | Term
   | { readonly kind: "undefined" }
@@ -63,7 +69,7 @@ export class Evaluator {
     this.#graph = graph;
   }
 
-  /** The value of a declaration that {@link localOf} found. */
+  /** Returns the value of a declaration that {@link localOf} found. */
   declared(declaration: ts.Node, frame: Frame): Value {
     if (ts.isVariableDeclaration(declaration))
       return termOf(declaration.initializer ?? declaration, frame);
@@ -83,7 +89,10 @@ export class Evaluator {
     return this.#property(of, key) ?? { kind: "member", of, key };
   }
 
-  /** Follows `value` through names, members, `??` and conditions, as far as is certain. */
+  /**
+   * Simplifies `value` through names, members, `??` and conditions, as far as the result is
+   * certain.
+   */
   resolved(value: Value, seen: readonly ts.Node[] = []): Value {
     if (value.kind !== "term") return value;
     const node = unwrapped(value.node);
@@ -92,7 +101,10 @@ export class Evaluator {
     return next === undefined ? termOf(node, frame) : this.resolved(next, [...seen, node]);
   }
 
-  /** The module's name that `value` was given, through parameters and constants. */
+  /**
+   * Traces `value` through parameters and constants to the module-level identifier that was passed
+   * for it.
+   */
   outerName(value: Value): ts.Identifier | undefined {
     if (value.kind !== "term") return undefined;
     const node = unwrapped(value.node);
@@ -102,7 +114,10 @@ export class Evaluator {
     return next && this.outerName(next);
   }
 
-  /** The string, number, boolean or `undefined` that `value` certainly is. */
+  /**
+   * Returns the string, number, boolean or `undefined` that `value` certainly is, wrapped as
+   * `{ is }`, or `undefined` if it is unknown.
+   */
   literal(value: Value): { readonly is: Literal } | undefined {
     const known = this.resolved(value);
     if (known.kind !== "term") return known.kind === "undefined" ? { is: undefined } : undefined;
@@ -131,7 +146,7 @@ export class Evaluator {
     return this.#isDefined(known) ? left : undefined;
   }
 
-  /** The value of a module's constant that nothing changes. */
+  /** Returns the value of a module-level constant, provided that no code mutates it. */
   #constant(name: ts.Identifier): Value | undefined {
     const [target] = targetsOf(name, this.#graph);
     if (target?.kind !== "code" || target.use !== name) return undefined;
@@ -165,7 +180,10 @@ export class Evaluator {
     return nothing;
   }
 
-  /** Whether a property's value can stand on its own. That of a named object must have no state to duplicate. */
+  /**
+   * Returns whether a property's value can be copied out of its object. It must not use `this`, and
+   * in a named object it must have no state that a copy would duplicate.
+   */
   #isSeparable(value: ts.Node, property: ts.ObjectLiteralElementLike): boolean {
     if (ts.isAccessor(value)) return false;
     if (nodesIn(value).some(({ kind }) => kind === ts.SyntaxKind.ThisKeyword)) return false;
@@ -185,22 +203,22 @@ export class Evaluator {
 
 function argumentFor(parameter: ts.ParameterDeclaration, { call, caller }: Frame): Value {
   const spread = parameter.dotDotDotToken ?? call.arguments.find(ts.isSpreadElement);
-  if (spread !== undefined) throw uncounted(spread);
+  if (spread !== undefined) throw unmatchable(spread);
   const given = call.arguments[parameter.parent.parameters.indexOf(parameter)];
   return given === undefined ? nothing : termOf(given, caller);
 }
 
-/** The key or index that a destructured name reads. */
+/** Returns the key or index that a destructuring element reads. */
 export function keyIn(element: ts.BindingElement): string {
   const { dotDotDotToken, parent, name, propertyName = name } = element;
   const key = ts.isArrayBindingPattern(parent)
     ? String(parent.elements.indexOf(element))
     : keyOf(propertyName);
-  if (dotDotDotToken !== undefined || key === undefined) throw uncounted(element);
+  if (dotDotDotToken !== undefined || key === undefined) throw unmatchable(element);
   return key;
 }
 
-function uncounted(node: ts.Node): Error {
+function unmatchable(node: ts.Node): Error {
   const what = "a fragment's arguments cannot be matched through '...' or a computed key";
   return unexpandable(node, what, "Name each one");
 }

@@ -1,4 +1,6 @@
-/** Writes out an instance of a fragment as the choreography that its author could have written by hand. */
+/**
+ * Expands an instance of a fragment into the source of the equivalent hand-written choreography.
+ */
 import { ts } from "ts-morph";
 import { keyOf, unwrapped } from "../reach/syntax.ts";
 import { valueOf } from "../reach/targets.ts";
@@ -28,29 +30,36 @@ const roleCode: ReadonlySet<string> = new Set([
 export interface Expansion {
   /** The protocol's name. */
   readonly name: string;
-  /** The name that the fragment gives `choreography`, which is that of its type. */
+  /**
+   * The name that the fragment passes to `choreography`, which is also the name in the instance's
+   * type.
+   */
   readonly declaredName: string;
   readonly chain: readonly Piece[];
   readonly names: readonly Name[];
   /** The names that more than one role's code needs. */
   readonly shared: ReadonlySet<Name>;
-  /** The instances that it calls and no file exports, by the name that stands for each in `chain`. */
+  /** The unexported instances that this one calls, by their placeholder names in `chain`. */
   readonly callees: ReadonlyMap<string, Frame>;
-  /** Of an instance that no file exports: its type, and what that uses. */
+  /**
+   * For an instance that no file exports: the source of its type, and the names which that uses.
+   */
   readonly type?: { readonly text: string; readonly uses: Uses };
-  /** The fragment is JavaScript. */
+  /** True if the fragment is JavaScript, and so has no type annotations. */
   readonly isUntyped: boolean;
 }
 
 export interface Naming {
   /** The constant that holds the instance, in its expansion and its generated protocol. */
   readonly constant: string;
-  /** Follows the fragment's name, unless that depends on an argument. */
+  /** Appended to the name that the fragment declares, unless that name depends on an argument. */
   readonly suffix: string;
   readonly isExported: boolean;
 }
 
-/** The call that `term` is, if it calls a fragment. */
+/**
+ * Returns a frame for `term` if it is a call of a fragment. Throws if the fragment is recursive.
+ */
 export function frameOf({ node, frame: caller }: Term, { graph }: Site): Frame | undefined {
   const call = unwrapped(node);
   const fragment = ts.isCallExpression(call) ? fragmentCalled(call, graph) : undefined;
@@ -66,7 +75,10 @@ export function framesTo(frame: Frame | undefined): readonly Frame[] {
   return frame === undefined ? [] : [...framesTo(frame.caller), frame];
 }
 
-/** The instance that the option `choreography` gives, unless a file exports it. */
+/**
+ * Returns the frame of the instance in a call's `choreography` option, unless a file exports that
+ * instance.
+ */
 export function unexportedInstance(option: Term, site: Site): Frame | undefined {
   const value = new Evaluator(site.graph).resolved(option);
   if (value.kind !== "term") return undefined;
@@ -78,7 +90,10 @@ export function unexportedInstance(option: Term, site: Site): Frame | undefined 
   return isExported ? undefined : frameOf(value, site);
 }
 
-/** @throws ProtocolError `NotProjectable` for what would have to run */
+/**
+ * Expands the fragment call `first` into a chain and the top-level names that it needs.
+ * @throws ProtocolError `NotProjectable` if expanding it would require running user code
+ */
 export function expand(first: Frame, naming: Naming, site: Site): Expansion {
   // A fragment may return an instance of another.
   for (let frame: Frame | undefined = first; frame !== undefined;) {
@@ -107,7 +122,7 @@ class Expander {
     this.#evaluator = new Evaluator(site.graph);
     const entries = framesTo(frame).flatMap(({ fragment }) => fragment.entry ?? []);
     const topLevel = new TopLevelNames(site, entries);
-    // The text of a default declares `given`.
+    // Reserve `given`, which the code emitted for a default value declares.
     this.#copier = new Copier(this.#evaluator, topLevel, [naming.constant, "given"]);
   }
 
@@ -161,14 +176,16 @@ class Expander {
     return this.#copier.copy(node, { frame: this.#frame, uses: this.#sharedUses }, replace);
   }
 
-  /** `.verb(…)`, without the chain before it. */
+  /** Copies one `.verb(…)` call, without the chain before it. */
   #step(call: ts.CallExpression): readonly Piece[] {
     const callee = call.expression;
     const before = ts.isPropertyAccessExpression(callee) ? callee.expression : undefined;
     return this.#copy(call, (node) => (node === before ? [] : this.#argument(node, call)));
   }
 
-  /** A verb's label, options or body. */
+  /**
+   * Copies `node` if it is an argument of the verb `call`: a label, an options object or a body.
+   */
   #argument(node: ts.Node, call: ts.CallExpression): readonly Piece[] | undefined {
     if (!call.arguments.some((each) => each === node)) return undefined;
     const verb = ts.isPropertyAccessExpression(call.expression) ? call.expression.name.text : "";
@@ -177,7 +194,7 @@ class Expander {
     return this.#options(node, verb === "parallel" && node === call.arguments[1] ? "branches" : "");
   }
 
-  /** A branch, a block or a loop's body. */
+  /** Copies the callback of a branch, a block or a loop's body. */
   #part(part: ts.Node): readonly Piece[] {
     const isStep = (call: ts.Node): call is ts.CallExpression =>
       ts.isCallExpression(call) && ts.findAncestor(call, ts.isFunctionLike) === part;
@@ -186,14 +203,17 @@ class Expander {
     );
   }
 
-  /** @param around the option that holds this object */
+  /**
+   * Copies an options object, omitting the options whose argument is absent.
+   * @param around the name of the option that holds this object, or `""` at the top level
+   */
   #options(literal: ts.ObjectLiteralExpression, around: string): readonly Piece[] {
     const written = this.#properties(termOf(literal, this.#frame)).flatMap((property) => {
       const key = keyOf(property.name);
       const value = valueOf(property);
       const option = key === undefined || !value ? undefined : this.#option(key, value, around);
       if (option?.length === 0) return [];
-      // A comment can mark an option, as `@epochs` does.
+      // Keep the comments, because one such as `@epochs` can mark an option.
       const comments = property.getFullText().slice(0, property.getLeadingTriviaWidth());
       const name = [pieceFor(property, option ? `${comments}${property.name?.getText()}: ` : "")];
       return [...name, ...(option ?? this.#copy(property)), pieceFor(property, ",\n")];
@@ -201,7 +221,9 @@ class Expander {
     return [pieceFor(literal, "{\n"), ...written, pieceFor(literal, "}")];
   }
 
-  /** The properties of an object of options, with those of the fragment's constants that it spreads. */
+  /**
+   * Returns the properties of an options object, with spreads of the fragment's constants inlined.
+   */
   #properties({ node }: Term): readonly ts.ObjectLiteralElementLike[] {
     if (!ts.isObjectLiteralExpression(node)) return [];
     return node.properties.flatMap((property) => {
@@ -214,7 +236,7 @@ class Expander {
     });
   }
 
-  /** Empty for an option whose argument is absent. */
+  /** Returns the text of one option's value, which is empty if its argument is absent. */
   #option(key: string, value: ts.Node, around: string): readonly Piece[] {
     if (around === "branches") return this.#part(value);
     if (around === "" && key === "choreography") return this.#callee(value);
@@ -231,7 +253,7 @@ class Expander {
     );
   }
 
-  /** The side of `a ?? b` or `c ? a : b` that applies in this instance. */
+  /** Returns the side of `a ?? b` or `c ? a : b` that applies in this instance. */
   #selected(option: ts.Node): ts.Node {
     const known = this.#evaluator.resolved(termOf(option, this.#frame));
     const isInside =
@@ -239,7 +261,10 @@ class Expander {
     return isInside && known.node !== unwrapped(option) ? known.node : option;
   }
 
-  /** The literal that an option is in this instance: the checks and the projection read only literals. */
+  /**
+   * Constant-folds an option to a literal if it is one in this instance, because the checks and the
+   * projection read only literals.
+   */
   #folded(node: ts.Node): readonly Piece[] | undefined {
     const literal = this.#isLocal(node)
       ? this.#evaluator.literal(termOf(node, this.#frame))

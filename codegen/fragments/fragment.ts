@@ -9,7 +9,7 @@ import { unexpandable } from "./origin.ts";
 export interface Fragment {
   readonly code: ts.FunctionLikeDeclaration & { readonly body: ts.Node };
   readonly name: string;
-  /** The installed package's module that exports it. */
+  /** For a fragment of an installed package, the entry module that exports it. */
   readonly entry?: PackageEntry;
 }
 
@@ -19,8 +19,7 @@ export interface PackageEntry {
 }
 
 /**
- * The fragment that `call` calls, if any.
- *
+ * Returns the fragment that `call` calls, if any.
  * @param open the functions that led here, to stop at a cycle
  */
 export function fragmentCalled(
@@ -67,7 +66,10 @@ function hasBody(code: ts.FunctionLikeDeclaration): code is Fragment["code"] {
   return code.body !== undefined;
 }
 
-/** Whether `opening`, a call of `choreography`, is in a fragment. Its instances are read instead. */
+/**
+ * Returns whether `opening`, a call of `choreography`, is inside a fragment. The generator then
+ * reads the fragment's instances instead.
+ */
 export function isInFragment(opening: ts.Node, graph: ModuleGraph): boolean {
   const around = ts.findAncestor(opening, ts.isFunctionLike);
   const code = around && functionOf(around);
@@ -95,7 +97,7 @@ function resultsOf(code: Fragment["code"]): readonly ts.Node[] {
     .flatMap(({ expression }) => expression ?? []);
 }
 
-/** `expression`, or the value of the constant of `code` that it names. */
+/** Resolves `expression` through the constants declared in the function `code`. */
 function behindConstants(expression: ts.Node, code: Fragment["code"]): ts.Node {
   const value = unwrapped(expression);
   if (!ts.isIdentifier(value) || scopeOf(value) !== code.body) return value;
@@ -105,7 +107,10 @@ function behindConstants(expression: ts.Node, code: Fragment["code"]): ts.Node {
   return initializer === undefined ? value : behindConstants(initializer, code);
 }
 
-/** The calls of the finished chain that ends in `last`, from `choreography(…)` on. */
+/**
+ * Returns the calls of the chain that ends in `last`, from `choreography(…)` to `returns(…)`, or
+ * `undefined` if it is no such chain.
+ */
 export function linksOf(
   last: ts.CallExpression,
   code: Fragment["code"],
@@ -133,9 +138,8 @@ function isOpener(callee: ts.Node, graph: ModuleGraph): boolean {
 }
 
 /**
- * The one call that `fragment` returns.
- *
- * @throws ProtocolError `NotProjectable` if its body would have to run
+ * Returns the single call expression that the fragment returns.
+ * @throws ProtocolError `NotProjectable` if its body does more than declare, check and return
  */
 export function resultOf({ code, name }: Fragment): ts.CallExpression {
   const statements = ts.isBlock(code.body) ? code.body.statements : [];

@@ -1,4 +1,7 @@
-/** Decides whether an instance imports a module's top-level name, and from where, or gets a copy of it. */
+/**
+ * Decides, for each top-level name that a fragment uses, whether its instance imports the name or
+ * gets a copy of its declaration.
+ */
 import { posix } from "node:path";
 import { ts } from "ts-morph";
 import { importedName } from "../reach/graph.ts";
@@ -15,7 +18,7 @@ export interface Imported {
   readonly kind: "import";
   /** The exported name, `default`, or `*`. */
   readonly imported: string;
-  /** As the instance's file names it. */
+  /** The module specifier, as written from the instance's file. */
   readonly module: string;
   readonly attributes: string;
 }
@@ -24,11 +27,11 @@ export type Source =
   | Imported
   | { readonly kind: "copy"; readonly declarations: readonly ts.Node[] };
 
-/** Where an instance is declared. */
+/** The file in which an instance is declared, with its module graph. */
 export interface Site {
   readonly graph: ModuleGraph;
   readonly file: ts.SourceFile;
-  /** How that file ends the names of modules. */
+  /** The extension that this file uses in import specifiers. */
   readonly extension: string;
 }
 
@@ -46,8 +49,8 @@ export class TopLevelNames {
   }
 
   /**
-   * A file with a choreography holds every role's code, so its declarations are copied where a copy behaves alike.
-   *
+   * Returns how the instance gets the name `use`. Importing a file with a choreography would load
+   * every role's code, so its declarations are copied whenever a copy behaves the same.
    * @param isCopied false for a choreography, of which only the scripts are used
    * @throws ProtocolError `NotProjectable` if generated code could not reach the name
    */
@@ -86,7 +89,7 @@ export class TopLevelNames {
     );
   }
 
-  /** How a package's entry exports the declarations, if it does. */
+  /** Returns the import of `declarations` from a package's entry module, if that exports them. */
   #published(declarations: readonly ts.Node[]): Imported | undefined {
     for (const { file, specifier: module } of this.#entries) {
       const imported = this.#graph

@@ -3,7 +3,7 @@ import { ts } from "ts-morph";
 import { bindingsOf, scopeOf } from "../reach/scope.ts";
 import { hasModifier, isReference } from "../reach/syntax.ts";
 
-/** Whether `node` is a name that is looked up in scope, as a value or as a type. */
+/** Returns whether `node` is an identifier that is resolved in scope, as a value or as a type. */
 export function isUse(node: ts.Node): node is ts.Identifier {
   if (!isReference(node)) return false;
   const { parent } = node;

@@ -3,7 +3,10 @@ import type { ts } from "ts-morph";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 
-/** A run of expanded text. It is a copy of the source from `start`, or stands for the code there. */
+/**
+ * A piece of expanded source. It is either a verbatim copy of `file` from the offset `start`, or a
+ * replacement for the code there.
+ */
 export interface Piece {
   readonly text: string;
   readonly file: ts.SourceFile;
@@ -16,7 +19,7 @@ export function setOrigin(expanded: ts.SourceFile, pieces: readonly Piece[]): vo
   origins.set(expanded, pieces);
 }
 
-/** `text` in place of `node`. */
+/** Returns a piece with `text` that maps back to the position of `node`. */
 export function pieceFor(node: ts.Node, text: string): Piece {
   return { text, file: node.getSourceFile(), start: node.getStart() };
 }
@@ -25,7 +28,9 @@ export function textOf(pieces: readonly Piece[]): string {
   return pieces.map(({ text }) => text).join("");
 }
 
-/** Where the author wrote `node`. Lines and columns count from 1. */
+/**
+ * Returns the position in the user's source that `node` comes from. Lines and columns count from 1.
+ */
 export function originOf(node: ts.Node): SourceLocation {
   let file = node.getSourceFile();
   let position = node.getStart();

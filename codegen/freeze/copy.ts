@@ -1,4 +1,6 @@
-/** Lays out the copies of a frozen version, and points their imports at each other. */
+/**
+ * Lays out the copied files of a frozen version, and rewrites their imports to point at each other.
+ */
 import { posix } from "node:path";
 import { asCommonJs, asTypeScript, facade, isEsModule, isJavaScript } from "./javascript.ts";
 import { isWithin } from "./sources.ts";
@@ -7,11 +9,13 @@ import type { Import, Source } from "./sources.ts";
 const FACADE = ".typed.ts";
 
 export class Copies {
-  /** Original path → path of the copy. */
+  /** Maps each original path to the path of its copy. */
   readonly #places: ReadonlyMap<string, string>;
   readonly #sources: readonly Source[];
   readonly #extension: string;
-  /** Original path → path of the copy, for JavaScript that becomes TypeScript. */
+  /**
+   * Maps each JavaScript file that is converted to TypeScript to the path of its converted copy.
+   */
   readonly #converted: ReadonlyMap<string, string>;
 
   /**
@@ -39,7 +43,7 @@ export class Copies {
     );
   }
 
-  /** Path → text of every file to write. */
+  /** Returns the text of every file to write, by path. */
   files(): ReadonlyMap<string, string> {
     return new Map([
       ...this.#sources.flatMap((source) => [
@@ -51,7 +55,10 @@ export class Copies {
     ]);
   }
 
-  /** How the file `from` imports the copy of `path`, or `path` itself if it has no copy. */
+  /**
+   * Returns the specifier with which the file `from` imports the copy of `path`, or `path` itself
+   * if it has no copy.
+   */
   specifier(from: string, path: string): string {
     const relative = posix.relative(posix.dirname(from), this.#placeOf(path));
     const name = relative.replace(
@@ -91,7 +98,10 @@ export class Copies {
     return [...facades];
   }
 
-  /** Of a converted module, JavaScript imports the code, a declaration file the types, and TypeScript both. */
+  /**
+   * Returns the file that `from` should import for the module `path`. For a converted module,
+   * JavaScript imports the code, a declaration file the types, and TypeScript the facade with both.
+   */
   #moduleFor(from: string, path: string, types: string | undefined): string {
     const code = this.#converted.get(path);
     if (code === undefined) return path;
@@ -116,7 +126,7 @@ export class Copies {
     if (target.kind === "own" && (isRelative || this.#places.has(target.path))) {
       const module = this.#moduleFor(from, target.path, target.types);
       const name = this.specifier(this.#placeOf(from), module);
-      // In TypeScript, tsc rewrites no extension inside `require`.
+      // tsc does not rewrite extensions inside `require`, so name the emitted JavaScript file.
       return this.#converted.get(from)?.endsWith(".cts") === true
         ? name.replace(/(?<=\.[cm])ts$/, "js")
         : name;
@@ -128,7 +138,10 @@ export class Copies {
     );
   }
 
-  /** A copy of JavaScript leaves the package.json behind that says which kind of module it is. */
+  /**
+   * Returns a package.json for a copied `.js` file, since the original one, which set its module
+   * type, is not copied.
+   */
   #moduleType(source: Source): readonly (readonly [string, string])[] {
     const { path } = source;
     const folder = posix.dirname(path);
@@ -142,7 +155,10 @@ export class Copies {
     return [[posix.join(this.#placeOf(path), "../package.json"), `{ "type": "${type}" }\n`]];
   }
 
-  /** A relative import only finds declarations next to the JavaScript, while a package can keep them elsewhere. */
+  /**
+   * Returns declaration stubs beside copied JavaScript. A relative import only finds declarations
+   * there, whereas a package can keep them elsewhere.
+   */
   #typeStubs({ imports }: Source): readonly (readonly [string, string])[] {
     return imports.flatMap(({ target }) => {
       if (target.kind !== "own" || this.#converted.has(target.path)) return [];
@@ -160,7 +176,10 @@ function commonFolder(folder: string, path: string): string {
   return isWithin(folder, path) ? folder : commonFolder(posix.dirname(folder), path);
 }
 
-/** A frozen version must be committed, so it avoids the folder names that projects ignore or clean. */
+/**
+ * Prefixes `_` to folder names that projects usually ignore or clean, because a frozen version must
+ * be committed.
+ */
 function unignored(path: string): string {
   return path.replaceAll(/(?<=^|\/)(generated|dist|build|out)(?=\/)/g, "_$1");
 }

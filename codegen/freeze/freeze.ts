@@ -34,17 +34,21 @@ interface FreezeOptions {
   readonly cwd: string;
 }
 
-/** Paths are relative to the working directory. */
+/** The result of `freeze`. Its paths are relative to the working directory. */
 interface Frozen {
   /** The module that exports the frozen protocols. */
   readonly entry: string;
   readonly copied: readonly string[];
   readonly warnings: readonly string[];
-  /** Roles pass actions at run time, which the copy lacks. */
+  /** True if roles pass actions at run time, which the frozen copy does not include. */
   readonly isContract: boolean;
 }
 
-/** @throws ProtocolError if the version exists, the scripts are not current, or the copy could behave differently */
+/**
+ * Copies the protocols of `file`, and the user code that they import, to `frozen/NAME.VERSION`
+ * beside it.
+ * @throws ProtocolError if the version exists, the scripts are not current, or the copy could behave differently
+ */
 export function freeze({ file, version, share, cwd: given }: FreezeOptions): Frozen {
   if (!/^\w[\w.-]*$/.test(version)) {
     throw invalid(
@@ -124,7 +128,10 @@ function hasOpenStep(steps: Steps<unknown>): boolean {
   );
 }
 
-/** Stale scripts would freeze new code under an old digest. */
+/**
+ * Returns the choreographies of `path`, and throws if their scripts are stale. Stale scripts would
+ * freeze new code under an old digest.
+ */
 function currentChoreographies(path: string, cwd: string): readonly SourceChoreography[] {
   const file = relative(cwd, path);
   const {
@@ -143,7 +150,7 @@ function currentChoreographies(path: string, cwd: string): readonly SourceChoreo
   );
 }
 
-/** The choreographies whose scripts are among `sources`. */
+/** Returns the source files of the choreographies whose scripts are among `sources`. */
 function choreographyFilesOf(sources: readonly Source[]): ReadonlySet<string> {
   const paths = new Set(sources.map(({ path }) => resolve(path)));
   const folders = new Set([...paths].map((path) => resolve(path, "../..")));

@@ -1,6 +1,7 @@
 /**
- * Built JavaScript in a frozen version. `tsc` leaves it out of its `outDir`, so it is copied as unchecked TypeScript, and
- * a facade gives that copy the types of its declaration file.
+ * Converts built JavaScript for a frozen version. `tsc` would leave it out of its `outDir`, so it
+ * is copied as unchecked TypeScript, and a facade gives that copy the types of its declaration
+ * file.
  */
 import { ts } from "ts-morph";
 import { reservedWords } from "../write/imports.ts";
@@ -18,8 +19,9 @@ export function isEsModule({ path, text }: Source): boolean {
 }
 
 /**
- * The JavaScript that has declarations, and all that it loads. Any other compiles only with `allowJs`, which emits it,
- * and would lose the types of its JSDoc.
+ * Returns the JavaScript files to convert: those with declaration files, and all that they load.
+ * Other JavaScript is left alone, because it needs `allowJs`, which emits it, and converting it
+ * would lose its JSDoc types.
  */
 export function builtJavaScript(sources: readonly Source[]): readonly Source[] {
   const targetsOf = ({ imports }: Source) =>
@@ -33,7 +35,10 @@ export function builtJavaScript(sources: readonly Source[]): readonly Source[] {
   return [...built].every(isStrict) ? [...built] : [];
 }
 
-/** A copy in TypeScript runs in strict mode, which could change other code. Compilers write this directive. */
+/**
+ * Returns whether `source` runs in strict mode, as its TypeScript copy will. Compiled CommonJS has
+ * the directive, and other code could change behaviour.
+ */
 function isStrict(source: Source): boolean {
   if (isEsModule(source)) return true;
   const [first] = ts.createSourceFile(source.path, source.text, ts.ScriptTarget.Latest).statements;
@@ -45,10 +50,14 @@ function isStrict(source: Source): boolean {
   );
 }
 
-/** @param required the modules that it loads with `require`, which `tsc` does not follow */
+/**
+ * Wraps CommonJS source as unchecked TypeScript.
+ * @param required the modules that it loads with `require`, which `tsc` does not follow
+ */
 export function asCommonJs(text: string, required: readonly string[]): string {
   const imports = required.map((each) => `import type {} from ${JSON.stringify(each)};\n`);
-  // A new object lacks the `__esModule` that tsc adds, which would change what a default import gets.
+  // Reset `exports` to drop the `__esModule` flag that tsc adds, which would change what a default
+  // import gets.
   return asTypeScript(text, `${imports.join("")}module.exports = exports = {};\n`);
 }
 
@@ -57,9 +66,9 @@ export function asTypeScript(text: string, prologue: string = ""): string {
 }
 
 /**
- * A module with the values of `code` and the types of `types`. Its declarations hide those of `export *` from the
- * compiler, and are erased.
- *
+ * Returns the source of a module that has the values of the module `code` and the types of the
+ * module `types`. Its `declare` statements shadow those of `export *` for the compiler, and are
+ * erased at run time.
  * @param declarations the path of the original of `types`
  */
 export function facade(source: Source, declarations: string, code: string, types: string): string {
@@ -110,7 +119,10 @@ function targetOf(symbol: ts.Symbol, checker: ts.TypeChecker): ts.Symbol {
   return symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
 }
 
-/** The name of a class, an enum or a namespace also stands for types. */
+/**
+ * Returns aliases for the types that the name of a class, an enum or a namespace declares besides
+ * its value.
+ */
 function typeAliases(
   symbol: ts.Symbol,
   name: string,

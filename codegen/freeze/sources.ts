@@ -13,13 +13,19 @@ export interface Import {
 export interface Source {
   readonly path: string;
   readonly text: string;
-  /** In source order, type imports included. */
+  /** The file's imports in source order, including type imports. */
   readonly imports: readonly Import[];
-  /** It finds other files by its own location, or by computed names. */
+  /**
+   * True if the file may find other files by its own location or by computed names, which copying
+   * could break.
+   */
   readonly usesLocation: boolean;
 }
 
-/** The entry files and everything of the user's that they import, stopping at shared files. */
+/**
+ * Returns the entry files and all user files that they import transitively, stopping at shared
+ * files.
+ */
 export function sourcesFrom(
   entries: readonly string[],
   resolver: Resolver,

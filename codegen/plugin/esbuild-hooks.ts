@@ -1,4 +1,7 @@
-/** esbuild tells no plugin whether it watches, so it is given the files to watch. */
+/**
+ * Installs the plugin's esbuild hooks. esbuild does not tell a plugin whether it is in watch mode,
+ * so the hooks always list the files to watch.
+ */
 import { existsSync } from "node:fs";
 import { relative } from "node:path";
 import type { PartialMessage, PluginBuild } from "esbuild";
@@ -13,7 +16,7 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
   const scripts = new LiveScripts(absWorkingDir, options, outputs);
   let isWatched = false;
   build.onStart(() => {
-    // esbuild would miss a file that is saved while the generator runs.
+    // Refresh again, because esbuild would miss a file that was saved while the generator ran.
     const { changes, hasNews } = scripts.refresh();
     if (hasNews || changes.length > 0) scripts.refresh();
     isWatched = false;
@@ -22,11 +25,13 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
       warnings: scripts.warnings.map((text) => ({ text })),
     };
   });
-  // Without contents, the result leaves the file to the next loader.
+  // This hook only registers files to watch. Since it returns no contents, the next loader handles
+  // the file.
   build.onLoad({ filter: /./ }, () => {
     if (isWatched) return undefined;
     isWatched = true;
-    // JavaScript may be the output of another build that watches this one's.
+    // Watch only TypeScript sources. JavaScript may be the output of another build that watches
+    // this one's, which would loop.
     const sources = scripts.sources.filter((path) => /\.[cm]?tsx?$/.test(path));
     return {
       watchFiles: [...new Set([...scripts.files, ...sources])],

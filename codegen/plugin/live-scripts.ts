@@ -17,17 +17,17 @@ import { servedRoleWarnings, servedCode } from "./served-code.ts";
 import type { ServedCode } from "./served-code.ts";
 import { SourceIndex, stampOf } from "./sources.ts";
 
-/** Why scripts were not generated. */
+/** An error that prevented scripts from being generated. */
 export interface Failure {
   readonly message: string;
-  /** With an absolute path. */
+  /** The error's position, with an absolute file path. */
   readonly place?: SourceLocation;
 }
 
 export interface Refreshed {
   /** The files that were written or removed, relative to the root. */
   readonly changes: readonly GenerateOutcome[];
-  /** Whether the failures or the warnings differ from the previous ones. */
+  /** True if the failures or the warnings have changed since the previous refresh. */
   readonly hasNews: boolean;
 }
 
@@ -42,7 +42,7 @@ export class LiveScripts {
   #project: ProjectFiles = { folders: [], sources: [] };
   #generation = nothing;
   #served: readonly ServedCode[] | undefined;
-  /** The stamps of the files that the last generation read or wrote. */
+  /** The `stampOf` of each file that the last generation read or wrote. */
   #stamps = new Map<string, string>();
   #listing: string | undefined;
 
@@ -57,7 +57,7 @@ export class LiveScripts {
     return this.#generation.warnings;
   }
 
-  /** The files that the scripts depend on, and the scripts. */
+  /** The generated files, and the files that they depend on. */
   get files(): readonly string[] {
     return [...this.#stamps.keys()];
   }
@@ -67,24 +67,24 @@ export class LiveScripts {
     return this.#project.sources;
   }
 
-  /** The folders in which a change can matter. */
+  /** The folders to watch for changes. */
   get folders(): readonly string[] {
     return [...new Set([...this.#project.folders, ...this.files.map(dirname)])];
   }
 
-  /** Generates, if anything that matters has changed since the last call. */
+  /** Regenerates the scripts if any relevant file has changed since the last call. */
   refresh(): Refreshed {
     this.#served = undefined;
     this.#project = projectFiles(packageFolder(this.root), this.#outputs);
     if (!this.#project.folders.includes(this.root))
       this.#project = projectFiles(this.root, this.#outputs);
     const before = JSON.stringify([this.failures, this.warnings]);
-    // Taken first, so that a file that is saved while the generator runs counts as changed.
+    // Take the stamps before generating, so that a file that is saved meanwhile counts as changed.
     const stamps = new Map([...this.sources, ...this.files].map((path) => [path, stampOf(path)]));
     let [paths, written]: (readonly string[])[] = [];
     try {
       paths = this.#options.files?.map((file) => resolve(this.root, file)) ?? this.#find();
-      // A new file can be the one that an import was missing.
+      // Compare the list of sources too, since a new file may resolve an import that was missing.
       const listing = [...paths, "", ...this.sources].join("\n");
       const isSame = [...this.#stamps].every(([path, stamp]) => stamps.get(path) === stamp);
       if (isSame && listing === this.#listing) return { changes: [], hasNews: false };
@@ -119,7 +119,10 @@ export class LiveScripts {
     return servedRoleWarnings(this.#served, paths, (path) => relative(this.root, path));
   }
 
-  /** The choreographies under the root, and those elsewhere that its sources use. */
+  /**
+   * Returns the choreography files under the root, and those elsewhere whose scripts the root's
+   * sources import.
+   */
   #find(): readonly string[] {
     const isInside = (path: string) => path.startsWith(join(this.root, sep));
     const factsOf = (path: string) => this.#index.factsOf(path);
@@ -138,7 +141,10 @@ export class LiveScripts {
     return this.#project.folders.filter((each) => join(each, sep).startsWith(join(this.root, sep)));
   }
 
-  /** @returns the paths of the generated files */
+  /**
+   * Runs the generator on `files`, and records its failures.
+   * @returns the paths of the generated files
+   */
   #generate(files: readonly string[]): readonly string[] {
     const cwd = this.root;
     const isNamed = this.#options.files !== undefined;

@@ -1,4 +1,7 @@
-/** The files that hold the actions of served roles, found in a project's calls of `serve`. */
+/**
+ * Finds the files that hold the actions of server-side roles, by analysing a project's calls of
+ * `serve`, so that the plugin can warn if a browser bundle includes them.
+ */
 import { basename, dirname, join, resolve } from "node:path";
 import { ts } from "ts-morph";
 import type { SourceFile } from "ts-morph";
@@ -20,13 +23,14 @@ export interface ServedCode {
   readonly todo: string;
 }
 
-/** What one call of `serve` plays. */
+/** The roles that one call of `serve` plays, and the actions that it passes for them. */
 interface Serving {
   readonly roles: readonly Role[];
   readonly passed: readonly ServedCode[];
 }
 
 /**
+ * Returns the files that hold the inline and passed actions of each served role.
  * @param servers the sources that may call `serve`
  * @param named further served roles, as `ROLE` or `PROTOCOL.ROLE`
  */
@@ -75,7 +79,8 @@ function servingsIn(file: SourceFile, all: readonly Role[]): readonly Serving[] 
         (names.length > 0 ? names.includes(role) : actionsOf(role).length > 0) &&
         (modules.length === 0 || modules.some((path) => isModuleOf(choreography, path))),
     );
-    // The protocol may be another package's, and its actions this one's.
+    // Use the role names too: the protocol may come from another package while its actions are in
+    // this one.
     const passed = [...new Set([...names, ...roles.map(({ role }) => role)])].map((role) => ({
       role,
       protocol: roles[0]?.choreography.global.name ?? protocol.getText(),
@@ -131,7 +136,10 @@ function fileOf(node: ts.Node): string {
   return resolve(placeOfNode(node).file);
 }
 
-/** @param modules the absolute paths of a browser bundle's modules */
+/**
+ * Returns a warning for each served role that has actions in a browser bundle.
+ * @param modules the absolute paths of a browser bundle's modules
+ */
 export function servedRoleWarnings(
   served: readonly ServedCode[],
   modules: ReadonlySet<string>,

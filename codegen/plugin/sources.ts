@@ -1,4 +1,7 @@
-/** What a project's sources hold, judged by their text. A file is read again only after it has changed. */
+/**
+ * A cache of facts about a project's source files, found by text search. A file is read again only
+ * after it has changed.
+ */
 import { existsSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { declaresChoreography } from "../project/search.ts";
@@ -10,11 +13,16 @@ export interface SourceFacts {
   readonly stamp: string;
   readonly declaresChoreography: boolean;
   readonly mayServe: boolean;
-  /** The folders of the choreographies whose generated modules it imports by a relative path. */
+  /**
+   * The folders of the choreographies whose generated modules this file imports by a relative path.
+   */
   readonly importsFrom: readonly string[];
 }
 
-/** Differs after a file is written, replaced or deleted. */
+/**
+ * Returns a fingerprint of a file's metadata, which changes when the file is written, replaced or
+ * deleted.
+ */
 export function stampOf(path: string): string {
   if (!existsSync(path)) return "";
   const found = statSync(path, { throwIfNoEntry: false });

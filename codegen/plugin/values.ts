@@ -1,4 +1,7 @@
-/** What an expression in a user's source can evaluate to, as far as names, objects and calls show it. */
+/**
+ * A static approximation of the values that an expression in a user's source can have. It follows
+ * names, object properties and calls.
+ */
 import { ts } from "ts-morph";
 import type { Binding, ModuleGraph } from "../reach/graph.ts";
 import { bindingsOf, scopeOf } from "../reach/scope.ts";
@@ -47,7 +50,7 @@ export class Values {
     });
   }
 
-  /** What `value` returns, if it is a function. */
+  /** Returns the possible results of calling `value`, if it is a function. */
   results(value: Value): readonly Value[] {
     if (!isNode(value) || !ts.isFunctionLike(value)) return [];
     return resultsOf(value).flatMap((each) => this.of(each));
@@ -107,7 +110,10 @@ export class Values {
     return bindings.flatMap((each) => (each.kind === "code" ? this.of(each.declaration) : each));
   }
 
-  /** A function that is not the user's, such as `withVersions`, counts as returning its arguments. */
+  /**
+   * Returns the possible results of `call`. A function that is not the user's, such as
+   * `withVersions`, is assumed to return its arguments.
+   */
   #returned(call: ts.CallExpression): readonly Value[] {
     const module = specifierOf(call);
     if (module !== undefined)

@@ -1,4 +1,7 @@
-/** Under `vite dev`: reloads the page with new scripts, and shows refusals in Vite's overlay. */
+/**
+ * The plugin's behaviour under `vite dev`: it reloads the page after regenerating, and shows the
+ * generator's errors in Vite's overlay.
+ */
 import { basename, dirname, resolve } from "node:path";
 import type { VitePlugin } from "unplugin";
 import { generatedFolder } from "../read/source.ts";
@@ -8,7 +11,7 @@ import { watchScripts } from "./watch.ts";
 
 type Server = Parameters<Extract<VitePlugin["configureServer"], (...args: never) => unknown>>[0];
 
-/** The failures as one error, at the place of the first. */
+/** Combines `failures` into one Vite error, located at the first of them. */
 export function errorOf(failures: readonly Failure[]) {
   const message = failures.map((failure) => failure.message).join("\n");
   const loc = failures[0]?.place;
@@ -23,7 +26,7 @@ export function errorOf(failures: readonly Failure[]) {
 export class DevServer {
   readonly #server: Server;
   readonly #scripts: LiveScripts;
-  /** Vitest runs both sides of a protocol in what Vite takes for a browser. */
+  /** False under Vitest, which runs both sides of a protocol in what Vite treats as a browser. */
   readonly #isBrowser: boolean;
   readonly #warned = new Set<string>();
   #hasFailed = false;
@@ -39,7 +42,8 @@ export class DevServer {
       refreshed: (result) => this.#show(result),
       failed: (error) => server.config.logger.error(`[aura] ${String(error)}`),
     });
-    // On a restart the plugin's hooks serve the next server before this one closes.
+    // Stop with this server's own watcher. On a restart, the plugin's hooks already serve the next
+    // server when this one closes.
     const close = server.watcher.close.bind(server.watcher);
     server.watcher.close = () => {
       stop();
@@ -47,21 +51,23 @@ export class DevServer {
     };
   }
 
-  /** The failures that keep the import `id` from being current. */
+  /**
+   * Returns the generator's current failures if `id` is a generated module, which may then be
+   * stale.
+   */
   failuresFor(id: string): readonly Failure[] {
     return basename(dirname(id)) === generatedFolder ? this.#scripts.failures : [];
   }
 
-  /** The browser has asked for the module `id`. */
+  /** Warns if the module `id`, which the browser has requested, holds a served role's actions. */
   loaded(id: string): void {
     if (this.#isBrowser) this.#warn(this.#scripts.leaks([id]));
   }
 
   /**
-   * Generates before Vite reloads the page for `file`.
-   *
+   * Regenerates the scripts before Vite handles a change to `file`.
+   * @returns an empty list of modules to update, while the overlay shows an error
    * @param read waits until an editor has filled the file
-   * @returns no modules to update while the overlay shows a refusal
    */
   async changed(file: string, read: () => unknown): Promise<[] | undefined> {
     if (!this.#scripts.files.includes(resolve(file))) return undefined;

@@ -1,3 +1,4 @@
+/** The plugin's Vite hooks, for `vite build` and `vite dev`. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -32,7 +33,8 @@ export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugi
       if (scripts.failures.length > 0) this.error(errorOf(scripts.failures));
     },
     resolveId(id, _importer, how) {
-      // Otherwise the page would run a stale script, or Vite would report only that one is missing.
+      // Fail the import with the generator's errors. Otherwise the page would run a stale script,
+      // or Vite would only report a missing one.
       const failures =
         dev === undefined || Reflect.get(how, "scan") === true ? [] : dev.failuresFor(id);
       if (failures.length > 0) this.error(errorOf(failures));

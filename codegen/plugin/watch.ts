@@ -1,22 +1,28 @@
-/** Refreshes the scripts when files change. It watches folder by folder, so that node_modules costs nothing. */
+/**
+ * Refreshes the scripts when files change. It watches each folder separately, not recursively, to
+ * skip node_modules.
+ */
 import { existsSync, statSync, watch } from "node:fs";
 import type { FSWatcher } from "node:fs";
 import type { LiveScripts, Refreshed } from "./live-scripts.ts";
 
-/** An editor empties or renames a file before it writes it. */
+/** The debounce time. Editors often empty or rename a file before they write it. */
 const SETTLE_MS = 50;
 
 interface Listener {
-  /** Follows each look at the files, also one that found no change. */
+  /** Called after each refresh, even one that found no change. */
   refreshed(result: Refreshed): void;
   failed(error: unknown): void;
 }
 
-/** @returns how to stop */
+/**
+ * Starts watching the folders of `scripts`.
+ * @returns a function that stops watching
+ */
 export function watchScripts(scripts: LiveScripts, listener: Listener): () => void {
   const watchers = new Map<string, FSWatcher>();
   let timer: NodeJS.Timeout | undefined;
-  const lookSoon = (): void => {
+  const scheduleRefresh = (): void => {
     timer ??= setTimeout(() => {
       timer = undefined;
       attempt(() => listener.refreshed(scripts.refresh()));
@@ -39,9 +45,10 @@ export function watchScripts(scripts: LiveScripts, listener: Listener): () => vo
     }
     for (const [key, folder] of wanted) {
       if (watchers.has(key)) continue;
-      // A file may have been saved there before the watcher began.
-      watchers.set(key, watch(folder, lookSoon).on("error", lookSoon));
-      lookSoon();
+      // Refresh once more, since a file may have been saved in this folder before its watcher
+      // started.
+      watchers.set(key, watch(folder, scheduleRefresh).on("error", scheduleRefresh));
+      scheduleRefresh();
     }
   };
   attempt(followFolders);
@@ -51,7 +58,10 @@ export function watchScripts(scripts: LiveScripts, listener: Listener): () => vo
   };
 }
 
-/** A folder that was deleted and made again needs a new watcher. */
+/**
+ * Returns a key that changes if `folder` is deleted and created again, since it then needs a new
+ * watcher.
+ */
 function keyOf(folder: string): string {
   const found = statSync(folder, { throwIfNoEntry: false });
   return `${found?.ino} ${found?.birthtimeMs} ${folder}`;

@@ -1,3 +1,4 @@
+/** The plugin's webpack hooks, for single builds and watch mode. */
 import { resolve } from "node:path";
 import type { WebpackCompiler } from "unplugin";
 import { LiveScripts } from "./live-scripts.ts";
@@ -10,7 +11,7 @@ export function webpackHooks(compiler: WebpackCompiler, options: PluginOptions |
   const { path } = compiler.options.output;
   const scripts = new LiveScripts(context, options, path === undefined ? [] : [path]);
   let stop: (() => void) | undefined;
-  /** webpack would take these files from its caches. */
+  /** Evicts regenerated files from webpack's caches, which would otherwise serve their old text. */
   const forget = ({ changes }: Refreshed): void => {
     if (changes.length > 0) compiler.inputFileSystem?.purge?.();
     for (const change of changes)
@@ -22,7 +23,8 @@ export function webpackHooks(compiler: WebpackCompiler, options: PluginOptions |
     stop ??= watchScripts(scripts, {
       refreshed: (result) => {
         forget(result);
-        // webpack sees changed scripts itself.
+        // Force a rebuild only for changed errors or warnings. webpack notices changed scripts
+        // itself.
         if (result.hasNews) compiler.watching?.invalidate();
       },
       failed: (error) => compiler.getInfrastructureLogger("aura").error(error),

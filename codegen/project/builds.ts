@@ -1,4 +1,4 @@
-/** How `tsc` builds the user's project. */
+/** Reads the tsconfig files that determine how `tsc` builds the user's project. */
 import { posix, sep } from "node:path";
 import { ts } from "ts-morph";
 import { entriesOf } from "./generated-files.ts";
@@ -9,7 +9,10 @@ export function nearestConfig(path: string): string | undefined {
   return ts.findConfigFile(folder, (file) => ts.sys.fileExists(file));
 }
 
-/** The configurations in a folder, such as `tsconfig.json` and `tsconfig.build.json`. */
+/**
+ * Returns the compiler options of each configuration in a folder, such as `tsconfig.json` and
+ * `tsconfig.build.json`.
+ */
 export function optionsIn(folder: string): readonly ts.CompilerOptions[] {
   return entriesOf(folder)
     .filter(({ name }) => /^tsconfig\b.*\.json$/.test(name))
@@ -21,7 +24,10 @@ export function emits({ noEmit, emitDeclarationOnly }: ts.CompilerOptions): bool
   return noEmit !== true && emitDeclarationOnly !== true;
 }
 
-/** Of the nearest configuration and those beside it, the ones that write JavaScript. */
+/**
+ * Returns the options of the configurations that emit JavaScript, in the folder of the tsconfig
+ * nearest to `path`.
+ */
 export function optionsOfBuilds(path: string): readonly ts.CompilerOptions[] {
   const config = nearestConfig(path);
   return config === undefined ? [] : optionsIn(posix.dirname(config)).filter(emits);

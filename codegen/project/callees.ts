@@ -1,4 +1,7 @@
-/** The user's choreographies that others call: a caller's scripts import theirs. */
+/**
+ * Finds the user's choreographies that others call. They need scripts too, because a caller's
+ * scripts import them.
+ */
 import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { allSteps } from "../../dsl/model/global.ts";
@@ -9,7 +12,9 @@ import { generatedFolder } from "../read/source.ts";
 import type { CalleeScripts } from "../read/source.ts";
 import { scriptFile } from "../files/script-names.ts";
 
-/** What `callers` call directly, without built-in, installed and frozen choreographies. */
+/**
+ * Returns the direct callees of `callers`, except built-in, installed and frozen choreographies.
+ */
 export function ownCallees(callers: readonly SourceChoreography[]): readonly CalleeScripts[] {
   return callers
     .flatMap(({ global }) => allSteps(global.steps))
@@ -23,7 +28,7 @@ function isFrozen(folder: string): boolean {
   return folder !== dirname(folder) && isFrozen(dirname(folder));
 }
 
-/** Whether every role has a script, as source or compiled. */
+/** Returns whether every role of a callee has a script, as source or compiled. */
 export function hasScripts(
   { file, name, roles }: CalleeScripts,
   extensions: readonly string[] = [".ts", ".js"],
