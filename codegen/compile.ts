@@ -20,7 +20,7 @@ import type { SourceChoreography } from "./read/choreography.ts";
 import { languageOf } from "./read/modules.ts";
 import type { ProjectedRole } from "./read/source.ts";
 import { attempt } from "./read/steps.ts";
-import { choiceWithBeginnings } from "./scribble/beginnings.ts";
+import { leftFactoredChoice } from "./scribble/beginnings.ts";
 import { parseScribble } from "./scribble/parse.ts";
 import { readScribble } from "./scribble/read-scribble.ts";
 import { readSource } from "./files/text-file.ts";
@@ -112,7 +112,7 @@ export function compileScribble(text: string, file: string, protocol?: string) {
  */
 function inScribble(problem: SourceProblem, text: string, file: string): SourceProblem {
   if (problem.code !== "AURA1018") return problem;
-  const better = choiceWithBeginnings(parseScribble(text, file), problem.places[0]);
+  const better = leftFactoredChoice(parseScribble(text, file), problem.places[0]);
   if (better === undefined) return problem;
   return { ...problem, todo: `Write what they have in common once: '${better}'` };
 }

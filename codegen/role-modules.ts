@@ -1,4 +1,7 @@
-/** Which files give each role a protocol of its own. A choreography without inline actions needs none. */
+/**
+ * Decides which per-role protocol modules to generate. They let a bundle load one role's code
+ * without the others', so a choreography without inline actions needs none.
+ */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { isBuiltIn } from "./reach/resolve.ts";
@@ -22,7 +25,7 @@ function pathOf({ file }: SourceChoreography, name: string): string {
   return resolve(file, "..", generatedFolder, `${name}.ts`);
 }
 
-/** The roles of each choreography that gets such files. */
+/** Groups `locals` by choreography, keeping only the choreographies that need per-role modules. */
 export function withRoleModules(locals: readonly Role[]): readonly (readonly Role[])[] {
   return [...new Set(locals.map(({ choreography }) => choreography))]
     .filter(({ file }) => !isBuiltIn(file))
@@ -31,9 +34,10 @@ export function withRoleModules(locals: readonly Role[]): readonly (readonly Rol
 }
 
 /**
- * The files of these roles' protocols, and the absent ones of the choreographies that they call.
- *
- * @param check leaves out a choreography that has none of its files, because version 0.2 did not write them
+ * Returns the text, by path, of the per-role modules of `locals`, and of their callees if those are
+ * missing.
+ * @param check if true, skips a choreography that has none of these files, because version 0.2 did
+ * not write them
  */
 export function roleModulesOf(
   locals: readonly Role[],

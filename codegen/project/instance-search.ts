@@ -4,13 +4,19 @@ import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import { exportedInstance } from "../read/instances.ts";
 import { attempt } from "../read/steps.ts";
 
-/** `export const bids = commitReveal(`, with the first name of the function. */
+/** Matches `export const bids = commitReveal(`, and captures the first identifier of the callee. */
 const exportedCall = /^export\s+const\s+[\w$]+[^=;]*=\s*([\w$]+)(?:\.[\w$]+)?\s*[<(]/gm;
 
-/** These export no fragments, and most exported calls are theirs. */
+/**
+ * Libraries that export no fragments. Most exported calls are to them, so ruling them out avoids
+ * parsing the file.
+ */
 const libraries = /^(?:aura-choreography|zod|valibot|arktype|react|node:\w+)(?:\/|$)/;
 
-/** The protocol names of those instances. One that cannot be expanded has an empty name. */
+/**
+ * Returns the protocol names of the fragment instances that a file exports. An instance that cannot
+ * be expanded gives an empty name.
+ */
 export function instanceNames(path: string, text: string): readonly string[] {
   const mayBeFragment = (name: string): boolean => {
     const imports = text.matchAll(/^import\s([^;]*?)\sfrom\s*["']([^"']+)/gm);

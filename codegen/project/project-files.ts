@@ -1,10 +1,10 @@
-/** The files of a user's project that can hold its own code. */
+/** Lists the source files and folders of a user's project. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { entriesOf } from "./generated-files.ts";
 import { generatedFolder } from "../read/source.ts";
 
-/** Marks the folder of a frozen version, which is never regenerated. */
+/** The file that marks the folder of a frozen version, which is never regenerated. */
 export const frozenManifest = "aura-frozen.json";
 
 export const skippedFolders: ReadonlySet<string> = new Set([

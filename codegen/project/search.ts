@@ -15,7 +15,10 @@ export function declaringSources(folder: string): readonly string[] {
   return sources.filter((path) => declaresChoreography(path, textOf(path))).toSorted();
 }
 
-/** Those of {@link declaringSources} whose generated modules a source imports. */
+/**
+ * Returns the {@link declaringSources} whose generated modules are imported by some source under
+ * `folder`.
+ */
 export function importedChoreographies(folder: string): readonly string[] {
   const texts = projectFiles(folder).sources.map((path) => ({ path, text: textOf(path) }));
   const imports = texts.flatMap(({ path, text }) =>
@@ -58,7 +61,10 @@ function declaresChain(path: string, text: string): boolean {
   return new RegExp(`^export\\s+${opening}`, "m").test(text) && !isCompiled(path);
 }
 
-/** Compiled JavaScript lies in the compiler's `outDir`, beside its source, or beside compiled scripts. */
+/**
+ * Returns whether a JavaScript file looks like build output: it is in `outDir`, beside its
+ * TypeScript source, or beside compiled scripts.
+ */
 function isCompiled(path: string): boolean {
   const config = ts.findConfigFile(dirname(path), existsSync);
   const outDir = config === undefined ? undefined : readConfig(config)?.options.outDir;

@@ -1,4 +1,7 @@
-/** Turbopack, the bundler of Next.js, does not find `x.ts` for `./x.js`, and Next's `tsconfig.json` forbids `./x.ts`. */
+/**
+ * Adapts generated imports to Next.js. Its bundler, Turbopack, does not find `x.ts` for `./x.js`,
+ * and its `tsconfig.json` forbids `./x.ts`.
+ */
 import { dirname, join } from "node:path";
 import { ts } from "ts-morph";
 import * as v from "valibot";
@@ -16,8 +19,8 @@ const nextManifest = v.union([
 const esmManifest = v.object({ type: v.literal("module") });
 
 /**
- * The text to write to the TypeScript file `path`: in a Next.js project, its relative imports lose their `.js`. This is
- * the last step, so no digest depends on it.
+ * Returns the text to write to the TypeScript file `path`. In a Next.js project, relative imports
+ * lose their `.js`. This is the last step, so no digest depends on it.
  */
 export function withResolvableImports(path: string, text: string): string {
   if (!/\.tsx?$/.test(path) || !omitsExtensions(path)) return text;
@@ -43,7 +46,10 @@ function omitsExtensions(path: string): boolean {
   return moduleResolution === ts.ModuleResolutionKind.Bundler && noEmit === true && !runsOnNode;
 }
 
-/** A custom server has a configuration of its own, here or in a subfolder, under which ES modules need their extensions. */
+/**
+ * Returns whether `folder` or a subfolder has a tsconfig for Node, as a custom server does. ES
+ * modules there need their extensions.
+ */
 function hasNodeConfig(folder: string): boolean {
   const subfolders = entriesOf(folder).filter((entry) => entry.isDirectory());
   return [folder, ...subfolders.map(({ name }) => `${folder}/${name}`)]

@@ -10,7 +10,10 @@ const platform = new Set(
   ).split(" "),
 );
 
-/** How this use of a global differs between devices, if it does. */
+/**
+ * Describes the nondeterminism in this use of the global `name`, such as "Math.random", or returns
+ * `undefined` if it has none.
+ */
 export function ambientUse(name: ts.Identifier): string | undefined {
   const { text } = name;
   const { parent } = wrapped(name);
@@ -44,13 +47,18 @@ const localeMethods = /^(?:toLocale\w*|localeCompare)$/;
 const zoneMethods =
   /^(?:getTimezoneOffset|[gs]et(?:FullYear|Month|Date|Day|Hours|Minutes)|to(?:Date|Time)String)$/;
 
-/** How a method of this name depends on the device's settings, if it does. */
+/**
+ * Describes how the method `name` depends on the device's locale or time zone, or returns
+ * `undefined` if it does not.
+ */
 export function localMethod(name: string): string | undefined {
   if (localeMethods.test(name)) return `${name}, which follows the device's language`;
   return zoneMethods.test(name) ? `${name}, which follows the device's time zone` : undefined;
 }
 
-/** How this node reads or builds a date in local time, if it does. */
+/**
+ * Describes how `node` reads or builds a date in local time, or returns `undefined` if it does not.
+ */
 export function localTimeAt(node: ts.Node): string | undefined {
   if (ts.isPropertyAccessExpression(node))
     return zoneMethods.test(node.name.text) ? node.name.text : undefined;

@@ -2,7 +2,10 @@
 import { ts } from "ts-morph";
 import { accessOn, callOf, isReference, nodesIn, topLevelOf, wrapped } from "./syntax.ts";
 
-/** Whether all `uses` of a variable are in one function, which fills it once, or once per key. */
+/**
+ * Returns whether a variable is a cache: all its `uses` are in one function, which fills it once,
+ * or once per key.
+ */
 export function isCache(uses: readonly ts.Node[]): boolean {
   const [owner, other] = new Set(uses.map(topLevelOf));
   if (owner === undefined || other !== undefined) return false;
@@ -32,7 +35,10 @@ function operatorAround(node: ts.Node): string {
   return ts.isBinaryExpression(parent) ? parent.operatorToken.getText() : "";
 }
 
-/** A cached value is tested, stored and returned. A counter's is computed with. */
+/**
+ * Returns whether the value of `read` is only tested, stored and returned. That distinguishes a
+ * cache from a counter, whose value is used in arithmetic.
+ */
 function isOnlyReturned(read: ts.Node, owner: ts.Node): boolean {
   const { parent } = wrapped(read);
   if (!ts.isVariableDeclaration(parent)) return ts.isReturnStatement(parent);

@@ -1,4 +1,7 @@
-/** Finds what makes code that every device runs give different results: clocks, randomness, the platform, state. */
+/**
+ * Finds nondeterminism in code that every device runs: clocks, randomness, platform APIs and
+ * mutable module state.
+ */
 import { ts } from "ts-morph";
 import { ambientUse, isPureNodeExport, localMethod } from "./ambient.ts";
 import type { ModuleGraph } from "./graph.ts";
@@ -10,12 +13,15 @@ import type { Target } from "./targets.ts";
 
 export interface Difference {
   readonly node: ts.Node;
-  /** The name of the top-level declaration around it. */
+  /** The name of the top-level declaration that contains `node`. */
   readonly user: string | undefined;
   readonly what: string;
 }
 
-/** The first cause of different results in `code` or in the user's code that it reaches, outside exempt nodes. */
+/**
+ * Returns the first source of nondeterminism in `code` or in the user code that it reaches,
+ * skipping exempt nodes.
+ */
 export function differenceIn(
   code: ts.Node,
   graph: ModuleGraph,
@@ -24,7 +30,7 @@ export function differenceIn(
   return new NondeterminismSearch(graph, isExempt).from(code);
 }
 
-/** The same search, for only the causes that `only` finds. */
+/** Searches like `differenceIn`, but reports only the nodes that the function `only` describes. */
 export function causeIn(
   code: ts.Node,
   graph: ModuleGraph,
@@ -38,7 +44,10 @@ class NondeterminismSearch {
   readonly #isExempt: (node: ts.Node) => boolean;
   readonly #only: ((node: ts.Node) => string | undefined) | undefined;
   readonly #seen = new Set<ts.Node>();
-  /** A method is only searched once the reached code mentions its name, or the language calls it implicitly. */
+  /**
+   * The names that the reached code mentions, plus the methods that JavaScript calls implicitly. A
+   * class method is searched only once its name is here.
+   */
   readonly #mentioned = new Set([undefined, "toString", "toJSON", "valueOf", "then", "next"]);
   readonly #methods: ts.MethodDeclaration[] = [];
 
@@ -83,7 +92,8 @@ class NondeterminismSearch {
     const reached = targets.flatMap((target) =>
       target.kind === "code" ? [target.part, ...mutationsIn(this.#graph).writers(target)] : [],
     );
-    // A whole CommonJS file says nothing about the one export that is used.
+    // Skip a target that is a whole CommonJS file, since most of it may be unrelated to the export
+    // that is used.
     for (const next of [...reached.filter((each) => !ts.isSourceFile(each)), ...childrenOf(node)]) {
       const found = this.#visit(next);
       if (found !== undefined) return found;
@@ -120,7 +130,10 @@ function causeAt(node: ts.Node): string | undefined {
   return ts.isPropertyAccessExpression(parent) ? localMethod(text) : undefined;
 }
 
-/** A call of a logger, also behind a condition, does not affect the result. */
+/**
+ * Returns whether `node` only calls a logger, possibly under a condition, and so cannot affect the
+ * result.
+ */
 function isLogging(node: ts.Node): boolean {
   if (ts.isIfStatement(node))
     return node.elseStatement === undefined && isLogging(node.thenStatement);
@@ -133,7 +146,10 @@ function isLogging(node: ts.Node): boolean {
   return ts.isCallExpression(node) && calleeName(node).startsWith("console.");
 }
 
-/** The author vouches for it with the JSDoc tag `deterministic`, as for a cache or a logger. */
+/**
+ * Returns whether the author has exempted `target` with the JSDoc tag `deterministic`, as for a
+ * cache or a logger.
+ */
 function isTrusted(target: Target): boolean {
   if (target.kind !== "code") return false;
   return [target.declaration, target.part]

@@ -1,4 +1,7 @@
-/** Code that changes a top-level value: while modules load (part of its definition), or later (state). */
+/**
+ * Finds the code that mutates a top-level value. A write while modules load counts as part of the
+ * value's definition, and a later write makes it mutable state.
+ */
 import { ts } from "ts-morph";
 import { isCache } from "./caches.ts";
 import type { ModuleGraph } from "./graph.ts";
@@ -15,7 +18,10 @@ export function mutationsIn(graph: ModuleGraph): Mutations {
 }
 
 class Mutations {
-  /** By declaration, in an order that does not depend on the order of imports. */
+  /**
+   * The uses of each top-level declaration, in an order that does not depend on the order of
+   * imports.
+   */
   readonly #uses = new Map<ts.Node, ts.Node[]>();
 
   constructor(graph: ModuleGraph) {
@@ -30,7 +36,7 @@ class Mutations {
     }
   }
 
-  /** Whether the value can change after the modules have loaded. */
+  /** Returns whether `target` can change after the modules have loaded. */
   isState(target: CodeTarget): boolean {
     const uses = this.#usesOf(target);
     return (
@@ -41,17 +47,20 @@ class Mutations {
     );
   }
 
-  /** The top-level statements that write to the value, directly or through functions. */
+  /** Returns the top-level statements that write to `target`, directly or through functions. */
   writers(target: CodeTarget): readonly ts.Node[] {
     return this.#usesOf(target)
       .filter(isWritten)
       .flatMap((use) => this.#runBy(use) ?? []);
   }
 
-  /** The same, and those that might: `fill(table);`, `registry.register(rule);`. */
+  /**
+   * Returns the `writers` of `target`, plus the statements that might write to it, such as
+   * `fill(table);` or `registry.register(rule);`.
+   */
   possibleWriters(target: CodeTarget): readonly ts.Node[] {
     const isWrite = (use: ts.Node): boolean =>
-      isWritten(use) || (isMutable(target.part) && isHandedOver(use));
+      isWritten(use) || (isMutable(target.part) && mayBeMutatedByCall(use));
     return [
       ...new Set(
         this.#usesOf(target)
@@ -69,7 +78,10 @@ class Mutations {
     });
   }
 
-  /** The top-level statements that run `node`; `undefined` if it can also run later. */
+  /**
+   * Returns the top-level statements that execute `node` while modules load, or `undefined` if it
+   * can also run later.
+   */
   #runBy(node: ts.Node, callers: Set<ts.Node> = new Set()): readonly ts.Node[] | undefined {
     const top = topLevelOf(node);
     const around = ts.findAncestor(node, isDeferred);
@@ -82,7 +94,10 @@ class Mutations {
   }
 }
 
-/** A function or a field initialiser that does not run where it is written. */
+/**
+ * Returns whether `node` is a function or a field initialiser that does not run at the place where
+ * it is written.
+ */
 function isDeferred(node: ts.Node): boolean {
   if (ts.isPropertyDeclaration(node)) return true;
   if (!ts.isFunctionLike(node) || callOf(node) !== undefined) return false;
@@ -95,14 +110,17 @@ function isMutable(declaration: ts.Node): boolean {
   return !ts.isFunctionLike(value) && !ts.isLiteralExpression(value);
 }
 
-/** The whole of `use.a[b].c`. */
+/** Returns the outermost member access that starts at `use`, such as all of `use.a[b].c`. */
 function chainOn(use: ts.Node): ts.Node {
   const access = accessOn(use);
   return access === undefined ? wrapped(use) : chainOn(access.node);
 }
 
-/** Whether the value is the receiver or an argument of a call that is made for its effect. */
-function isHandedOver(use: ts.Node): boolean {
+/**
+ * Returns whether `use` is the receiver or an argument of a call that is made only for its side
+ * effects.
+ */
+function mayBeMutatedByCall(use: ts.Node): boolean {
   const call = chainOn(use).parent;
   if (!ts.isCallExpression(call) || calleeName(call).startsWith("console.")) return false;
   const statement = ts.findAncestor(call, ts.isStatement);
@@ -112,7 +130,7 @@ function isHandedOver(use: ts.Node): boolean {
 const mutator =
   /\.(?:push|pop|shift|unshift|splice|sort|reverse|fill|copyWithin|set|add|delete|clear)$/;
 
-/** Whether the value, or something in it, is changed here. */
+/** Returns whether `use` mutates its value or a part of it. */
 function isWritten(use: ts.Node): boolean {
   const node = chainOn(use);
   const { parent } = node;
@@ -125,7 +143,10 @@ function isWritten(use: ts.Node): boolean {
   return /^Object\.(?:assign|define)/.test(calleeName(parent)) && parent.arguments[0] === node;
 }
 
-/** `ZERO.add(x)` or `utils.sort(list)`: a method with a mutator's name whose result is used, on no collection. */
+/**
+ * Recognizes calls such as `ZERO.add(x)` or `utils.sort(list)`. They have a mutator's name, but
+ * their result is used and their receiver is not a collection.
+ */
 function isPureCall(use: ts.Node, { declaration }: CodeTarget): boolean {
   const method = accessOn(use);
   const call = method && callOf(method.node);
@@ -136,7 +157,9 @@ function isPureCall(use: ts.Node, { declaration }: CodeTarget): boolean {
   return method?.key === "add" && !isSet;
 }
 
-/** The target of an assignment, also inside a destructuring pattern. */
+/**
+ * Returns whether `node` is the target of an assignment, including inside a destructuring pattern.
+ */
 function isAssigned(node: ts.Node): boolean {
   const { parent } = node;
   if (ts.isForOfStatement(parent) || ts.isForInStatement(parent))

@@ -1,4 +1,7 @@
-/** Resolves import specifiers as TypeScript does, and tells the user's own files from libraries. */
+/**
+ * Resolves import specifiers as TypeScript does, and distinguishes the user's own files from
+ * libraries.
+ */
 import { realpathSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { posix } from "node:path";
@@ -40,14 +43,20 @@ export class Resolver {
     return resolution;
   }
 
-  /** Whether the import finds nothing, and may lead to the user's own code after an installation or a build. */
+  /**
+   * Returns whether an import is unresolved, but could lead to the user's own code after an
+   * installation or a build.
+   */
   isAbsent(specifier: string, from: string): boolean {
     // A scheme, as in bun:sqlite, belongs to the platform. Yarn's Plug'n'Play has no folders to look in.
     if (/^[a-z]{2,}:/.test(specifier) || "pnp" in process.versions) return false;
     return this.resolve(specifier, from).kind === "missing" && !isInstalled(specifier, from);
   }
 
-  /** The file that runs for a module of an installed package, if that package's manifest names this one. */
+  /**
+   * Returns the run-time file of a module in an installed package, provided that its package.json
+   * depends on aura-choreography.
+   */
   dependentPackage(specifier: string, from: string): string | undefined {
     if (specifier === packageName) return undefined;
     const [path = ""] = this.#optionsFor(from).flatMap(
@@ -107,7 +116,10 @@ export function readConfig(path: string): ts.ParsedCommandLine | undefined {
   return ts.getParsedCommandLineOfConfigFile(path, {}, host);
 }
 
-/** Bundler resolution accepts every specifier that the Node modes accept. */
+/**
+ * Returns `options` with bundler resolution, which accepts every specifier that the Node modes
+ * accept.
+ */
 function lenient(options: ts.CompilerOptions): ts.CompilerOptions {
   const isBundled = options.moduleResolution === ts.ModuleResolutionKind.Bundler;
   return {
@@ -130,7 +142,10 @@ function installRootOf(path: string): string {
   return /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? "";
 }
 
-/** An installed package counts by its name, also if TypeScript finds no file in it. */
+/**
+ * Returns whether the package that `specifier` names is in node_modules, even if TypeScript
+ * resolves no file in it.
+ */
 function isInstalled(specifier: string, from: string): boolean {
   const name = /^(?:@[^/]+\/)?[^./#][^/]*/.exec(specifier)?.[0];
   if (name === undefined) return false;

@@ -1,8 +1,11 @@
-/** Lexical scopes. Looking names up here avoids building a type checker each time another module is loaded. */
+/**
+ * A minimal resolver for lexical scopes. It avoids rebuilding a type checker each time another
+ * module is loaded.
+ */
 import { ts } from "ts-morph";
 import { childrenOf, nodesIn } from "./syntax.ts";
 
-/** A name has several declarations where a namespace or an enum is merged. */
+/** The declarations of each name in a scope. A merged namespace or enum has several. */
 type Bindings = ReadonlyMap<string, readonly ts.Node[]>;
 
 const scopes = new WeakMap<ts.Node, Bindings>();

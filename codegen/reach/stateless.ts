@@ -1,10 +1,17 @@
-/** Whether a second evaluation of an expression gives a value that behaves like the first. */
+/**
+ * Decides whether an expression can be duplicated safely, because evaluating it twice gives values
+ * that behave the same.
+ */
 import { ts } from "ts-morph";
 import type { ModuleGraph } from "./graph.ts";
 import { childrenOf, isReference, unwrapped } from "./syntax.ts";
 import { calleeName, targetsOf, valueOf } from "./targets.ts";
 
-/** @param isFixed nothing changes an object or an array at this place */
+/**
+ * Returns whether evaluating `node` creates no mutable state.
+ * @param isFixed whether an object or an array at this position is never mutated, as under
+ * `as const`
+ */
 export function isStateless(node: ts.Node, graph: ModuleGraph, isFixed: boolean): boolean {
   const inner = (fixed: boolean) =>
     childrenOf(node).every((each) => isStateless(each, graph, fixed));
@@ -13,7 +20,7 @@ export function isStateless(node: ts.Node, graph: ModuleGraph, isFixed: boolean)
   if (ts.isCallExpression(node))
     return (calleeName(node) === "Object.freeze" || isSchema(node, graph, [])) && inner(true);
   if (ts.isObjectLiteralExpression(node) && !isFixed) {
-    // The fields of a schema, or a table of functions.
+    // A mutable object still passes if it holds only a schema's fields or a table of functions.
     const isCode = (value: ts.Node) => ts.isFunctionLike(value) || isSchema(value, graph, []);
     const { properties } = node;
     return (
@@ -33,7 +40,7 @@ export function isStateless(node: ts.Node, graph: ModuleGraph, isFixed: boolean)
 
 const schemaLibraries = /^(?:aura-choreography|zod|valibot|arktype|@valibot)(?:\/|$)/;
 
-/** Whether `node` is a chain of calls that begins in a library of schemas. */
+/** Returns whether `node` is a chain of calls that starts at an import from a schema library. */
 function isSchema(node: ts.Node, graph: ModuleGraph, open: readonly ts.Node[]): boolean {
   const value = unwrapped(node);
   if (open.includes(value)) return false;

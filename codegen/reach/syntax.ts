@@ -1,4 +1,6 @@
-/** Walks the part of a syntax tree that exists at run time. */
+/**
+ * Helpers for walking the parts of a TypeScript syntax tree that exist at run time, ignoring types.
+ */
 import { ts } from "ts-morph";
 
 /** Parentheses and type assertions, which do not change the value inside. */
@@ -88,7 +90,7 @@ export function keyOf(name: ts.Node | undefined): string | undefined {
 
 export interface Access {
   readonly node: ts.Node;
-  /** Absent if it is computed. */
+  /** The property's name, or `undefined` if it is computed. */
   readonly key: string | undefined;
 }
 

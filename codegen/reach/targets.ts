@@ -1,4 +1,7 @@
-/** The code that one use of a name reaches: `config.fee` reaches that property, and not the rest of `config`. */
+/**
+ * Resolves one use of a name to the code that it reaches. For example, `config.fee` reaches that
+ * property, and not the rest of `config`.
+ */
 import { ts } from "ts-morph";
 import type { Binding, ModuleGraph } from "./graph.ts";
 import {
@@ -27,7 +30,10 @@ export interface CodeTarget {
 
 export type Target = CodeTarget | Extract<Binding, { readonly kind: "library" }>;
 
-/** What `node` refers to, if it names something at the top level of a module or loads a module. */
+/**
+ * Returns the declarations and library exports that `node` refers to, if it is a top-level name or
+ * loads a module.
+ */
 export function targetsOf(node: ts.Node, graph: ModuleGraph): readonly Target[] {
   const specifier = specifierOf(node);
   const loaded =
@@ -47,7 +53,8 @@ function follow(
     return partsOf(binding.declaration, use, graph).map((part) => ({ ...binding, ...part, use }));
   }
   const { file } = binding;
-  // `import("…").then` is a member of the promise.
+  // Do not narrow a dynamic import by its member: `import("…").then` belongs to the promise, not
+  // the module.
   const members = ts.isCallExpression(use) ? undefined : membersUsed(use);
   if (members !== undefined) {
     return members.flatMap(({ key, node }) =>
@@ -121,14 +128,17 @@ function unfrozen(expression: ts.Node): ts.Node {
   return unwrapped(value.arguments[0] ?? value);
 }
 
-/** `a.b` for a call `a.b(…)`, and `.b` if the receiver is not a name. */
+/** Returns `"a.b"` for a method call `a.b(…)`, or `".b"` if the receiver is not a name. */
 export function calleeName(call: ts.CallExpression): string {
   const callee = unwrapped(call.expression);
   if (!ts.isPropertyAccessExpression(callee)) return "";
   return `${keyOf(unwrapped(callee.expression)) ?? ""}.${callee.name.text}`;
 }
 
-/** Whether a member, or a function that it names, can reach its siblings. */
+/**
+ * Returns whether an object's member, or a function that it names, can reach the other members
+ * through `this` or `super`.
+ */
 function usesThis(member: ts.Node, graph: ModuleGraph): boolean {
   const value = valueOf(member);
   const named = value !== undefined && isReference(value) ? graph.bindingsOf(value) : [];

@@ -1,4 +1,7 @@
-/** A nested choreography: what its caller must know of it, read from its own source. */
+/**
+ * Reads the callee of a `call`, `acquire` or `release` from its own source: its roles, steps and
+ * result, and the location of its scripts.
+ */
 import { posix } from "node:path";
 import { Node, SyntaxKind } from "ts-morph";
 import type { CallExpression, Expression } from "ts-morph";
@@ -27,19 +30,19 @@ export interface SourceCallee {
   readonly scripts: CalleeScripts;
 }
 
-/** A chain in its file, and the language as that file imports it. */
+/** A callee's `choreography(…)` call, with its file's imports of the language. */
 interface FoundChain {
   readonly opening: CallExpression;
   readonly language: Language;
-  /** How the caller's file ends the names of modules. */
+  /** The extension that the caller's file uses in import specifiers. */
   readonly extension: string;
-  /** Of a choreography of this package: the name that the package gives its protocol. */
+  /** For a built-in choreography, the name under which this package exports its protocol. */
   readonly protocol?: string;
 }
 
 const asName = "Import a choreography from the module that exports it, and write its name here";
 
-/** Reads the steps of the chain from `opening`, in a file that imports the language so. */
+/** Reads the steps of the chain that starts at the `choreography(…)` call `opening`. */
 type ReadChain = (opening: CallExpression, language: Language) => Callee["steps"];
 
 /** Reads the choreography that `expression` names. */
@@ -72,7 +75,10 @@ export function readCallee(expression: Expression, readChain: ReadChain): Source
   };
 }
 
-/** The chain that `name` stands for, or why there is none. */
+/**
+ * Finds the chain that the expression `name` refers to, or returns the error message if there is
+ * none.
+ */
 function findChain(name: Expression): FoundChain | string {
   const instance = calledInstance(name);
   if (instance !== undefined)

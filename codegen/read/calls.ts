@@ -1,4 +1,7 @@
-/** Chains of calls read statically: verbs with their labels and options. */
+/**
+ * Helpers that read a builder chain from its syntax tree: the verb calls, their labels and their
+ * options.
+ */
 import { Node } from "ts-morph";
 import type { CallExpression, Expression, PropertyName } from "ts-morph";
 import type { AmountCode } from "../../dsl/model/global.ts";
@@ -7,7 +10,7 @@ import { lacking, missingOption } from "../../dsl/check/required-options.ts";
 import { readCode, refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";
 
-/** The calls of the chain `opening.b(…).c(…)` after its first, in order. */
+/** Returns the calls that follow `opening` in the chain `opening.b(…).c(…)`, in order. */
 export function callsAfter(opening: CallExpression): readonly CallExpression[] {
   const calls: CallExpression[] = [];
   let access: Node | undefined = opening.getParent();
@@ -22,7 +25,10 @@ export function callsAfter(opening: CallExpression): readonly CallExpression[] {
 
 const asPart = "Write it as (b) => b.send(…), one chain on the function's parameter";
 
-/** The calls of a part, which is a function whose value is a chain on its parameter. */
+/**
+ * Returns the verb calls of a branch, block or loop body, which must be written as
+ * `(b) => b.verb(…)…`.
+ */
 export function callsOfPart(part: Expression): readonly CallExpression[] {
   if (!Node.isArrowFunction(part))
     throw refuse(part, "the steps are not an arrow function", asPart);
@@ -68,7 +74,10 @@ export function verbOf(call: CallExpression): string {
   return verbNode(call).getText();
 }
 
-/** The verb's own word: `call` itself starts where its chain does. */
+/**
+ * Returns the node of the verb's name, for error positions. The `call` node itself starts at the
+ * beginning of the chain.
+ */
 export function verbNode(call: CallExpression): Node {
   const callee = call.getExpression();
   return Node.isPropertyAccessExpression(callee) ? callee.getNameNode() : callee;
@@ -99,7 +108,10 @@ export class Options {
   readonly #literal: Expression;
   readonly #properties: ReadonlyMap<string, { readonly key: Node; readonly value: Expression }>;
 
-  /** Refuses, at its place, whatever would need running. */
+  /**
+   * Throws a positioned error for anything that cannot be read without running it, such as a
+   * spread.
+   */
   constructor(literal: Expression) {
     if (!Node.isObjectLiteralExpression(literal)) {
       throw refuse(literal, "the options are not an object literal", asLiteral);
@@ -125,7 +137,10 @@ export class Options {
     return this.#properties.has(name);
   }
 
-  /** The word `name` itself; refuses where it is not given, as all that follow do. */
+  /**
+   * Returns the key node of the option `name`. Like the accessors below, it throws if the option is
+   * missing.
+   */
   key(name: string): Node {
     return this.#find(name).key;
   }
@@ -140,7 +155,7 @@ export class Options {
     return readCode(this.value(name));
   }
 
-  /** The string or number that option `name` literally is. */
+  /** Returns the value of the option `name`, which must be a string or number literal. */
   literal(name: string): string | number {
     const value = this.value(name);
     if (Node.isStringLiteral(value) || Node.isNoSubstitutionTemplateLiteral(value)) {
@@ -157,7 +172,10 @@ export class Options {
     throw refuse(value, what, "Write it as a string or a number");
   }
 
-  /** The number, or the name of a parameter, that option `name` literally is; else its source. */
+  /**
+   * Returns the option `name` as an amount: its value if it is a number or string literal, and
+   * otherwise its source.
+   */
   amount(name: string): AmountCode<SourceCode> {
     const value = this.value(name);
     const isLiteral = Node.isStringLiteral(value) || Node.isNumericLiteral(value);
@@ -168,7 +186,7 @@ export class Options {
     return String(this.literal(name));
   }
 
-  /** Option `name`, where it is given; it can only be the word "absent". */
+  /** Reads the optional option `name`, whose only valid value is `"absent"`. */
   absent(name: string): "absent" | undefined {
     if (!this.has(name)) return undefined;
     const value = this.value(name);
@@ -190,19 +208,21 @@ function nameOfKey(key: PropertyName): string {
   throw refuse(key, "the options cannot be read without running them", asLiteral);
 }
 
-/** The options of a step: its second argument. It has all that its verb needs, and no others. */
-export function stepOptions(call: CallExpression, hasHeadWithin = false): Options {
-  return optionsOf(verbOf(call), argument(call, 1), hasHeadWithin);
+/**
+ * Reads the options of a step from its second argument, and throws if one is missing or unknown.
+ */
+export function stepOptions(call: CallExpression, hasHeaderWithin = false): Options {
+  return optionsOf(verbOf(call), argument(call, 1), hasHeaderWithin);
 }
 
-/** The options of `verb`, written as `literal`. */
-export function optionsOf(verb: string, literal: Expression, hasHeadWithin: boolean): Options {
+/** Reads the object `literal` as the options of `verb`, and throws if one is missing or unknown. */
+export function optionsOf(verb: string, literal: Expression, hasHeaderWithin: boolean): Options {
   const options = new Options(literal);
   const fault = optionFault(verb, options.names);
   if (fault !== undefined) {
     throw refuse(options.key(fault.option), fault.what, fault.todo, "AURA1020");
   }
-  const missing = missingOption(verb, [...options.names, ...(hasHeadWithin ? ["within"] : [])]);
+  const missing = missingOption(verb, [...options.names, ...(hasHeaderWithin ? ["within"] : [])]);
   if (missing === undefined) return options;
   const { what, todo } = lacking(verb, missing);
   const rule = missing === "within" || missing === "epochs" ? "AURA1601" : "AURA1020";

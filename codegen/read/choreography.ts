@@ -11,7 +11,7 @@ import { present } from "../../dsl/support/defined-fields.ts";
 import { isInFragment } from "../fragments/fragment.ts";
 import { graphOf } from "../reach/graph.ts";
 import { callsAfter } from "./calls.ts";
-import { isEnd, readEnd, readHead } from "./header.ts";
+import { isEnd, readEnd, readHeader } from "./header.ts";
 import { exportedInstance, instanceAround, ownerFileOf } from "./instances.ts";
 import type { Instance } from "./instances.ts";
 import { languageAt, languageOf, opener } from "./modules.ts";
@@ -20,22 +20,25 @@ import { exportNameOf, placeOfNode, refuse } from "./source.ts";
 import type { PlacedChoreography, SourceCode } from "./source.ts";
 import { attempt, defaultsOf, readSteps } from "./steps.ts";
 
-/** A choreography as its source has it. */
+/** A choreography that was read from a TypeScript file. */
 export interface SourceChoreography extends PlacedChoreography {
-  /** The name under which its file exports it. */
+  /** The name under which the file exports the choreography. */
   readonly exportName: string;
   readonly file: string;
   /** The module that the file imports the language from. */
   readonly languageModule: string;
   /** The schema of its parameters, if it has one. */
   readonly params?: SourceCode;
-  /** As in its head. */
+  /** Set if the header has `rerun: false`. */
   readonly rerun?: false;
-  /** Set if it is an instance of a fragment. */
+  /** Set if the choreography is an instance of a fragment. */
   readonly instance?: Instance;
 }
 
-/** All choreographies of `file` that can be read; what cannot is added to `refused`. */
+/**
+ * Reads all choreographies of `file`. Those that cannot be read are skipped, and their errors are
+ * added to `refused`.
+ */
 export function readChoreographies(
   file: SourceFile,
   refused: ProtocolError[],
@@ -47,7 +50,7 @@ export function readChoreographies(
   const instances = file
     .getVariableDeclarations()
     .flatMap((each) => attempt(refused, () => exportedInstance(each))?.opening ?? []);
-  // The set grows while it is walked.
+  // A worklist: unexported callees are added to the set while it is iterated.
   const openings = new Set([...written, ...instances]);
   return Array.from(openings, (opening) => {
     const read = attempt(refused, () => readChoreography(opening, languageAt(opening), refused));
@@ -56,7 +59,10 @@ export function readChoreographies(
   }).flat();
 }
 
-/** The instances that only this choreography names. Their scripts are written with its own. */
+/**
+ * Returns the unexported fragment instances that this choreography calls. Their scripts are
+ * generated along with its own.
+ */
 function unexportedCallees({ global }: SourceChoreography): readonly Instance[] {
   return allSteps(global.steps)
     .flatMap((step) => ("choreography" in step ? (step.choreography.scripts?.instance ?? []) : []))
@@ -77,22 +83,22 @@ function readChoreography(
   const before = refused.length;
   const places = new Map<object, SourceLocation>();
   const defaults = defaultsOf(opening, language);
-  const head = attempt(refused, () => readHead(opening, language));
+  const header = attempt(refused, () => readHeader(opening, language));
   const reading = { language, defaults, refused, places, openings: new Set([opening]) };
   const steps = readSteps(calls.slice(0, -1), reading);
   const end = attempt(refused, () => readEnd(last));
-  if (head === undefined || end === undefined || refused.length > before) return undefined;
+  if (header === undefined || end === undefined || refused.length > before) return undefined;
   return {
     exportName,
     file: ownerFileOf(opening).getFilePath(),
     ...present({ instance: instanceAround(opening) }),
     languageModule: language.module,
-    global: { ...head.global, steps, ...end.result },
+    global: { ...header.global, steps, ...end.result },
     places,
     headPlace: placeOfNode(opening),
-    sessionPlace: head.sessionPlace,
-    ...(head.params === undefined ? {} : { params: head.params }),
-    ...(head.rerun === undefined ? {} : { rerun: head.rerun }),
+    sessionPlace: header.sessionPlace,
+    ...(header.params === undefined ? {} : { params: header.params }),
+    ...(header.rerun === undefined ? {} : { rerun: header.rerun }),
     endPlace: end.endPlace,
   };
 }

@@ -1,4 +1,7 @@
-/** The source for what a contract leaves out: the events that its steps imply, and the functions that roles pass. */
+/**
+ * Synthesizes the source for the parts that a contract leaves out: the events that its steps imply,
+ * and placeholders for passed actions.
+ */
 import type { CallExpression, Node } from "ts-morph";
 import { standardAbort } from "../../dsl/model/contract.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
@@ -13,7 +16,7 @@ import type { Language } from "./modules.ts";
 import { generatedFolder, placeOfNode, refuse, standingFor } from "./source.ts";
 import type { ImportedName, SourceCode } from "./source.ts";
 
-/** What the steps of a choreography take from its head. */
+/** The header's settings that are needed to read a choreography's steps. */
 export interface Defaults {
   readonly protocol: string;
   readonly language: Language;
@@ -22,7 +25,9 @@ export interface Defaults {
 
 type Implied = NonNullable<SourceCode["implied"]>;
 
-/** The constant of the events file that holds the implied events, by label. */
+/**
+ * The name of the constant, in the generated events file, that holds the implied events by label.
+ */
 export const impliedName = "stepEvents";
 
 export function passedCode(
@@ -32,7 +37,10 @@ export function passedCode(
   return { text: "passedAction", names: [named("passedAction", module)], place, isPassed: true };
 }
 
-/** The event of a step that has a schema, or an empty message. */
+/**
+ * Returns the implied event of a step without `event`. Its payload has the step's `schema`, or is
+ * empty.
+ */
 export function stepEvent(call: CallExpression, options: Options, defaults: Defaults): SourceCode {
   const label = labelOf(call);
   const at = argument(call, 0);
@@ -44,7 +52,10 @@ export function stepEvent(call: CallExpression, options: Options, defaults: Defa
   return standingFor(options.value("schema"), code);
 }
 
-/** The standard abort event. It stands for the protocol's name: by the abort event, other code finds the source file. */
+/**
+ * Returns the standard abort event. It is linked to the syntax node of the protocol's name, because
+ * other code finds the source file through the abort event.
+ */
 export function abortEvent(opening: CallExpression, defaults: Defaults): SourceCode {
   const name = argument(opening, 0);
   const schema = ownSchema("abortPayload", "standardAbortPayload", defaults);
@@ -79,7 +90,10 @@ function implied(
   };
 }
 
-/** A schema of this package, under a name that the author's schemas are unlikely to use. */
+/**
+ * Returns a reference to one of this package's schemas, under a local name that is unlikely to
+ * collide with the author's.
+ */
 function ownSchema(imported: string, local: string, { language: { module } }: Defaults) {
   const beside = module.replace(/dsl\/index(\.[jt]s)$/, "runtime/schema$1");
   const from = beside === module ? "aura-choreography/runtime/schema" : beside;

@@ -1,11 +1,11 @@
-/** How a project's files may name its modules: by their source, or by what they are compiled to. */
+/** Determines whether a project's imports end in `.ts` or in `.js`. */
 import { posix } from "node:path";
 import { ts } from "ts-morph";
 import { readConfig } from "../reach/resolve.ts";
 
 /**
- * The ending by which a file beside `path` names a TypeScript module: `.js`, unless the options of
- * the nearest `tsconfig.json` allow `.ts`. Without such a file nothing forbids `.ts`.
+ * Returns the extension with which a file beside `path` imports a TypeScript module: `.js`, unless
+ * the nearest `tsconfig.json` allows `.ts`. Without a tsconfig it returns `withoutConfig`.
  */
 export function moduleExtension(path: string, withoutConfig: ".ts" | ".js" = ".ts"): ".ts" | ".js" {
   const config = ts.findConfigFile(posix.dirname(path), (file) => ts.sys.fileExists(file));

@@ -1,4 +1,7 @@
-/** The head and the end of a chain read statically. */
+/**
+ * Reads the two ends of a chain from source: the header in `choreography(name, {…})`, and the final
+ * `returns(…)`.
+ */
 import { Node } from "ts-morph";
 import type { CallExpression } from "ts-morph";
 import { WRITE_DURATION, isMisspeltDuration } from "../../dsl/check/time.ts";
@@ -11,16 +14,16 @@ import type { Language } from "./modules.ts";
 import { placeOfNode, refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";
 
-export interface SourceHead {
+export interface SourceHeader {
   readonly global: Omit<GlobalType<SourceCode>, "steps" | "result">;
   readonly sessionPlace: SourceLocation;
-  /** The schema of its parameters, if it has one. */
+  /** The schema of the choreography's params, if it has one. */
   readonly params?: SourceCode;
   readonly rerun?: false;
 }
 
-export function readHead(opening: CallExpression, language: Language): SourceHead {
-  const defaults = headDefaults(opening, language);
+export function readHeader(opening: CallExpression, language: Language): SourceHeader {
+  const defaults = headerDefaults(opening, language);
   const options = new Options(argument(opening, 1));
   return {
     global: {
@@ -35,7 +38,7 @@ export function readHead(opening: CallExpression, language: Language): SourceHea
   };
 }
 
-function readRerun(options: Options): Pick<SourceHead, "rerun"> {
+function readRerun(options: Options): Pick<SourceHeader, "rerun"> {
   const value = options.has("rerun") ? options.value("rerun") : undefined;
   if (value === undefined || Node.isTrueLiteral(value)) return {};
   if (Node.isFalseLiteral(value)) return { rerun: false };
@@ -43,16 +46,22 @@ function readRerun(options: Options): Pick<SourceHead, "rerun"> {
   throw refuse(value, what, "Write false, or leave it out");
 }
 
-/** A schema is there when the program runs; a type is not. */
-function readParams(options: Options, language: Language): Pick<SourceHead, "params"> {
+/**
+ * Reads the `params` option if it is a schema. A `type<T>()` is ignored, since it has no run-time
+ * value.
+ */
+function readParams(options: Options, language: Language): Pick<SourceHeader, "params"> {
   const value = options.has("params") ? options.value("params") : undefined;
   const isType = Node.isCallExpression(value) && language.nameOf(value.getExpression()) === "type";
   const isSchema = value !== undefined && !isType && !Node.isObjectLiteralExpression(value);
   return isSchema ? { params: options.code("params") } : {};
 }
 
-/** What the steps of the chain from `opening` take from its head. */
-export function headDefaults(opening: CallExpression, language: Language): Defaults {
+/**
+ * Reads the header's settings that the steps depend on: the protocol's name and the default
+ * `within`.
+ */
+export function headerDefaults(opening: CallExpression, language: Language): Defaults {
   const options = new Options(argument(opening, 1));
   const within = options.has("within") ? options.amount("within") : undefined;
   if (typeof within === "string" && isMisspeltDuration(within))
@@ -92,7 +101,7 @@ export function readRoles(
   );
 }
 
-/** What a choreography without a result returns. */
+/** The argument of `returns` for a choreography without a result. */
 const nothing = "nothing";
 
 export interface SourceEnd {
@@ -106,7 +115,7 @@ export function readEnd(last: CallExpression): SourceEnd {
   return { result: result === nothing ? {} : { result }, endPlace: placeOfNode(argument(last, 0)) };
 }
 
-/** Whether `call` ends a chain. */
+/** Returns whether `call` is a `.returns(…)`, which ends a chain. */
 export function isEnd(call: CallExpression): boolean {
   const callee = call.getExpression();
   return Node.isPropertyAccessExpression(callee) && callee.getName() === "returns";

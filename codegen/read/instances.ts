@@ -1,6 +1,7 @@
 /**
- * The instances of fragments. Each is expanded into a source file that exists only in memory, and is read like any
- * other choreography. Its parameters and constants are top-level declarations there, which generated modules repeat.
+ * Builds the instances of fragments. Each is expanded into an in-memory source file, and is then
+ * read like any other choreography. The fragment's parameters and constants become top-level
+ * declarations there, which the generated modules repeat.
  */
 import { Node } from "ts-morph";
 import type { CallExpression, Expression, SourceFile, ts } from "ts-morph";
@@ -17,32 +18,36 @@ import { valuesFile } from "../files/script-names.ts";
 import { moduleExtension } from "./extension.ts";
 
 export interface Instance extends Expansion {
-  /** The file that declares it, or the choreography that calls it. Its scripts lie beside that file. */
+  /**
+   * The file that declares the instance, or the choreography that calls it. The instance's scripts
+   * are generated beside that file.
+   */
   readonly owner: SourceFile;
-  /** The call of `choreography` in its expansion. */
+  /** The `choreography(…)` call in the expanded source. */
   readonly opening: CallExpression;
-  /** The arguments of the calls that lead to it. */
+  /** The arguments of the fragment calls that produce the instance. */
   readonly arguments: readonly ts.Node[];
-  /** By name, the generated file that declares a parameter or a constant, without its extension. */
+  /**
+   * Maps each parameter and constant to the generated file that declares it, without the extension.
+   */
   readonly files: ReadonlyMap<string, string>;
 }
 
 const expansions = new WeakMap<SourceFile, Instance>();
 const known = new WeakMap<object, Map<string, Instance>>();
 
-/** The instance of which `node` is a part. */
+/** Returns the instance whose expanded source contains `node`, if any. */
 export function instanceAround(node: Node): Instance | undefined {
   return expansions.get(node.getSourceFile());
 }
 
-/** The file in whose folder the scripts of the choreography around `node` lie. */
+/** Returns the file beside which the scripts of the choreography around `node` are generated. */
 export function ownerFileOf(node: Node): SourceFile {
   return instanceAround(node)?.owner ?? node.getSourceFile();
 }
 
 /**
- * The instance that is the value of an exported constant, if it is one.
- *
+ * Returns the fragment instance that the exported constant `declaration` holds, if it holds one.
  * @throws ProtocolError `NotProjectable` if its fragment cannot be expanded
  */
 export function exportedInstance(declaration: Node | undefined): Instance | undefined {
@@ -56,8 +61,8 @@ export function exportedInstance(declaration: Node | undefined): Instance | unde
 }
 
 /**
- * The instance that the option `choreography` of a step gives, unless a file exports it.
- *
+ * Returns the fragment instance in a step's `choreography` option, unless a file exports that
+ * instance.
  * @throws ProtocolError as {@link exportedInstance}
  */
 export function calledInstance(option: Expression): Instance | undefined {
@@ -129,7 +134,10 @@ function importOf(local: string, { imported, module, attributes }: Imported): st
   return `import ${imported === "default" ? local : binding} from ${JSON.stringify(module)} ${attributes};`;
 }
 
-/** What only one role's code uses has a file of its own, so that no other role's bundle gets it. */
+/**
+ * Assigns each of an instance's declarations to a generated file. One that only a single role's
+ * code uses gets its own file, so that other roles' bundles exclude it.
+ */
 function filesOf({ name, names, shared }: Expansion): ReadonlyMap<string, string> {
   const declared = names.filter(({ from }) => from === undefined);
   const isOwn = (each: Name): boolean =>

@@ -1,4 +1,7 @@
-/** Refuses a `schema` that is visibly no schema, and a `result` that is visibly no type. */
+/**
+ * Rejects a `schema` option that is evidently not a schema, and a `result` option that is evidently
+ * not a `type<T>()`.
+ */
 import { ts } from "ts-morph";
 import type { Expression } from "ts-morph";
 import { graphOf } from "../reach/graph.ts";
@@ -28,7 +31,7 @@ export function requireResultType(option: Expression): void {
   throw refuse(option, what, todo, "AURA1020");
 }
 
-/** `option`, or the value of the user's constant that it names. */
+/** Resolves `option` through the user's constants to the expression that defines it. */
 function constantValue(option: Expression): ts.Node {
   const graph = graphOf(option.getSourceFile());
   const seen = new Set<ts.Node>();
@@ -43,7 +46,10 @@ function constantValue(option: Expression): ts.Node {
   return node;
 }
 
-/** `type<T>()`. ArkType's function of that name takes an argument. */
+/**
+ * Returns whether `node` is a `type<T>()` call. ArkType's function of the same name is told apart
+ * by its argument.
+ */
 function isTypeMarker(node: ts.Node): boolean {
   if (!ts.isCallExpression(node) || node.arguments.length > 0) return false;
   const callee = node.expression;
@@ -52,7 +58,10 @@ function isTypeMarker(node: ts.Node): boolean {
   return name === "type" || name === alias;
 }
 
-/** A literal that cannot have the property `~standard`. */
+/**
+ * Returns whether `node` is a plain value that cannot be a schema, because it cannot have the
+ * property `~standard`.
+ */
 function isLiteral(node: ts.Node): boolean {
   if (ts.isObjectLiteralExpression(node))
     return node.properties.every(({ name }) => (keyOf(name) ?? "~standard") !== "~standard");

@@ -1,22 +1,31 @@
-/** What a file imports and exports, without running it: the language's names, and other modules. */
+/**
+ * Reads a file's imports and exports statically, to recognize the language's names and to follow
+ * names into other modules.
+ */
 import { posix } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Node, SyntaxKind } from "ts-morph";
 import type { ExportDeclaration, Expression, ImportDeclaration, SourceFile } from "ts-morph";
 import { exportNameOf } from "./source.ts";
 
-/** The language, however a file imports it. */
+/** A file's imports of the choreography language, under whichever local names it uses. */
 export interface Language {
-  /** The module that the file imports the language from, as the file names it. */
+  /** The specifier from which the file imports the language. */
   readonly module: string;
-  /** The language's own name of what `expression` refers to; `undefined` for anything else. */
+  /**
+   * Returns the language's export that `expression` refers to, such as `"many"`, or `undefined` for
+   * anything else.
+   */
   nameOf(expression: Expression): string | undefined;
 }
 
-/** The name that opens a choreography. */
+/** The name of the function that starts a chain. */
 export const opener = "choreography";
 
-/** The language as `file` imports it: by name, under another name, or as a whole. */
+/**
+ * Returns the file's imports of the language, whether named, aliased or as a namespace, or
+ * `undefined` if it does not import `choreography`.
+ */
 export function languageOf(file: SourceFile): Language | undefined {
   const statements = file.getImportDeclarations();
   const module = statements.find(importsOpener)?.getModuleSpecifierValue();
@@ -63,7 +72,10 @@ function importsOpener(statement: ImportDeclaration): boolean {
     );
 }
 
-/** The source that `from` means by `specifier`: beside it, as `.ts` or under its built name. */
+/**
+ * Resolves a relative `specifier` to its source file. The specifier may end in `.ts` or `.js`, or
+ * have no extension.
+ */
 export function moduleFile(from: SourceFile, specifier: string): SourceFile | undefined {
   if (!specifier.startsWith(".")) return undefined;
   const path = posix.join(posix.dirname(from.getFilePath()), specifier);
@@ -80,14 +92,17 @@ export function moduleFile(from: SourceFile, specifier: string): SourceFile | un
 /** The module by which this package exports its protocols. */
 export const protocolsModule = "aura-choreography/protocols";
 
-/** What stands behind it: sources, or where the package is installed what they are compiled to, which reads alike. */
+/**
+ * Returns the file behind `protocolsModule`. In an installed package it is compiled JavaScript,
+ * which the generator reads in the same way.
+ */
 export function protocolsFile(from: SourceFile): SourceFile | undefined {
   const name = `../../protocols/index${posix.extname(import.meta.url)}`;
   const path = fileURLToPath(new URL(name, import.meta.url));
   return from.getProject().addSourceFileAtPathIfExists(path);
 }
 
-/** The variable, function or class that `file` exports as `name`, itself or from another module. */
+/** Returns the variable, function or class that `file` exports as `name`, following re-exports. */
 export function exportedDeclaration(
   file: SourceFile,
   name: string,
@@ -97,7 +112,7 @@ export function exportedDeclaration(
   const all = [...file.getVariableDeclarations(), ...file.getFunctions(), ...file.getClasses()];
   const own = all.find((each) => exportNameOf(each) === name);
   if (own !== undefined) return own;
-  for (const { specifier, exported } of passedOn(file, name)) {
+  for (const { specifier, exported } of reExportsOf(file, name)) {
     const module = moduleFile(file, specifier);
     const found =
       module === undefined
@@ -108,13 +123,15 @@ export function exportedDeclaration(
   return undefined;
 }
 
-interface PassedOn {
+interface ReExport {
   readonly specifier: string;
   readonly exported: string;
 }
 
-/** Where `file` may have `name` from, if it exports it for another module. */
-function passedOn(file: SourceFile, name: string): readonly PassedOn[] {
+/**
+ * Returns the modules from which `file` may re-export `name`, each with the name that it has there.
+ */
+function reExportsOf(file: SourceFile, name: string): readonly ReExport[] {
   return file.getExportDeclarations().flatMap((statement) => {
     const specifier = statement.getModuleSpecifierValue();
     if (!statement.hasNamedExports()) {
@@ -133,7 +150,7 @@ function localName(statement: ExportDeclaration, name: string): string | undefin
   return found?.getName();
 }
 
-function importedAs(file: SourceFile, local: string): readonly PassedOn[] {
+function importedAs(file: SourceFile, local: string): readonly ReExport[] {
   return file.getImportDeclarations().flatMap((statement) => {
     const found = statement
       .getNamedImports()

@@ -1,7 +1,7 @@
 /** The value of a step's option as source text, for both the scripts and the format 1 digest. */
 import type { SourceCode } from "./source.ts";
 
-/** The author's own code, or a literal. */
+/** Returns the source text of an option: the author's code, or a literal. */
 export function sourceOf(value: unknown): string {
   if (isCode(value)) return value.text;
   return typeof value === "string" ? quoted(value) : JSON.stringify(value);

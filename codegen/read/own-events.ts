@@ -1,6 +1,6 @@
 /**
- * Events that are declared beside a choreography. They are written again into a file of their own: so a
- * device that imports its script does not get the whole choreography with it.
+ * Finds the events that are declared in a choreography's own file. The generator copies them to a
+ * separate file, so that importing a script does not load the whole choreography.
  */
 import { Node } from "ts-morph";
 import type { SourceFile, VariableDeclaration } from "ts-morph";
@@ -16,7 +16,10 @@ export type OwnEvents = ReadonlyMap<string, SourceCode>;
 const none: OwnEvents = new Map();
 const found = new WeakMap<SourceFile, OwnEvents>();
 
-/** The declarations of those events of the choreography's own file that can stand elsewhere, by name. */
+/**
+ * Returns the event declarations in the choreography's file that can be copied elsewhere, by
+ * exported name.
+ */
 export function ownEvents({ abort }: Pick<GlobalType<SourceCode>, "abort">): OwnEvents {
   const file = expressionOf(abort)?.getSourceFile();
   if (file === undefined || instanceAround(file) !== undefined) return none;
@@ -35,7 +38,8 @@ function eventIn(declaration: VariableDeclaration): readonly (readonly [string, 
   if (language?.nameOf(made.getExpression()) !== "event") return [];
   try {
     const code = readCode(made);
-    // What needs the file all the same is imported from there.
+    // An event that uses other names from this file is not copied, since it would have to import
+    // the file anyway.
     return code.names.some(({ module }) => module === "") ? [] : [[name, code]];
   } catch (error) {
     if (error instanceof ProtocolError) return [];

@@ -1,20 +1,23 @@
-/** Where the names in an author's code lead, within the choreography's own folder and without running it. */
+/**
+ * Resolves the names in an author's code statically, following imports only within the
+ * choreography's own folder.
+ */
 import { posix } from "node:path";
 import { Node, SyntaxKind } from "ts-morph";
 import type { Identifier, SourceFile } from "ts-morph";
 import { exportedDeclaration, moduleFile } from "./modules.ts";
 import { declarationOf, generatedFolder } from "./source.ts";
 
-/** What a name stands for. */
+/** The resolution of a name. */
 export type Meaning =
-  /** Declared in the code that is looked at, or in a module of the folder. */
+  /** The name is declared in the same file, or in another module of the folder. */
   | { readonly kind: "own"; readonly declaration: Node }
-  /** Of a module that is not looked into. */
+  /** The name is imported from a module that is not analysed. */
   | { readonly kind: "imported"; readonly module: string }
-  /** Of the platform: `Math`. */
+  /** The name is a global, such as `Math`. */
   | { readonly kind: "global" };
 
-/** What the value `identifier` stands for; `undefined` where it names a member or a type. */
+/** Resolves `identifier` as a value. Returns `undefined` if it names a member or a type. */
 export function meaningOf(identifier: Identifier, folder: string): Meaning | undefined {
   if (!isValue(identifier)) return undefined;
   const declaration = declarationOf(identifier);
@@ -29,7 +32,7 @@ export function meaningOf(identifier: Identifier, folder: string): Meaning | und
   return found === undefined ? { kind: "imported", module } : { kind: "own", declaration: found };
 }
 
-/** The module that `from` means by `specifier`, where it stands in `folder`. */
+/** Resolves `specifier` to a source file, provided that it is a code module inside `folder`. */
 function moduleIn(folder: string, from: SourceFile, specifier: string): SourceFile | undefined {
   const path = posix.join(posix.dirname(from.getFilePath()), specifier);
   const isData = /\.(?![cm]?[jt]sx?$)\w+$/.test(specifier);
@@ -37,7 +40,10 @@ function moduleIn(folder: string, from: SourceFile, specifier: string): SourceFi
   return isOwn ? moduleFile(from, specifier) : undefined;
 }
 
-/** Under which name the module exports it: `count` of `import * as parts` in `parts.count`. */
+/**
+ * Returns the exported name that an imported identifier refers to, such as `count` for
+ * `parts.count` after `import * as parts`.
+ */
 function importedName(identifier: Identifier, declaration: Node): string | undefined {
   if (Node.isImportSpecifier(declaration)) return declaration.getName();
   const access = identifier.getParent();
@@ -45,7 +51,7 @@ function importedName(identifier: Identifier, declaration: Node): string | undef
   return Node.isPropertyAccessExpression(access) ? access.getName() : undefined;
 }
 
-/** The modules of the folder that `file` comes to by its imports, itself first. */
+/** Returns `file`, followed by the modules of its folder that it imports transitively. */
 export function ownModules(file: SourceFile): readonly SourceFile[] {
   const folder = posix.dirname(file.getFilePath());
   const found = new Set([file]);
@@ -61,7 +67,10 @@ export function ownModules(file: SourceFile): readonly SourceFile[] {
   return [...found];
 }
 
-/** Whether `identifier` stands for a value, rather than name a member, a property or a type. */
+/**
+ * Returns whether `identifier` refers to a value, rather than naming a member, a property or a
+ * type.
+ */
 function isValue(identifier: Identifier): boolean {
   const parent = identifier.getParent();
   if (Node.isPropertyAccessExpression(parent)) return parent.getExpression() === identifier;

@@ -1,4 +1,4 @@
-/** Which fields of its context an author's function reads. */
+/** A static analysis of which context fields an author's function reads. */
 import { ts } from "ts-morph";
 import { graphOf } from "../reach/graph.ts";
 import type { ModuleGraph } from "../reach/graph.ts";
@@ -15,7 +15,10 @@ export interface Reads {
   readonly whole: boolean;
 }
 
-/** @param parameter the position of the context: 1 for an `accept` */
+/**
+ * Returns the context fields that the function `code` reads.
+ * @param parameter the position of the context among its parameters: 1 for an `accept`
+ */
 export function readsOf(code: SourceCode, parameter = 0): Reads {
   const expression = expressionOf(code);
   if (expression === undefined) return { names: new Map(), whole: true };
@@ -24,7 +27,10 @@ export function readsOf(code: SourceCode, parameter = 0): Reads {
   return { names: reader.names, whole };
 }
 
-/** Each method adds to `names`, and returns whether it found every read. */
+/**
+ * Follows a context parameter through destructuring and calls. Each method adds to `names`, and
+ * returns whether it found every read.
+ */
 class ReadFinder {
   readonly names = new Map<string, ts.Node>();
   readonly #graph: ModuleGraph;
@@ -73,7 +79,8 @@ class ReadFinder {
     if (ts.isElementAccessExpression(parent))
       return this.#read(accessOn(use)?.key, parent.argumentExpression);
     if (ts.isVariableDeclaration(parent)) return this.#bound(parent.name);
-    // Passed on as it is, or extended: `open({ ...context, Ask })`.
+    // Follow the context into a call that receives it unchanged or extended, as in
+    // `open({ ...context, Ask })`.
     const argument = ts.isSpreadAssignment(parent) ? parent.parent : use;
     const call = argument.parent;
     if (!ts.isCallExpression(call)) return false;

@@ -1,11 +1,16 @@
-/** The option `retry`: one role's code, outside the digest. */
+/**
+ * Reads a step's `retry` option. It counts as a single role's code, and so is outside the digest.
+ */
 import { Node } from "ts-morph";
 import { retryFault } from "../../dsl/model/retry.ts";
 import type { Options } from "./calls.ts";
 import { refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";
 
-/** Checks its literals. Other values are checked before the role starts. */
+/**
+ * Returns the source of a step's `retry`, after validating its literal fields. The runtime
+ * validates the other fields before the role starts.
+ */
 export function readRetry(options: Options): { readonly retry?: SourceCode } {
   if (!options.has("retry")) return {};
   const value = options.value("retry");

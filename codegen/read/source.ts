@@ -1,6 +1,6 @@
 /**
- * Source text that stands for one of the author's functions or events, with the names it needs
- * from elsewhere, so that it can be written again into a generated script.
+ * `SourceCode`: the source text of one of the author's functions or events, with the imports that
+ * it needs, so that it can be copied into a generated script.
  */
 import { Node, SymbolFlags, SyntaxKind } from "ts-morph";
 import type { Expression, Identifier, ImportDeclaration, ts } from "ts-morph";
@@ -19,11 +19,11 @@ export interface ImportedName {
   readonly local: string;
   /** The exported name, `default`, or `*` for the whole module. */
   readonly imported: string;
-  /** The module as the choreography's file names it; `""` is that file itself. */
+  /** The module's specifier, as written from the choreography's file. `""` is that file itself. */
   readonly module: string;
   /** The import's attributes, as `with { type: "json" }`; `""` without. */
   readonly attributes: string;
-  /** Only used as a type. */
+  /** True if the name is used only as a type. */
   readonly typeOnly: boolean;
 }
 
@@ -31,9 +31,11 @@ export interface SourceCode {
   readonly text: string;
   readonly names: readonly ImportedName[];
   readonly place: SourceLocation;
-  /** Of a nested choreography: where its local scripts are. */
+  /** For a nested choreography, the location of its scripts. */
   readonly scripts?: CalleeScripts;
-  /** Of an event that the choreography implies: its schema, and its key and name in the file of events. */
+  /**
+   * For an implied event: its schema's source, and its key and name in the generated events file.
+   */
   readonly implied?: Pick<SourceCode, "text" | "names"> & {
     readonly key: string;
     readonly name: string;
@@ -44,45 +46,48 @@ export interface SourceCode {
   readonly isEmpty?: true;
 }
 
-/** Folder, beside a choreography, that holds its local scripts. */
+/** The folder, beside a choreography's file, that holds its scripts. */
 export const generatedFolder = "generated";
 
-/** The local scripts of a nested choreography: one file a role, in one folder. */
+/** The location of a callee's scripts, which are one file per role in one folder. */
 export interface CalleeScripts {
   /** The nested choreography's name. */
   readonly name: string;
   readonly roles: readonly string[];
-  /** The path of its source. */
+  /** The path of the callee's source file. */
   readonly file: string;
-  /** Their folder, as the folder of the calling choreography's file names it. */
+  /** The scripts' folder, relative to the folder of the caller's file. */
   readonly folder: string;
-  /** How the calling file ends the names of modules: `.ts`, or `.js`. */
+  /** The extension that the caller's file uses in import specifiers: `.ts` or `.js`. */
   readonly extension: string;
-  /** Of a choreography of this package: the name under which the package exports its protocol, which has them. */
+  /**
+   * For a built-in choreography, the name under which this package exports the protocol that holds
+   * its scripts.
+   */
   readonly protocol?: string;
-  /** Of an instance of a fragment. */
+  /** Set if the callee is an instance of a fragment. */
   readonly instance?: Instance;
 }
 
-/** A choreography read from a file, whatever it is written in. */
+/** A choreography with source positions, read from TypeScript or Scribble. */
 export interface PlacedChoreography {
   readonly global: GlobalType<SourceCode>;
-  /** Where the label of each step stands, and that of each branch and block. */
+  /** The source position of the label of each step, branch and block. */
   readonly places: ReadonlyMap<object, SourceLocation>;
   readonly headPlace: SourceLocation;
-  /** Where the session stands, if the source has one. */
+  /** The position of the session type. A Scribble source has none. */
   readonly sessionPlace?: SourceLocation;
   readonly endPlace: SourceLocation;
 }
 
-/** What one role does in a choreography. */
+/** The projection of a choreography onto one role. */
 export interface ProjectedRole<Choreography = PlacedChoreography> {
   readonly choreography: Choreography;
   readonly role: string;
   readonly body: ProjectedBody<SourceCode>;
 }
 
-/** Where `node` starts; lines and columns count from 1. */
+/** Returns the source position at which `node` starts. Lines and columns count from 1. */
 export function placeOfNode(node: Node | ts.Node): SourceLocation {
   const place = originOf(node instanceof Node ? node.compilerNode : node);
   if (node instanceof Node) placed.set(place, node);
@@ -91,12 +96,18 @@ export function placeOfNode(node: Node | ts.Node): SourceLocation {
 
 const placed = new WeakMap<SourceLocation, Node>();
 
-/** The node that `place` was taken from. In an instance, that is a copy of the code at the place. */
+/**
+ * Returns the node from which `place` was computed. In a fragment instance, that is the expanded
+ * copy of the code at that position.
+ */
 export function nodeAt(place: SourceLocation): Node | undefined {
   return placed.get(place);
 }
 
-/** What the generator cannot read, or what breaks a rule that is seen while reading. */
+/**
+ * An error found while reading source: code that cannot be read statically, or the violation of a
+ * rule.
+ */
 export class BrokenRule extends ProtocolError {
   readonly rule: DiagnosticCode;
 
@@ -106,7 +117,7 @@ export class BrokenRule extends ProtocolError {
   }
 }
 
-/** An error about `node`. */
+/** Returns a `BrokenRule` error at the position of `node`. */
 export function refuse(
   node: Node,
   what: string,
@@ -116,7 +127,7 @@ export function refuse(
   return new BrokenRule(rule, what, todo, placeOfNode(node));
 }
 
-/** The source of `expression` and the names that it takes from outside. */
+/** Returns the source text of `expression`, with the names that it needs to import. */
 export function readCode(expression: Expression): SourceCode {
   const names = new Map<string, ImportedName>();
   for (const identifier of identifiersIn(expression)) {
@@ -136,13 +147,18 @@ export function readCode(expression: Expression): SourceCode {
 
 const expressions = new WeakMap<SourceCode, Expression>();
 
-/** `code`, which the author did not write, as the code for `expression`. */
+/**
+ * Links the synthesized `code` to `expression`, so that `expressionOf` returns that node for it.
+ */
 export function standingFor(expression: Expression, code: SourceCode): SourceCode {
   expressions.set(code, expression);
   return code;
 }
 
-/** The expression that `code` was read from; `undefined` where it is of another notation. */
+/**
+ * Returns the expression that `code` was read from, or `undefined` if it has none, as with
+ * Scribble.
+ */
 export function expressionOf(code: SourceCode): Expression | undefined {
   return expressions.get(code);
 }
@@ -159,7 +175,11 @@ export function identifiersIn(expression: Node): readonly Identifier[] {
   return Node.isIdentifier(expression) ? [expression, ...below] : below;
 }
 
-/** @param nameOfOwn the name under which another module imports a declaration of this file */
+/**
+ * Returns the import that a copy of `within` needs for `identifier`, or `undefined` for a local or
+ * global name.
+ * @param nameOfOwn the name under which another module imports a declaration of this file
+ */
 export function importedName(
   identifier: Identifier,
   within: Node,
@@ -181,12 +201,18 @@ export function importedName(
   return { local, typeOnly, imported, module, attributes: "" };
 }
 
-/** One of an instance's generated files, as the file that declares the instance names it. */
+/**
+ * Returns the specifier of one of an instance's generated value files, relative to the file that
+ * declares the instance.
+ */
 export function valuesModule({ owner }: Instance, file: string | undefined): string {
   return `./${generatedFolder}/${file}${moduleExtension(owner.getFilePath())}`;
 }
 
-/** Where the name `identifier` is declared; a member of something else is no name of its own. */
+/**
+ * Returns the declaration of `identifier`, or `undefined` if it only names a member of something
+ * else.
+ */
 export function declarationOf(identifier: Identifier): Node | undefined {
   const parent = identifier.getParent();
   const isMember =
@@ -229,7 +255,10 @@ function importOf(
   return { imported: Node.isNamespaceImport(declaration) ? "*" : "default", module, attributes };
 }
 
-/** A name of the choreography's own file can be used elsewhere only if that file exports it. */
+/**
+ * Returns the name under which the choreography's file exports `declaration`. Throws if it does
+ * not, since a script could not import it.
+ */
 function reachableName(declaration: Node, use: Identifier): string {
   const exported = exportNameOf(declaration);
   if (exported !== undefined) return exported;
@@ -242,10 +271,12 @@ function reachableName(declaration: Node, use: Identifier): string {
   );
 }
 
-/** The text of `node` with the indentation of its first line taken off the others. */
+/**
+ * Returns the text of `node`, with the indentation of its first line removed from the other lines.
+ */
 function outdented(node: Node): string {
   refuseSplitLiterals(node);
-  refuseOwnPlace(node);
+  refuseFileLocation(node);
   const before = node.getSourceFile().getFullText().slice(0, node.getStart());
   const indent = /[ \t]*/.exec(before.slice(before.lastIndexOf("\n") + 1))?.[0] ?? "";
   return node
@@ -255,7 +286,7 @@ function outdented(node: Node): string {
     .join("\n");
 }
 
-/** A literal over several lines has their indentation in its value, so it cannot be moved. */
+/** Throws if `node` has a multi-line literal, whose value would change when it is re-indented. */
 function refuseSplitLiterals(node: Node): void {
   const split = [node, ...node.getDescendants()].find(
     (each) => isTextLiteral(each) && each.getStartLineNumber() !== each.getEndLineNumber(),
@@ -265,15 +296,18 @@ function refuseSplitLiterals(node: Node): void {
   throw refuse(split, "a multi-line literal cannot be copied with its indentation", todo);
 }
 
-/** What says where a file is, or starts there, says something else in the script's file. */
-function refuseOwnPlace(node: Node): void {
-  const tied = [node, ...node.getDescendants()].find(isOwnPlace);
+/**
+ * Throws if `node` depends on its file's location, as `import.meta` or a relative `import()` does.
+ * Copied into a script, it would mean something else.
+ */
+function refuseFileLocation(node: Node): void {
+  const tied = [node, ...node.getDescendants()].find(dependsOnFileLocation);
   if (tied === undefined) return;
   const what = `${tied.getText()} would refer to the generated script, into which this code is copied`;
   throw refuse(tied, what, "Put the function in a module, and import it here");
 }
 
-export function isOwnPlace(node: Node): boolean {
+export function dependsOnFileLocation(node: Node): boolean {
   if (Node.isMetaProperty(node)) return node.getKeywordToken() === SyntaxKind.ImportKeyword;
   if (Node.isCallExpression(node) && Node.isImportExpression(node.getExpression())) {
     const [module] = node.getArguments();

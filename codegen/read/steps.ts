@@ -1,4 +1,7 @@
-/** The steps of a chain read statically, in the case order of `dsl/model/global.ts`. */
+/**
+ * Reads the steps of a chain from source into a global type. Its cases are in the order of
+ * `dsl/model/global.ts`.
+ */
 import { Node } from "ts-morph";
 import type { CallExpression, Expression } from "ts-morph";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
@@ -21,26 +24,29 @@ import {
 } from "./calls.ts";
 import { passedCode, stepEvent } from "./contract.ts";
 import type { Defaults } from "./contract.ts";
-import { headDefaults } from "./header.ts";
+import { headerDefaults } from "./header.ts";
 import { requireResultType } from "./mistaken-values.ts";
 import type { Language } from "./modules.ts";
 import { readRetry } from "./retry.ts";
 import { placeOfNode, refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";
 
-/** What is the same for all steps of one choreography while it is read. */
+/** The state shared by all steps of the choreography that is being read. */
 interface Reading {
   readonly language: Language;
   readonly defaults: Defaults;
-  /** Gets everything that cannot be read, so that one run names all of it. */
+  /** Collects the read errors, so that one run reports all of them. */
   readonly refused: ProtocolError[];
-  /** Gets the place of each step's label and of each branch's. */
+  /** Collects the position of the label of each step and branch. */
   readonly places: Map<object, SourceLocation>;
-  /** Where the chains start that are being read: this one, and those that call it. */
+  /** The `choreography(…)` calls of this chain and of its callers, to detect recursive calls. */
   readonly openings: ReadonlySet<CallExpression>;
 }
 
-/** What `read` gives; `undefined` where it refuses, and its refusal is added to `refused`. */
+/**
+ * Returns the result of `read`. If that throws a `ProtocolError`, adds the error to `refused` and
+ * returns `undefined`.
+ */
 export function attempt<T>(refused: ProtocolError[], read: () => T): T | undefined {
   try {
     return read();
@@ -51,16 +57,22 @@ export function attempt<T>(refused: ProtocolError[], read: () => T): T | undefin
   }
 }
 
-/** What the steps take from the head. A head that cannot be read is refused once, and not again at each step. */
+/**
+ * Returns the header's settings for reading steps. If the header is invalid it returns
+ * placeholders, so that the error is not repeated at each step.
+ */
 export function defaultsOf(opening: CallExpression, language: Language): Defaults {
-  const head = opening.getArguments()[1];
+  const header = opening.getArguments()[1];
   const hasWithin =
-    Node.isObjectLiteralExpression(head) && head.getProperty("within") !== undefined;
+    Node.isObjectLiteralExpression(header) && header.getProperty("within") !== undefined;
   const unread = { protocol: "", language, within: hasWithin ? 1 : undefined };
-  return attempt([], () => headDefaults(opening, language)) ?? unread;
+  return attempt([], () => headerDefaults(opening, language)) ?? unread;
 }
 
-/** The steps that can be read; what cannot is added to what the reading refuses. */
+/**
+ * Reads `calls` as steps. Those that cannot be read are skipped, and their errors are added to
+ * `reading.refused`.
+ */
 export function readSteps(
   calls: readonly CallExpression[],
   reading: Reading,
@@ -188,7 +200,7 @@ function readChoice(call: CallExpression, reading: Reading): GlobalStep<SourceCo
   };
 }
 
-/** A step that puts an event on the ledger. */
+/** Reads a `broadcast`, `send`, `collect` or `distribute`. */
 function readEventStep(
   verb: "broadcast" | "send" | "collect" | "distribute",
   call: CallExpression,
@@ -250,7 +262,10 @@ function readEvent(call: CallExpression, options: Options, reading: Reading) {
   };
 }
 
-/** The function of a step of `owner`, which a role can leave out. */
+/**
+ * Reads a step's `action` or `decide`. If it is omitted the role passes it at run time, which a
+ * step of `everyone` does not allow.
+ */
 function readFunction(
   call: CallExpression,
   options: Options,
@@ -264,7 +279,10 @@ function readFunction(
   throw refuse(argument(call, 1), what, todo, "AURA1020");
 }
 
-/** The event of a pin is the runtime's, and says which events its role has collected. */
+/**
+ * Reads a broadcast with `pins`, and synthesizes its built-in event and the payload that lists the
+ * collected hashes.
+ */
 function readPin(options: Options, reading: Reading) {
   const stray = ["undo", "retry"].find((option) => options.has(option));
   if (stray !== undefined)
@@ -318,11 +336,12 @@ function readBound(options: Options): AmountCode<SourceCode> {
   throw refuse(options.value("until"), "the option 'until' has only one value", todo);
 }
 
-/** The names in `last: type<{ readonly Total: number }>()`. */
+/** Reads the labels listed in a loop's `last: type<{ readonly Total: number }>()`. */
 function readLast(options: Options): { readonly last?: readonly string[] } {
   if (!options.has("last")) return {};
   const value = options.value("last");
-  // Compiled code, as the package's own, has no types left; and no caller asks what a turn hands on.
+  // Compiled code, such as the built-in protocols, has no types left. It is read only as a callee,
+  // and a caller does not need `last`.
   if (value.getSourceFile().getExtension() === ".js") return {};
   const [kept] = Node.isCallExpression(value) ? value.getTypeArguments() : [];
   if (Node.isTypeLiteral(kept)) return { last: kept.getProperties().map((each) => each.getName()) };
@@ -338,7 +357,7 @@ function readUndo(options: Options): { readonly undo?: SourceCode } {
   return options.has("undo") ? { undo: options.code("undo") } : {};
 }
 
-/** An option that is written as `true` or left out. */
+/** Reads a flag option, which must be the literal `true` or be omitted. */
 function readMark(options: Options, name: string): true | undefined {
   if (!options.has(name)) return undefined;
   const value = options.value(name);
@@ -350,12 +369,12 @@ function readMark(options: Options, name: string): true | undefined {
   );
 }
 
-/** The role that option `name` names, or everyone. */
+/** Reads the option `at` or `by`, which is a role's name or `everyone`. */
 function readPlace(options: Options, name: "at" | "by", { language }: Reading): string {
   return language.nameOf(options.value(name)) === everyone ? everyone : options.text(name);
 }
 
-/** Branches or blocks, `{ Label: (b) => … }`. */
+/** Reads the branches or blocks in `{ Label: (b) => … }`. */
 function readParts(expression: Expression, reading: Reading): readonly Branch<SourceCode>[] {
   const parts = new Options(expression);
   return parts.names.map((label) => {
@@ -390,9 +409,9 @@ function readInputs(options: Options, { language }: Reading) {
 function readNested(options: Options, { openings }: Reading) {
   const choreography = options.value("choreography");
   const { callee, scripts } = readCallee(choreography, (opening, language) => {
-    // A circle of calls ends where it began.
+    // Stop at a recursive call. The checker reports it.
     if (openings.has(opening)) return [];
-    // What cannot be read of another choreography is told where that one is checked.
+    // Discard the callee's read errors. They are reported when that choreography is checked.
     const own = { refused: [], places: new Map(), openings: new Set([...openings, opening]) };
     return readSteps(callsAfter(opening).slice(0, -1), {
       language,
@@ -403,7 +422,7 @@ function readNested(options: Options, { openings }: Reading) {
   const roles = new Options(options.value("roles"));
   const place = placeOfNode(choreography);
   return {
-    // The choreography itself is not imported into a script: only the callee's script is.
+    // `names` is empty because a script imports only the callee's script, never its choreography.
     choreography: { text: choreography.getText(), names: [], place, scripts },
     callee,
     roles: Object.fromEntries(roles.names.map((name) => [name, roles.text(name)])),
@@ -411,7 +430,7 @@ function readNested(options: Options, { openings }: Reading) {
   };
 }
 
-/** `abort("abort", options)`; the label, which is always the same, may be left out. */
+/** Reads `abort("abort", options)`, whose label may be omitted. */
 function readAbort(call: CallExpression, reading: Reading): Abort<SourceCode> {
   const options = optionsOf(
     "abort",

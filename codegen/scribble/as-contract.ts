@@ -8,11 +8,11 @@ import { writeEvent, writeSchemas } from "./write-events.ts";
 
 type Step = GlobalStep<SourceCode>;
 
-/** What a written file has beside its imports. */
+/** The parts of the TypeScript file written for an imported protocol, apart from its imports. */
 export interface Contents {
-  /** The paragraphs before the chain. */
+  /** The top-level declarations that precede the chain. */
   readonly declarations: readonly string[];
-  /** The fields of the head after `session`. */
+  /** The header's options after `session`, as source text. */
   readonly head: readonly string[];
   readonly steps: readonly Step[];
 }
@@ -20,7 +20,8 @@ export interface Contents {
 export function asContract(imported: ImportedChoreography): Contents {
   const { declarations, schemas } = writeSchemas(imported);
   const sends = allSteps(imported.global.steps).filter((step) => step.verb === "send");
-  // A step names its event, unless its label is reserved.
+  // The events that need an explicit `event(…)`. A step implies its own, unless the event's name
+  // differs from the label or is reserved.
   const declared = new Set(
     sends
       .filter(({ label, event }) => event.text !== label || label === standardAbort)

@@ -1,10 +1,13 @@
-/** A Scribble choice of which some branches begin alike, as it should be written. */
+/**
+ * Left-factors a Scribble choice whose branches start with the same interactions, so that an error
+ * can suggest the fix.
+ */
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { leftFactored } from "../../dsl/session/beginnings.ts";
 import type { Block, ChoiceAt, Interaction, ScribbleModule, Signature } from "./syntax.ts";
 
-/** The choice with a branch at `place`, with what its branches have in common written once. */
-export function choiceWithBeginnings(
+/** Returns the left-factored Scribble source of the choice that has a branch at `place`. */
+export function leftFactoredChoice(
   { protocols }: ScribbleModule,
   place: SourceLocation,
 ): string | undefined {

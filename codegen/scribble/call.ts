@@ -1,4 +1,6 @@
-/** One call of a protocol that is being unfolded: what its roles and parameters stand for. */
+/**
+ * Binds the roles and type parameters of a Scribble `do` call while protocols are being inlined.
+ */
 import { reservedWords } from "../write/imports.ts";
 import { camelCaseFrom, nameGiver } from "./names.ts";
 import { refuseAt } from "./syntax.ts";
@@ -12,13 +14,13 @@ import type {
   Signature,
 } from "./syntax.ts";
 
-/** A type that TypeScript has too. */
+/** A Scribble payload type that has a TypeScript equivalent. */
 export type PlainType = "number" | "integer" | "string" | "boolean" | "bytes";
 
-/** A type of a value in a payload. */
+/** The type of one value in a message's payload. */
 export type ValueType =
   | { readonly kind: "plain"; readonly plain: PlainType }
-  /** Nothing is known of it but its name. */
+  /** A type of which only the name is known. */
   | { readonly kind: "opaque"; readonly name: string; readonly external?: string }
   | { readonly kind: "list"; readonly of: ValueType };
 
@@ -27,7 +29,7 @@ interface PayloadValue {
   readonly type: ValueType;
 }
 
-/** The values of a message, in order. */
+/** The values that a message carries, in order. */
 export type Payload = readonly PayloadValue[];
 
 const plainTypes: ReadonlyMap<string, PlainType> = new Map([
@@ -44,7 +46,7 @@ const plainTypes: ReadonlyMap<string, PlainType> = new Map([
 
 const unitTypes = new Set(["unit", "void", "none", "nonetype"]);
 
-/** The type that `name` stands for; `undefined` for one that has a single value. */
+/** Resolves the Scribble type `name`. Returns `undefined` for a unit type such as `void`. */
 function valueTypeOf(
   name: string,
   bound: ReadonlyMap<string, ValueType | undefined>,
@@ -66,12 +68,12 @@ function valueTypeOf(
   return { kind: "opaque", name, ...(external === undefined ? {} : { external }) };
 }
 
-/** Equal for payloads of the same values. */
+/** Returns a key that is equal for payloads with the same names and types. */
 export function payloadKey(payload: Payload): string {
   return JSON.stringify(payload);
 }
 
-/** A payload value named `name`, of type `type`; nothing for a type with a single value. */
+/** Returns a one-element payload with this `name` and `type`, or an empty one for a unit type. */
 function payloadValue(
   name: string | undefined,
   type: Name,
@@ -82,52 +84,57 @@ function payloadValue(
   return [name === undefined ? { type: known } : { name, type: known }];
 }
 
-/** What a message says: its name and its values. */
+/** A resolved message signature: its name and its payload. */
 interface Message {
   readonly name: string;
   readonly payload: Payload;
 }
 
-/** A call that is being unfolded. */
+/** A stack frame for a Scribble protocol that is being inlined. */
 export interface ProtocolCall {
   readonly module: ScribbleModule;
   readonly protocol: GlobalProtocol;
-  /** The call that this one stands in; the root has none. */
+  /** The caller's frame. The root protocol has none. */
   readonly parent?: ProtocolCall;
   /** Whether the call was the last interaction of its caller. */
   readonly isTailCall: boolean;
-  /** Equal for calls of the same protocol with the same arguments. */
+  /** A key that is equal for calls of the same protocol with the same arguments. */
   readonly key: string;
-  /** What such a call goes back to. */
+  /** The loop that a recursive call with the same `key` jumps to. */
   readonly target: { readonly name: string };
   role(name: Name): string;
   typeOf(name: string): ValueType | undefined;
   messageOf(signature: Signature): Message;
-  /** Says that a call inside goes back to this one. */
+  /** Records that a nested call recurses to this one, which must then become a loop. */
   callAgain(): void;
   isCalledAgain(): boolean;
 }
 
 interface Arguments {
-  /** Our name for a role of the protocol. */
+  /** Maps a role of the called protocol to the choreography's role. */
   readonly roleOf: (name: string) => string | undefined;
   readonly types: ReadonlyMap<string, ValueType | undefined>;
   readonly signatures: ReadonlyMap<string, Message>;
 }
 
-/** Our names for the roles of a protocol, by theirs. */
+/** Maps each Scribble role of `root` to a unique camelCase role name. */
 export function rolesOf(root: GlobalProtocol): ReadonlyMap<string, string> {
   const names = nameGiver(takenRoleNames, roleSeparator);
   return new Map(root.roles.map(({ text }) => [text, names.give(camelCaseFrom(text))]));
 }
 
-/** A script's constant has its role's name, which these cannot be. */
+/**
+ * The names that a role cannot have. A script's constant is named after its role, which rules out
+ * reserved words.
+ */
 const takenRoleNames = ["everyone", ...reservedWords];
 
-/** A role's name has no underscore. */
+/**
+ * Separates a role's name from its numeric suffix, since role names cannot contain an underscore.
+ */
 const roleSeparator = "n";
 
-/** The protocol that everything starts from, as if it were called. */
+/** Returns the frame of the root protocol. Its type and signature parameters stay opaque. */
 export function startCall(
   module: ScribbleModule,
   root: GlobalProtocol,
@@ -147,7 +154,9 @@ export function startCall(
   );
 }
 
-/** Gives names to undeclared roles too: the checker refuses them where they are used. */
+/**
+ * Extends the role mapping to undeclared roles, which the checker then reports where they are used.
+ */
 function withUndeclared(declared: ReadonlyMap<string, string>): Arguments["roleOf"] {
   const names = nameGiver([...takenRoleNames, ...declared.values()], roleSeparator);
   const undeclared = new Map<string, string>();
@@ -158,12 +167,15 @@ function withUndeclared(declared: ReadonlyMap<string, string>): Arguments["roleO
   };
 }
 
-/** What a `do` leads to. */
+/** The result of resolving a `do` call. */
 interface Entry {
-  /** A new call, or the open one of the same protocol with the same arguments. */
+  /**
+   * A new frame or, for a recursive call, the open frame of the same protocol with the same
+   * arguments.
+   */
   readonly call: ProtocolCall;
   readonly isNew: boolean;
-  /** Whether nothing is left to be done after it, in any of the calls in between. */
+  /** True if the call is in tail position, and so are all calls between it and `call`. */
   readonly isTail: boolean;
 }
 
@@ -269,7 +281,10 @@ function boundRoles(
   );
 }
 
-/** The argument for the role `name`: by its name where the call gives names, else by its position. */
+/**
+ * Returns the argument for the role `name`: the one passed `as name`, or else the one at its
+ * position.
+ */
 function argumentFor(
   name: string,
   index: number,

@@ -1,17 +1,20 @@
-/** Names of Scribble, made into names and labels of a choreography. */
+/** Converts Scribble names into valid, unique role names and labels of a choreography. */
 import { accountEvents } from "../../dsl/model/event.ts";
 import { capitalized, typesOfScript } from "../write/imports.ts";
 
-/** What a written choreography imports from the language. */
+/** The names that the written file imports from the language. */
 export const languageNames = ["choreography", "event", "one", "type"];
 
-/** What the schemas of its payloads are made of, as the runtime exports it. */
+/** The names of the runtime's schema builders that the written file may import. */
 export const schemaNames = [
   ...["abortPayload", "anything", "boolean", "bytes", "integer", "list", "nothing", "number"],
   ...["record", "table", "text"],
 ];
 
-/** Capitalized names that it uses otherwise. */
+/**
+ * Capitalized names that the written file or its scripts already use, and that an event therefore
+ * cannot have.
+ */
 export const takenTypes = [
   "Answers",
   "Uint8Array",
@@ -23,15 +26,21 @@ export const takenTypes = [
   ...accountEvents,
 ];
 
-/** The limit of an event's name. It also keeps a script's file name, of protocol and role, within 255 bytes. */
+/**
+ * The maximum length of an event's name. It also keeps a script's file name, made of protocol and
+ * role, within 255 bytes.
+ */
 const maxNameLength = 64;
 
-/** Gives each name at most once: a second `title` is `title2`. */
+/** Allocates unique names: a second `title` becomes `title2`. */
 export interface NameGiver {
   give(wanted: string): string;
 }
 
-/** @param separator stands between a name that ends in a digit and its number */
+/**
+ * Returns an allocator of unique names that avoids those in `taken`.
+ * @param separator inserted between a name that ends in a digit and its numeric suffix
+ */
 export function nameGiver(taken: Iterable<string>, separator = "_"): NameGiver {
   const given = new Set(taken);
   return {
@@ -52,7 +61,7 @@ export function firstFree(
   const wanted = name.slice(0, maxNameLength);
   if (fits(wanted)) return wanted;
   for (let number = 2; ; number += 1) {
-    // After a digit, the number would read as one with it.
+    // After a digit, add a separator so that the suffix does not merge with it.
     const suffix = `${/\d$/.test(wanted) ? separator : ""}${number}`;
     const candidate = wanted.slice(0, maxNameLength - suffix.length) + suffix;
     if (fits(candidate)) return candidate;
@@ -78,14 +87,17 @@ export function protocolNameFrom(name: string): string {
   return (/^[a-z]/.test(dashed) ? dashed : `p${dashed}`).slice(0, maxNameLength).replace(/-$/, "");
 }
 
-/** `TwoBuyer_v2` is "Two", "Buyer", "v2"; `HTTPServer` is "HTTP", "Server". */
+/**
+ * Splits a name into words: `TwoBuyer_v2` gives "Two", "Buyer", "v2", and `HTTPServer` gives
+ * "HTTP", "Server".
+ */
 function wordsOf(name: string): readonly string[] {
   return (
     lastSegment(name).match(/[A-Z]+(?![a-z])[0-9]*|[A-Z][a-z]*[0-9]*|[a-z]+[0-9]*|[0-9]+/g) ?? []
   );
 }
 
-/** The name without its module and without the primes that NuScr lets in. */
+/** Strips a name's module prefix, and characters such as the primes that NuScr allows. */
 function lastSegment(name: string): string {
   return name.slice(name.lastIndexOf(".") + 1).replaceAll(/[^A-Za-z0-9_]/g, "");
 }
@@ -94,25 +106,28 @@ export function uncapitalized(word: string): string {
   return `${word.charAt(0).toLowerCase()}${word.slice(1)}`;
 }
 
-/** The labels used so far on the way to a step. */
+/** The labels already used on the path to a step. */
 export type Path = Set<string>;
 
 interface MessageIdentity {
   readonly name: string;
   readonly by: string;
   readonly to: string;
-  /** All receivers, of which `to` is one. */
+  /** All receivers of the Scribble message, of which `to` is one. */
   readonly all: readonly string[];
 }
 
 export interface LabelGiver {
   message(message: MessageIdentity, path: Path): string;
   loop(name: string, path: Path): string;
-  /** The label of a recursion that is not there. */
+  /** Returns a label for the target of a `continue` that has no enclosing `rec`. */
   unbound(name: string): string;
 }
 
-/** `wanted` are the labels that messages have by their own names: no other one gets them. */
+/**
+ * Returns an allocator of labels that are unique on each path. The labels in `wanted` are reserved
+ * for the messages of those names.
+ */
 export function labelGiver(wanted: readonly string[]): LabelGiver {
   const owners = new Map<string, string>();
   const groups = new Map<string, number>();

@@ -1,21 +1,20 @@
-/** The session notation of a global type. */
+/** Prints the session type of a list of steps, with line wrapping. */
 import type { Branch, GlobalStep } from "../../dsl/model/global.ts";
 
-/** A piece of notation: a word, or parts between an opening and a closing one. */
+/** A layout node: a single word, or a bracket around several parts. */
 type Piece =
   | string
   | {
       readonly opens: string;
       readonly closes: string;
-      /** What stands between the parts. */
+      /** The separator between the parts. */
       readonly between: string;
       readonly parts: readonly (readonly Piece[])[];
     };
 
 /**
- * The notation of `steps`, on one line where that is at most `width` long, else on several.
- *
- * @param width longest line; no limit if it is not given
+ * Returns the session type of `steps`, wrapped to several lines if it is longer than `width`.
+ * @param width the maximum line length; unlimited by default
  */
 export function notationOf<Code>(
   steps: readonly GlobalStep<Code>[],
@@ -65,7 +64,7 @@ function pieceOf<Code>(step: GlobalStep<Code>): Piece {
   }
 }
 
-/** A step that may be missing is marked. */
+/** Returns `?` for an optional step. */
 function mark(absent: "absent" | undefined): string {
   return absent === undefined ? "" : "?";
 }
@@ -84,7 +83,9 @@ function flatPiece(piece: Piece): string {
   return `${opens} ${parts.map(flat).join(`${between} `)} ${closes}`;
 }
 
-/** Fills lines with words; what does not fit on a line of its own is opened, part by part. */
+/**
+ * Wraps `pieces` to `width`. A bracket that does not fit on one line is broken up, part by part.
+ */
 function lines(pieces: readonly Piece[], indent: string, width: number): readonly string[] {
   const done: string[] = [];
   let line = "";

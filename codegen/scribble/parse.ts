@@ -16,7 +16,10 @@ import type {
 import { cursorOver, qualified, separated, tokensOf } from "./tokens.ts";
 import type { Cursor } from "./tokens.ts";
 
-/** @throws ProtocolError `InvalidInput`, with the place, for what is no Scribble */
+/**
+ * Parses the text of a Scribble file.
+ * @throws ProtocolError `InvalidInput`, with the position, for invalid or unsupported Scribble
+ */
 export function parseScribble(text: string, file: string): ScribbleModule {
   const cursor = cursorOver(tokensOf(text, file), file);
   const name = cursor.skips("module") ? moduleName(cursor) : undefined;
@@ -31,7 +34,7 @@ export function parseScribble(text: string, file: string): ScribbleModule {
       protocols.push(parseProtocol(cursor));
     }
   }
-  refuseTwins(
+  refuseDuplicates(
     protocols.map((protocol) => protocol.name),
     "protocol",
   );
@@ -44,7 +47,9 @@ function moduleName(cursor: Cursor): string {
   return text;
 }
 
-/** Imports are of modules that are not read: what is used of them is refused where it is used. */
+/**
+ * Skips an import. Other modules are not read, so a use of an imported protocol is rejected later.
+ */
 function skipImport(cursor: Cursor): void {
   if (cursor.skips("from")) qualified(cursor, "a module");
   cursor.take("import");
@@ -53,7 +58,7 @@ function skipImport(cursor: Cursor): void {
   cursor.take(";");
 }
 
-/** `type <java> "java.lang.Integer" from "rt.jar" as Int;` */
+/** Parses an external type, such as `type <java> "java.lang.Integer" from "rt.jar" as Int;`. */
 function parseExternal(cursor: Cursor): ExternalType {
   const kind = cursor.name("a declaration").text === "sig" ? "sig" : "type";
   cursor.take("<");
@@ -67,7 +72,7 @@ function parseExternal(cursor: Cursor): ExternalType {
   return { kind, alias, external };
 }
 
-/** `aux global protocol P<type T>(role A, role B) { ... }` */
+/** Parses a protocol, such as `aux global protocol P<type T>(role A, role B) { ... }`. */
 function parseProtocol(cursor: Cursor): GlobalProtocol {
   const { place } = cursor.peek();
   let aux = false;
@@ -100,7 +105,7 @@ function parseParameters(cursor: Cursor): readonly Parameter[] {
     return { kind, name: cursor.name("a parameter") };
   });
   cursor.take(">");
-  refuseTwins(
+  refuseDuplicates(
     parameters.map((parameter) => parameter.name),
     "parameter",
   );
@@ -121,11 +126,11 @@ function parseRoles(cursor: Cursor): readonly Name[] {
     );
   }
   cursor.take(")");
-  refuseTwins(roles, "role");
+  refuseDuplicates(roles, "role");
   return roles;
 }
 
-function refuseTwins(names: readonly Name[], what: string): void {
+function refuseDuplicates(names: readonly Name[], what: string): void {
   const seen = new Set<string>();
   for (const { text, place } of names) {
     if (seen.has(text)) {
@@ -135,10 +140,10 @@ function refuseTwins(names: readonly Name[], what: string): void {
   }
 }
 
-/** Deepest nesting of blocks, so that no source overflows the stack. */
+/** The maximum nesting depth of blocks, which keeps any input from overflowing the stack. */
 export const maxDepth = 200;
 
-/** `{ interaction* }` */
+/** Parses `{ interaction*`, and leaves the closing brace to the caller. */
 function parseBlock(cursor: Cursor, depth: number): Block {
   const place = cursor.take("{");
   if (depth > maxDepth) {
@@ -159,7 +164,10 @@ function closedBlock(cursor: Cursor, depth: number): Block {
   return block;
 }
 
-/** What begins with these words is Scribble, but has no counterpart here. */
+/**
+ * Scribble keywords that have no equivalent in a choreography, with the feature's name for the
+ * error message.
+ */
 const foreign: ReadonlyMap<string, string> = new Map([
   ["connect", "connections between roles"],
   ["disconnect", "connections between roles"],
@@ -175,9 +183,9 @@ function parseInteraction(cursor: Cursor, depth: number): Interaction {
   // A label may be named like a keyword: `choice() from A to B` is a message.
   if (kind !== "name" || cursor.sees("(", 1)) return parseMessage(cursor);
   const unknown = foreign.get(text);
-  if (unknown !== undefined && !cursor.sees("from", 1)) throw notCarriedOver(place, text, unknown);
+  if (unknown !== undefined && !cursor.sees("from", 1)) throw unsupported(place, text, unknown);
   if (cursor.sees("calls", 1)) {
-    throw notCarriedOver(cursor.peek(1).place, "calls", "nested protocols");
+    throw unsupported(cursor.peek(1).place, "calls", "nested protocols");
   }
   switch (text) {
     case "choice":
@@ -196,7 +204,7 @@ function parseInteraction(cursor: Cursor, depth: number): Interaction {
   }
 }
 
-function notCarriedOver(place: SourceLocation, word: string, what: string) {
+function unsupported(place: SourceLocation, word: string, what: string) {
   return refuseAt(
     place,
     `'${word}': ${what} have no counterpart in a choreography`,
@@ -232,7 +240,7 @@ function parseContinue(cursor: Cursor): Interaction {
   return { kind: "continue", place, variable };
 }
 
-/** NuScr's recursion variables with a value: `rec X [n<A>: int = 0]`. */
+/** Rejects NuScr's recursion variables with state, such as `rec X [n<A>: int = 0]`. */
 function refuseState(cursor: Cursor): void {
   if (!cursor.sees("[")) return;
   throw refuseAt(
@@ -242,7 +250,7 @@ function refuseState(cursor: Cursor): void {
   );
 }
 
-/** `do P<T>(A, B as X);`, also with a scope before the protocol. */
+/** Parses a call, such as `do P<T>(A, B as X);`. A scope before the protocol's name is ignored. */
 function parseDo(cursor: Cursor): Interaction {
   const place = cursor.take("do");
   let protocol = qualified(cursor, "the name of a protocol");
@@ -265,14 +273,14 @@ function parseRoleArgument(cursor: Cursor): RoleArgument {
   return cursor.skips("as") ? { role, as: cursor.name("the callee's role") } : { role };
 }
 
-/** `label(T1, x: T2) from A to B, C;` */
+/** Parses a message, such as `label(T1, x: T2) from A to B, C;`. */
 function parseMessage(cursor: Cursor): Interaction {
   const { kind, place } = cursor.peek();
   if (kind !== "name" && !cursor.sees("(")) throw cursor.unexpected("a message or '}'");
   const signature = parseSignature(cursor);
   const next = cursor.peek();
   if (next.text === "connect") {
-    throw notCarriedOver(next.place, "connect", "connections between roles");
+    throw unsupported(next.place, "connect", "connections between roles");
   }
   cursor.take("from");
   const from = cursor.name("the role that sends");
@@ -313,10 +321,10 @@ function parsePayloadItem(cursor: Cursor): PayloadItem {
   return named ? { name: first.text, type } : { type };
 }
 
-/** Most dimensions of a list. */
+/** The maximum number of `[]` after a payload type. */
 const maxDimensions = 8;
 
-/** `a.b.T`, `T[]` */
+/** Parses a payload type, such as `a.b.T` or `T[]`. */
 function payloadType(cursor: Cursor): Name {
   const { text, place } = qualified(cursor, "a payload type");
   let dimensions = "";
@@ -327,7 +335,7 @@ function payloadType(cursor: Cursor): Name {
   return { text: `${text}${dimensions}`, place };
 }
 
-/** NuScr's `@"words for other tools"`. */
+/** Skips a NuScr annotation, written `@"text for other tools"`. */
 function skipAnnotation(cursor: Cursor): void {
   if (cursor.skips("@")) cursor.text("a quoted text");
 }

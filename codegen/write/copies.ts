@@ -9,7 +9,12 @@ import { bindingsOf } from "../reach/scope.ts";
 import { isStateless } from "../reach/stateless.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { ownEvents } from "../read/own-events.ts";
-import { exportNameOf, identifiersIn, importedName, isOwnPlace } from "../read/source.ts";
+import {
+  exportNameOf,
+  identifiersIn,
+  importedName,
+  dependsOnFileLocation,
+} from "../read/source.ts";
 import type { ImportedName } from "../read/source.ts";
 import { sourceFileOf } from "./role-code.ts";
 
@@ -75,7 +80,7 @@ function topLevel(file: SourceFile, name: string): readonly Node[] {
 
 /** `undefined` if a second instance could behave differently from the first. */
 function copyOf(declaration: Node): string | undefined {
-  if (declaration.getDescendants().some(isOwnPlace)) return undefined;
+  if (declaration.getDescendants().some(dependsOnFileLocation)) return undefined;
   const text = declaration
     .getText()
     .replace(/^export\s+(?:default\s+)?/, "")
