@@ -9,7 +9,7 @@ import type { OpenedSession } from "../../runtime/event/session.ts";
 import { FixedLedger } from "../../runtime/ledger/fixed.ts";
 import { assumeCurrentFormat } from "../../runtime/ledger/format-support.ts";
 import type { WriteEvents } from "../../runtime/ledger/memory.ts";
-import { passedSessions } from "../../runtime/ledger/obsolete-segments.ts";
+import { obsoleteSessions } from "../../runtime/ledger/obsolete-segments.ts";
 import { fixSealingKeys } from "../../runtime/session/parties/sealing.ts";
 import { rosterOf } from "../../runtime/session/parties/roster.ts";
 import type { Party } from "../../runtime/session/parties/roster.ts";
@@ -75,7 +75,7 @@ export class PartyLedger {
     if (!this.#mayDrop) return [];
     this.#mayDrop = false;
     const { events } = this;
-    const passed = new Set(passedSessions(events));
+    const passed = new Set(obsoleteSessions(events));
     for (const { session } of events.slice(delivered())) passed.delete(session);
     const gone = events.filter(({ session }) => passed.has(session));
     const positions = events.flatMap(({ session }, at) => (passed.has(session) ? at : []));

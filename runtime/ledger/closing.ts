@@ -1,4 +1,8 @@
-/** Which sessions the account has closed, and what they had: of those that were dropped, and of those to be. */
+/**
+ * Tracks the sessions that snapshots have closed, and which events each snapshot covers. A snapshot
+ * holds only a Merkle root per session, so a replica has to work out the leaves, or learn them from
+ * a peer, before it can drop the events.
+ */
 import type { AccountView } from "../account/state.ts";
 import { equalBytes } from "../crypto/hash.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -7,45 +11,60 @@ import type { SessionIndex } from "./session-index.ts";
 import { type ClosedSession, eventOfLeaf, keptOf, leafOf, rootOf } from "./snapshot.ts";
 import { unknown } from "./author-chains.ts";
 
-/** A session that the account has closed, and of which this replica holds other events than it says. @tier advanced */
+/**
+ * A session that a snapshot has closed, but whose events on this replica do not match the
+ * snapshot's root.
+ * @tier advanced
+ */
 export interface UnclosedSession {
-  /** Hex id. */
+  /** The session id, in hex. */
   readonly session: string;
-  /** How many events of it are here. */
+  /** The number of the session's events on this replica. */
   readonly events: number;
   /**
-   * Hex hashes, ascending: of the events here that nobody else has followed. If one too many is here, it
-   * is likely one of these; if the closed session had them all, something is missing here.
+   * Sorted hex hashes of the events that no other author's event follows. An extra event is
+   * probably one of these. If the snapshot covers them all, this replica lacks an event.
    */
   readonly loose: readonly string[];
 }
 
-/** A session that the account has closed and whose events are still here. */
+/** A session that a snapshot has closed, and whose events this replica has not dropped yet. */
 interface Due {
   readonly events: readonly SignedEvent[];
   readonly loose: readonly SignedEvent[];
-  /** Whether all that the account's root covers is known, and here. */
+  /**
+   * Whether the leaves under the snapshot's root are known, and this replica has all their events.
+   */
   readonly isWhole: boolean;
-  /** Those that stay when it is closed, or came too late; all where this replica cannot tell what it had. */
+  /**
+   * The events that survive compaction or are outside the snapshot. All events, if the snapshot's
+   * leaves are unknown.
+   */
   readonly kept: readonly SignedEvent[];
 }
 
 const LEAF = /^[0-9a-f]{128}$/;
 
-/** So many hashes are computed, and then no other set is tried: another replica may tell which it is. */
+/**
+ * The hashing budget for guessing which events a root covers. Beyond it, the replica waits for a
+ * peer to send the leaves.
+ */
 const MAX_HASHED = 20_000;
 
 export class Closing {
   readonly #state: Pick<AccountView, "closedRoot">;
-  /** Sessions whose events were dropped: what they had. */
+  /** Session id → its leaves, for sessions whose events were dropped. */
   readonly #closed = new Map<string, ReadonlySet<string>>();
-  /** All hashes of these. */
+  /** The event hashes of all compacted sessions. */
   readonly #dropped = new Set<string>();
-  /** Sessions to be closed: what they had, as another replica has told or was once found out here. */
+  /**
+   * Session id → its leaves, for closed sessions that are not compacted yet. They were computed
+   * here or sent by a peer.
+   */
   readonly #known = new Map<string, ReadonlySet<string>>();
-  /** All hashes of both, each with that of its author's event before. */
+  /** Event hash → the hash of its author's previous event, for every known leaf. */
   readonly #previous = new Map<string, string | undefined>();
-  /** Sessions to be closed, as they were last looked at. */
+  /** Caches the last analysis of each closed session that is not compacted yet. */
   readonly #due = new Map<string, Due>();
 
   constructor(state: Pick<AccountView, "closedRoot">) {
@@ -56,28 +75,31 @@ export class Closing {
     return this.#closed.has(session);
   }
 
-  /** Whether the event is one that a closed session had. */
+  /** Whether the event belonged to a compacted session. */
   hasDropped(hash: string): boolean {
     return this.#dropped.has(hash);
   }
 
-  /** What the author of an event wrote before it, as its closed session tells: nobody may have it any more. */
+  /**
+   * Returns an event's `previous` hash from its leaf, which survives when the event itself is
+   * dropped.
+   */
   before(hash: string): string | undefined | typeof unknown {
     return this.#previous.has(hash) ? this.#previous.get(hash) : unknown;
   }
 
-  /** Whether the account has closed the event's session without it, as far as is known here. */
+  /** Whether the event's session is closed by a snapshot that is known not to cover the event. */
   isLate(event: SignedEvent): boolean {
     const leaves = this.#closed.get(event.session) ?? this.#known.get(event.session);
     return leaves !== undefined && !leaves.has(leafOf(event));
   }
 
-  /** What is left of a session whose events were dropped. */
+  /** Returns the leaves of a session whose events were dropped. */
   closed(session: string): ClosedSession | undefined {
     return closedSession(session, this.#closed.get(session));
   }
 
-  /** What a session had when the account closed it, where that is known here. */
+  /** Returns the leaves that a closed session's snapshot covers, if this replica knows them. */
   leavesWhenClosed(session: string): ClosedSession | undefined {
     return closedSession(session, this.#closed.get(session) ?? this.#known.get(session));
   }
@@ -91,12 +113,12 @@ export class Closing {
     }
   }
 
-  /** The session has other events than before. */
+  /** Invalidates the cached analysis of a session after its events have changed. */
   lookAnew(session: string): void {
     this.#due.delete(session);
   }
 
-  /** The account may say something else of the session than before. */
+  /** Discards the leaves learned for a session, after the snapshots that close it have changed. */
   forget(session: string): void {
     this.#due.delete(session);
     for (const leaf of this.#known.get(session) ?? [])
@@ -105,10 +127,9 @@ export class Closing {
   }
 
   /**
-   * Takes in what another replica says that a session had when it was closed: {@link due} goes by it. It
-   * can come from anyone, for the account has signed the root.
-   *
-   * @returns whether it is what the account has signed
+   * Accepts a peer's list of a closed session's leaves, which {@link due} then uses. The peer need
+   * not be trusted, because the list is checked against the root that a quorum voted for.
+   * @returns whether the list matches that root
    */
   learn({ session, leaves }: ClosedSession): boolean {
     const root = this.#state.closedRoot(session);
@@ -119,11 +140,14 @@ export class Closing {
     return true;
   }
 
-  /** Nothing where the account has not closed the session, or where it is closed here. */
+  /**
+   * Compares a closed session's events with its snapshot. Returns `undefined` if the session is not
+   * closed, or is already compacted.
+   */
   due(id: string, session: SessionIndex): Due | undefined {
     const root = this.#state.closedRoot(id);
     if (root === undefined || this.isClosed(id)) return undefined;
-    return getOrMake(this.#due, id, () => this.#lookAt(id, session, root));
+    return getOrMake(this.#due, id, () => this.#analyse(id, session, root));
   }
 
   #know(session: string, leaves: readonly string[]): void {
@@ -131,7 +155,7 @@ export class Closing {
     for (const { hash, previous } of leaves.map(eventOfLeaf)) this.#previous.set(hash, previous);
   }
 
-  #lookAt(id: string, session: SessionIndex, root: Uint8Array): Due {
+  #analyse(id: string, session: SessionIndex, root: Uint8Array): Due {
     const events = session.candidates({ session: id });
     const loose = events.filter((event) => !session.isFollowed(event));
     const found = this.#known.has(id) ? undefined : leavesUnder(events, loose, root);
@@ -153,12 +177,12 @@ function closedSession(
 }
 
 /**
- * The leaves that the root covers, out of those of these events: without one that is loose, or without
- * the last loose ones of an author. Depends on the set of events only; `undefined` where the root covers
- * others. A snapshot says no more than a root over the hashes; whoever holds another event besides, one
- * that was written late and dated back, has to find out which it is.
- *
- * @param loose events that nobody else has followed: those who signed would have seen others
+ * Finds the subset of `events` that a snapshot's root covers, and returns its leaves. A replica may
+ * hold extra events that were written late and backdated, so this tries leaving out one loose
+ * event, or an author's last loose events. The result depends only on the set of events, and is
+ * `undefined` if no subset matches.
+ * @param loose the events that no other author's event follows. The voters would have seen all the
+ * others
  */
 function leavesUnder(
   events: readonly SignedEvent[],
@@ -169,7 +193,7 @@ function leavesUnder(
   for (const late of lateSets(loose)) {
     const rest = events.filter(({ hash }) => !late.has(hash)).map(leafOf);
     if (equalBytes(rootOf(rest), root)) return rest;
-    // A tree has about as many nodes as leaves.
+    // A Merkle tree has about as many inner nodes as leaves.
     hashed += 2 * rest.length;
     if (hashed >= MAX_HASHED) return undefined;
   }
@@ -177,10 +201,9 @@ function leavesUnder(
 }
 
 /**
- * What may have come late, one set at a time, since all of them together are large.
- *
- * @yields no hash at all, then that of what each author wrote last, then those of what it wrote before
- *   that, alone and with all that came after
+ * Generates the candidate sets of late events lazily, because there are many.
+ * @yields the empty set, then each author's last event, then each earlier event, both alone and
+ * with the author's later ones
  */
 function* lateSets(loose: readonly SignedEvent[]): Generator<ReadonlySet<string>> {
   yield new Set();

@@ -1,4 +1,7 @@
-/** The truth of a replica: every event that passed admission, and nothing else. */
+/**
+ * The core of a replica: admits, indexes and retracts events, and keeps the account's state up to
+ * date.
+ */
 
 import type { AccountFact } from "../account/events.ts";
 import type { AccountRoster } from "../account/authority.ts";
@@ -31,9 +34,9 @@ import type { FormerMember } from "../account/constitution.ts";
 const EMPTY_SESSION = new SessionIndex();
 
 /**
- * Which of the events that it was offered are in the index depends on the set of them and on where the
- * replica starts, not on the order: an event whose author is not known yet waits, and one that does not
- * count of an author who has left is taken back. A missing parent is no reason to wait.
+ * The admitted events of one replica. They depend only on the roster and the set of events offered,
+ * not on their order: an event of an unknown author stays pending, and a removed author's invalid
+ * events are retracted. A missing parent does not delay admission.
  */
 export class EventIndex {
   readonly quarantine = new Quarantine();
@@ -41,19 +44,22 @@ export class EventIndex {
   readonly history: History;
   readonly #account: string;
   /** The events in memory, by hash. */
-  readonly #here = new Map<string, Candidate>();
-  /** Those that their closed session did not have: they only tell what their author wrote before. */
+  readonly #inMemory = new Map<string, Candidate>();
+  /**
+   * Hashes of events that their session's snapshot does not cover. They do not count, and are kept
+   * only for their `previous` link.
+   */
   readonly #late = new Set<string>();
-  readonly #resting = new DependentEvents();
-  /** Those that may yet be admitted. */
-  readonly #waiting = new Waiting((candidate) => this.#resting.delete(candidate));
-  readonly #trails: AuthorChains;
+  readonly #dependents = new DependentEvents();
+  /** The pending events, which may be admitted later. */
+  readonly #waiting = new Waiting((candidate) => this.#dependents.delete(candidate));
+  readonly #chains: AuthorChains;
   readonly #sessions = new Map<string, SessionIndex>();
   readonly #closing: Closing;
   readonly #changes: Change[] = [];
-  /** Those to be weighed again. */
-  readonly #open: Candidate[] = [];
-  /** To be found out anew where absent. */
+  /** The queue of events whose admission must be checked again. */
+  readonly #recheckQueue: Candidate[] = [];
+  /** The highest epoch of any admitted event, or `undefined` if it must be recomputed. */
   #epoch: number | undefined = 0;
   #shared: SharedSet | undefined;
   #mayAdmitFormer = false;
@@ -68,20 +74,20 @@ export class EventIndex {
     this.history = new History({
       state: this.state,
       events: () => this.inMemory(),
-      get: (hash) => this.#here.get(hash)?.event,
-      ends: (author) => this.#trails.endsOf(author),
+      get: (hash) => this.#inMemory.get(hash)?.event,
+      ends: (author) => this.#chains.endsOf(author),
       isLinked: (event) => this.#isLinked(event),
       load: (event) => {
-        this.#trails.succeeded.add(event.hash);
+        this.#chains.succeeded.add(event.hash);
         this.#load(event);
       },
       evict: (events) => this.#evict(events),
     });
     this.#closing = new Closing(this.state);
-    this.#trails = new AuthorChains(
+    this.#chains = new AuthorChains(
       this.#before,
       (hash) => this.#has(hash),
-      (author) => this.#resting.on(author).flatMap(({ event }) => this.find(event.hash) ?? []),
+      (author) => this.#dependents.on(author).flatMap(({ event }) => this.find(event.hash) ?? []),
       (hash) => this.#undropped(hash),
     );
   }
@@ -92,16 +98,16 @@ export class EventIndex {
 
   /** The highest epoch that an admitted event was written at. */
   get epoch(): number {
-    this.#epoch ??= [...this.#here.values()].reduce(
+    this.#epoch ??= [...this.#inMemory.values()].reduce(
       (max, { event }) => (this.#late.has(event.hash) ? max : Math.max(max, event.epoch)),
       0,
     );
     return this.#epoch;
   }
 
-  /** How many events there are. */
+  /** The number of admitted events, in memory or archived. */
   get size(): number {
-    return this.#here.size - this.#late.size + this.history.archive.events.size;
+    return this.#inMemory.size - this.#late.size + this.history.archive.events.size;
   }
 
   /** Ids of the sessions that have events in memory. */
@@ -109,11 +115,13 @@ export class EventIndex {
     return [...this.#sessions.keys()].sort();
   }
 
-  /** Adds the event if it passes; quarantines the bytes with the reason if it does not. */
+  /**
+   * Admits the event if it passes all rules, and otherwise quarantines the bytes with the reason.
+   */
   admit(bytes: Uint8Array): Admission {
     const hash = eventHash(bytes);
     if (this.#late.has(hash)) return this.#refuse(bytes, "Closed", hash);
-    const admitted = this.#here.get(hash)?.event;
+    const admitted = this.#inMemory.get(hash)?.event;
     if (admitted !== undefined) return { status: "known", event: admitted };
     const waiting = this.#waiting.get(hash)?.event;
     const reading = waiting === undefined ? readEvent(bytes, EVENT_LIMITS, hash) : undefined;
@@ -121,40 +129,40 @@ export class EventIndex {
     const event = reading?.event ?? waiting;
     if (event === undefined) throw new TypeError("an event that waits was not read");
     if (this.#has(hash)) return { status: "known", event };
-    return this.#weigh(event);
+    return this.#admitDecoded(event);
   }
 
-  /** Forgets an event that was admitted last, as if nobody had offered it. */
+  /** Undoes the admission of an event, as if it had never been offered. */
   withdraw({ hash }: SignedEvent): void {
-    const candidate = this.#here.get(hash);
+    const candidate = this.#inMemory.get(hash);
     if (candidate === undefined) return;
     this.#retract([candidate], (gone) => this.#drop(gone));
   }
 
-  /** As {@link rankedEnds}. */
+  /** Returns the hashes of an author's last events, ordered by {@link rankedEnds}. */
   ends(author: string): readonly string[] {
-    return rankedEnds(this.#trails.ends(author), (hash) => this.find(hash));
+    return rankedEnds(this.#chains.ends(author), (hash) => this.find(hash));
   }
 
-  /** Whether the event would be news: it is neither here, nor does it wait, nor was it dropped. */
+  /** Whether the event is unknown here: it is not admitted, pending, dropped or expired. */
   lacks(hash: string): boolean {
     return !this.#has(hash) && !this.#waiting.has(hash);
   }
 
   #has(hash: string): boolean {
-    return this.#here.has(hash) || this.#closing.hasDropped(hash) || this.history.has(hash);
+    return this.#inMemory.has(hash) || this.#closing.hasDropped(hash) || this.history.has(hash);
   }
 
   get(hash: string): SignedEvent | undefined {
     return this.#late.has(hash) ? undefined : this.find(hash);
   }
 
-  /** As {@link get}, and those that came too late for their session. */
+  /** Like {@link get}, but also finds events that their session's snapshot does not cover. */
   find(hash: string): SignedEvent | undefined {
-    return this.#here.get(hash)?.event ?? this.history.archive.event(hash);
+    return this.#inMemory.get(hash)?.event ?? this.history.archive.event(hash);
   }
 
-  /** Those that may yet be admitted. Whoever drains the changes trims it when they are stored. */
+  /** The buffer of pending events. The caller of `drain` trims it once the changes are stored. */
   get waiting(): Waiting {
     return this.#waiting;
   }
@@ -164,7 +172,7 @@ export class EventIndex {
     return this.#sessions.get(session) ?? this.history.archive.session(session) ?? EMPTY_SESSION;
   }
 
-  /** As {@link session}, with the archived account events that the filter may match. */
+  /** Like {@link session}, but includes the archived account events that the filter may match. */
   sessionFor(filter: EventFilter): SessionIndex {
     const { session } = filter;
     const archived = session === this.#account ? this.history.accountEvents(filter) : [];
@@ -172,22 +180,23 @@ export class EventIndex {
     return new SessionIndex([...archived, ...this.session(session).candidates({ session })]);
   }
 
-  /** In order of admission. */
+  /** Returns the events in memory, in order of admission. */
   inMemory(): readonly SignedEvent[] {
-    return [...this.#here.values()].map(({ event }) => event);
+    return [...this.#inMemory.values()].map(({ event }) => event);
   }
 
   checkpoint(): Checkpoint {
     const tree = this.shared();
     tree.digest();
-    // What is shared of a closed session depends on leaves that a restart may forget.
+    // Save no digests if a session is closed: its part of the compared set depends on leaves that a
+    // restart may forget.
     const hasClosed = this.sessions.some((id) => this.state.closedRoot(id) !== undefined);
     return {
       constitution: this.state.constitution.hash,
-      admitted: [...this.#here.keys()],
+      admitted: [...this.#inMemory.keys()],
       waiting: this.#waiting.events().map(({ hash }) => hash),
-      succeeded: [...this.#trails.succeeded],
-      lengths: [...this.#trails.lengths],
+      succeeded: [...this.#chains.succeeded],
+      lengths: [...this.#chains.lengths],
       depths: [...this.session(this.#account).depths()],
       digests: hasClosed ? [] : [...tree.digests].filter(([prefix]) => prefix.length <= 2),
       segments: [...this.history.archive.segments.values()],
@@ -205,25 +214,28 @@ export class EventIndex {
     for (const [at, table] of history.tables.entries())
       table.bytes = checkpoint.tables[at] ?? table.bytes;
     for (const segment of checkpoint.segments) history.archive.segments.set(segment.id, segment);
-    for (const hash of checkpoint.succeeded) this.#trails.succeeded.add(hash);
+    for (const hash of checkpoint.succeeded) this.#chains.succeeded.add(hash);
     if (checkpoint.depths.length > 0)
       this.#sessions.set(this.#account, new SessionIndex([], new Map(checkpoint.depths)));
     for (const event of checkpoint.admitted.map(stored)) {
       if (event === undefined) return false;
       this.#load(event);
-      this.#trails.add(event);
+      this.#chains.add(event);
     }
     for (const event of checkpoint.waiting.map(stored))
       if (event !== undefined) this.#wait(this.#candidateOf(event));
-    for (const [end, length] of checkpoint.lengths) this.#trails.lengths.set(end, length);
+    for (const [end, length] of checkpoint.lengths) this.#chains.lengths.set(end, length);
     for (const [prefix, digest] of checkpoint.digests) this.shared().digests.set(prefix, digest);
     return this.state.constitution.hash === checkpoint.constitution;
   }
 
-  /** As {@link History.expire}. The new links may admit events of former members. */
+  /**
+   * Applies approved manifests with {@link History.expire}. Their leaves add chain links, which may
+   * admit events of former members.
+   */
   expire(): boolean {
     const hasChanged = this.history.expire() || this.#mayAdmitFormer;
-    if (hasChanged) this.#weighFormer();
+    if (hasChanged) this.#recheckFormerMembers();
     this.#mayAdmitFormer = false;
     return hasChanged;
   }
@@ -233,11 +245,11 @@ export class EventIndex {
     return "reason" in objection ? { event } : { event, ...objection };
   }
 
-  /** Puts an event into memory that was admitted before. */
+  /** Loads a previously admitted event into memory, without checking it again. */
   #load(event: SignedEvent): void {
     const candidate = this.#candidateOf(event);
-    this.#here.set(event.hash, candidate);
-    this.#resting.add(candidate);
+    this.#inMemory.set(event.hash, candidate);
+    this.#dependents.add(candidate);
     this.#shared?.add(event.hash);
     this.#index(event);
     this.#apply(candidate, true);
@@ -252,27 +264,28 @@ export class EventIndex {
     const counted: SignedEvent[] = [];
     const ends = new Set(
       [...grouped(this.inMemory(), ({ author }) => author).keys()].flatMap((id) =>
-        this.#trails.endsOf(id),
+        this.#chains.endsOf(id),
       ),
     );
-    if (links.some(({ hash }) => ends.has(hash) || !this.#here.has(hash))) this.#trails.relink();
+    if (links.some(({ hash }) => ends.has(hash) || !this.#inMemory.has(hash)))
+      this.#chains.relink();
     // Newest first: the folds of the state remove from their end cheaply.
     for (const { hash, previous } of links.toReversed()) {
       const before = this.#undropped(previous);
-      if (before !== undefined && !this.history.has(before)) this.#trails.succeeded.add(before);
-      this.#trails.succeeded.delete(hash);
+      if (before !== undefined && !this.history.has(before)) this.#chains.succeeded.add(before);
+      this.#chains.succeeded.delete(hash);
       this.#shared?.delete(hash);
-      const candidate = this.#here.get(hash) ?? this.#waiting.get(hash);
+      const candidate = this.#inMemory.get(hash) ?? this.#waiting.get(hash);
       if (candidate === undefined) continue;
       this.#drop(candidate);
-      if (!this.#here.delete(hash) || this.#late.delete(hash)) continue;
+      if (!this.#inMemory.delete(hash) || this.#late.delete(hash)) continue;
       this.#apply(candidate, false);
       counted.push(candidate.event);
     }
     for (const [id, events] of grouped(counted, ({ session }) => session)) {
       this.#sessions.set(id, this.session(id).without(events));
       if (this.session(id).size === 0) this.#sessions.delete(id);
-      this.#lookAnew(id);
+      this.#invalidateClosed(id);
     }
   }
 
@@ -281,28 +294,28 @@ export class EventIndex {
     const before = this.#undropped(previous);
     return (
       before === undefined ||
-      this.#here.get(before)?.event.author === author ||
+      this.#inMemory.get(before)?.event.author === author ||
       this.history.has(before)
     );
   }
 
   #undropped(from: string | undefined): string | undefined {
     let hash: string | undefined | typeof unknown = from;
-    while (typeof hash === "string" && this.#closing.hasDropped(hash) && !this.#here.has(hash))
+    while (typeof hash === "string" && this.#closing.hasDropped(hash) && !this.#inMemory.has(hash))
       hash = this.#closing.before(hash);
     return hash === unknown ? undefined : hash;
   }
 
-  /** What changed since this was last asked, in the order in which it did. */
+  /** Returns and clears the admissions and retractions since the last call, in order. */
   drain(): readonly Change[] {
     return this.#changes.splice(0);
   }
 
-  /** The hashes of what other replicas should have too; made when the first of them asks. */
+  /** Returns the set of event hashes that replicas compare. It is built on first use. */
   shared(): HashTree {
     this.#shared ??= new SharedSet(
       {
-        hashes: this.#here.keys(),
+        hashes: this.#inMemory.keys(),
         tables: [this.history.archive.events, this.history.expired],
         eventsOf: (id) => this.session(id).candidates({ session: id }),
         keptOf: (id) => this.#closing.due(id, this.session(id))?.kept,
@@ -312,21 +325,20 @@ export class EventIndex {
     return this.#shared.tree();
   }
 
-  /** As {@link Closing.closed}. */
+  /** Returns the leaves of a session whose events were dropped. */
   closed(session: string): ClosedSession | undefined {
     return this.#closing.closed(session);
   }
 
   /**
-   * Drops the events of sessions that the account's snapshots have closed, but for how they ended and the
-   * evidence for that. An event that the snapshot does not cover is refused. A session of which this
-   * replica lacks an event is left alone: it may be on its way.
-   *
-   * @returns hex ids of the sessions that were closed now
+   * Drops the events of sessions that snapshots have closed, except their end records and the
+   * evidence that those cite. Events that a snapshot does not cover are refused. A session is left
+   * alone while one of its events is missing, because it may still arrive.
+   * @returns hex ids of the sessions that this call compacted
    */
   compact(): readonly string[] {
     const closed = this.sessions.filter((session) => this.#compactOne(session));
-    this.#weighFormer();
+    this.#recheckFormerMembers();
     return closed;
   }
 
@@ -334,12 +346,15 @@ export class EventIndex {
     const known = this.#closing.isClosed(session) ? undefined : this.leavesWhenClosed(session);
     if (known === undefined) return false;
     this.#refuseLate(known);
-    if (known.leaves.some((leaf) => !this.#here.has(eventOfLeaf(leaf).hash))) return false;
+    if (known.leaves.some((leaf) => !this.#inMemory.has(eventOfLeaf(leaf).hash))) return false;
     this.close(known);
     return true;
   }
 
-  /** Sessions that the account has closed, and that cannot be dropped here. */
+  /**
+   * Returns the closed sessions that cannot be compacted, because their events here do not match
+   * the snapshot.
+   */
   unclosed(): readonly UnclosedSession[] {
     return this.sessions.flatMap((session) => {
       const due = this.#closing.due(session, this.session(session));
@@ -349,31 +364,42 @@ export class EventIndex {
     });
   }
 
-  /** What a session had when the account closed it, whether it is dropped here yet or not. */
+  /**
+   * Returns the leaves that a closed session's snapshot covers, whether or not the session is
+   * compacted here.
+   */
   leavesWhenClosed(session: string): ClosedSession | undefined {
     this.#closing.due(session, this.session(session));
     return this.#closing.leavesWhenClosed(session);
   }
 
-  /** As {@link Closing.learn}; what the session did not have is taken back. */
+  /**
+   * Accepts a peer's leaves with {@link Closing.learn}, and retracts the session's events that are
+   * not among them.
+   */
   learnClosed(closed: ClosedSession): boolean {
     if (!this.#closing.learn(closed)) return false;
     this.#refuseLate(closed);
-    this.#weighFormer();
+    this.#recheckFormerMembers();
     return true;
   }
 
-  /** Of somebody who has left, more may count once it is known what a closed session had. */
-  #weighFormer(): void {
+  /**
+   * Checks the pending events of removed members again, because newly known leaves can link them to
+   * their last valid event.
+   */
+  #recheckFormerMembers(): void {
     for (const member of this.state.constitution.former) {
-      const waiting = this.#resting
+      const waiting = this.#dependents
         .on(member.id)
         .filter(({ event }) => this.#waiting.has(event.hash));
-      this.#weighAgain(waiting.filter(({ event }) => this.#trails.counts(member, event.hash)));
+      this.#recheck(waiting.filter(({ event }) => this.#chains.counts(member, event.hash)));
     }
   }
 
-  /** Drops a session's events, or keeps them out if they are yet to come; see {@link compact}. */
+  /**
+   * Drops a closed session's events, and keeps them out if they arrive later. See {@link compact}.
+   */
   close({ session: id, leaves }: ClosedSession): void {
     this.#closing.close({ session: id, leaves });
     this.#refuseLate({ session: id, leaves });
@@ -381,36 +407,36 @@ export class EventIndex {
   }
 
   #dropRest(id: string): void {
-    this.#trails.relink();
+    this.#chains.relink();
     const events = this.session(id).candidates({ session: id });
     const kept = new Set(keptOf(events));
     const session = new SessionIndex();
     for (const event of kept) session.add(event);
     this.#sessions.set(id, session);
     for (const { hash } of events.filter((event) => !kept.has(event))) {
-      const candidate = this.#here.get(hash);
-      this.#here.delete(hash);
+      const candidate = this.#inMemory.get(hash);
+      this.#inMemory.delete(hash);
       this.#shared?.delete(hash);
-      if (candidate !== undefined) this.#resting.delete(candidate);
+      if (candidate !== undefined) this.#dependents.delete(candidate);
     }
   }
 
-  /** What a session did not have when the account closed it does not count. */
+  /** Retracts and quarantines the session's events that its snapshot does not cover. */
   #refuseLate({ session: id, leaves }: ClosedSession): void {
     const counted = new Set(leaves);
     const events = this.session(id).candidates({ session: id });
     const late = events
       .filter((event) => !counted.has(leafOf(event)))
-      .flatMap(({ hash }) => this.#here.get(hash) ?? []);
+      .flatMap(({ hash }) => this.#inMemory.get(hash) ?? []);
     if (late.length > 0) this.#retract(late, (gone) => this.#drop(gone));
     for (const candidate of late) {
       this.#add(candidate);
       this.quarantine.add("Closed", candidate.event.hash, candidate.event.bytes);
     }
-    this.#lookAnew(id);
+    this.#invalidateClosed(id);
   }
 
-  #weigh(event: SignedEvent): Admission {
+  #admitDecoded(event: SignedEvent): Admission {
     const { bytes } = event;
     const objection = objectionTo(event, this.#account);
     if ("reason" in objection) return this.#refuse(bytes, objection.reason, objection.detail);
@@ -431,53 +457,56 @@ export class EventIndex {
   }
 
   #counts(member: FormerMember, event: SignedEvent): boolean {
-    return this.history.isPermanent(event) || this.#trails.counts(member, event.hash);
+    return this.history.isPermanent(event) || this.#chains.counts(member, event.hash);
   }
 
-  /** What the author of an event wrote before it. */
+  /** Looks up an event's `previous` hash, in the event itself or in its leaf. */
   readonly #before: Before = (hash, author) => {
     const event = this.find(hash) ?? this.#waiting.get(hash)?.event;
     if (event === undefined)
       return this.history.expired.has(hash)
         ? this.history.before(hash)
         : this.#closing.before(hash);
-    // A trail that leads to another author's event ends there.
+    // A chain that leads to another author's event ends there.
     return event.author === author ? event.previous : undefined;
   };
 
   #wait(candidate: Candidate): void {
-    this.#resting.add(candidate);
+    this.#dependents.add(candidate);
     this.#waiting.add(candidate);
   }
 
-  /** It will not come back by itself. */
+  /**
+   * Removes an event from the pending buffer and the dependency index, so that it is never
+   * readmitted automatically.
+   */
   #drop(candidate: Candidate): void {
     this.#waiting.delete(candidate.event.hash);
-    this.#resting.delete(candidate);
+    this.#dependents.delete(candidate);
   }
 
   #add(candidate: Candidate): void {
     const { event } = candidate;
     this.history.unarchiveFor(event);
-    this.#here.set(event.hash, candidate);
+    this.#inMemory.set(event.hash, candidate);
     this.#waiting.delete(event.hash);
-    this.#resting.add(candidate);
+    this.#dependents.add(candidate);
     this.#shared?.add(event.hash);
-    this.#trails.add(event);
+    this.#chains.add(event);
     if (this.#closing.isLate(event)) {
       this.#late.add(event.hash);
       this.#changes.push({ kind: "late", event });
     } else this.#count(candidate);
-    // Of somebody who has left, what came before this one counts too.
+    // Admitting a removed member's event may also validate its pending predecessor.
     const before = event.previous === undefined ? undefined : this.#waiting.get(event.previous);
-    if (before !== undefined) this.#weighAgain([before]);
+    if (before !== undefined) this.#recheck([before]);
     else if (this.history.bridges(event.previous) && this.state.member(event.author) === undefined)
       this.#mayAdmitFormer = true;
   }
 
   #index(event: SignedEvent): void {
     getOrMake(this.#sessions, event.session, () => new SessionIndex()).add(event);
-    this.#lookAnew(event.session);
+    this.#invalidateClosed(event.session);
     if (this.#epoch !== undefined) this.#epoch = Math.max(this.#epoch, event.epoch);
     this.history.note(event);
   }
@@ -487,27 +516,28 @@ export class EventIndex {
     this.#changes.push({ kind: "admitted", event });
     if (fact === undefined) this.state.changeSession(event, true);
     else this.#changeAccount(event, fact, true);
-    // It waited while its session was closed, and may be one of those that stay.
+    // The event was pending when its session was compacted, so compact again to decide whether it
+    // stays.
     if (this.#closing.isClosed(event.session)) this.#dropRest(event.session);
   }
 
   /**
-   * Takes events back.
-   *
-   * @param leave what becomes of each: before others are looked at, which could let it in again
+   * Retracts admitted events.
+   * @param leave makes each event pending or drops it. It runs before other events are checked
+   * again, since that could readmit the event
    */
   #retract(candidates: readonly Candidate[], leave: (candidate: Candidate) => void): void {
     for (const candidate of candidates) {
       const { event, fact } = candidate;
-      this.#here.delete(event.hash);
+      this.#inMemory.delete(event.hash);
       leave(candidate);
       this.#shared?.delete(event.hash);
-      this.#trails.takeBack(event.author);
+      this.#chains.takeBack(event.author);
       if (this.#late.delete(event.hash)) continue;
       const session = this.session(event.session);
       session.remove(event);
       if (session.size === 0) this.#sessions.delete(event.session);
-      this.#lookAnew(event.session);
+      this.#invalidateClosed(event.session);
       if (event.epoch === this.#epoch) this.#epoch = undefined;
       this.#changes.push({ kind: "retracted", event });
       if (fact === undefined) this.state.changeSession(event, false);
@@ -517,8 +547,11 @@ export class EventIndex {
     }
   }
 
-  /** Of a session that the account has closed, other events may stay than before. */
-  #lookAnew(session: string): void {
+  /**
+   * Invalidates the cached results for a closed session, because the events that survive compaction
+   * may have changed.
+   */
+  #invalidateClosed(session: string): void {
     if (this.state.closedRoot(session) === undefined) return;
     this.#closing.lookAnew(session);
     this.#shared?.lookAnew(session);
@@ -528,7 +561,7 @@ export class EventIndex {
     this.#reconsider(this.state.change(event, fact, isHere));
   }
 
-  /** Starts from another roster of the same account. */
+  /** Restarts from another roster of the same account. */
   adopt(roster: AccountRoster): void {
     const before = this.state.constitution.members;
     const change = this.state.adopt(roster);
@@ -540,7 +573,10 @@ export class EventIndex {
     this.#reconsider(change);
   }
 
-  /** Brings back the archived events that no longer count, so that they are retracted like any other. */
+  /**
+   * Unarchives the events that a membership change has invalidated, so that they are retracted like
+   * any other.
+   */
   #unarchiveRefused(vouchers: readonly string[]): void {
     const { state } = this;
     const gone = vouchers.filter(
@@ -560,36 +596,39 @@ export class EventIndex {
   #reconsider({ vouchers, closed, isRecounted }: AccountChange): void {
     this.#unarchiveRefused(vouchers);
     if (isRecounted === true) this.#isRecounted = true;
-    // The word of these counts otherwise than before: so does what rests on it.
-    this.#weighAgain(vouchers.flatMap((voucher) => this.#resting.on(voucher)));
+    // Check again every event that depends on a member or constitution whose status has changed.
+    this.#recheck(vouchers.flatMap((voucher) => this.#dependents.on(voucher)));
     for (const session of closed) {
       this.history.unarchive(this.history.archive.segmentOf("sessions", session));
       const manifest = this.#waiting.get(session);
-      if (manifest !== undefined) this.#weighAgain([manifest]);
+      if (manifest !== undefined) this.#recheck([manifest]);
       this.#closing.forget(session);
       this.#shared?.lookAnew(session);
-      const late = [...this.#late].flatMap((hash) => this.#here.get(hash) ?? []);
+      const late = [...this.#late].flatMap((hash) => this.#inMemory.get(hash) ?? []);
       const again = late.filter((each) => each.event.session === session);
       this.#retract(again, (taken) => this.#wait(taken));
-      this.#weighAgain(again);
+      this.#recheck(again);
     }
   }
 
-  /** One after the other: each may let another in, and so on through thousands. */
-  #weighAgain(candidates: Iterable<Candidate>): void {
-    const isBusy = this.#open.length > 0;
-    for (const candidate of candidates) this.#open.push(candidate);
+  /**
+   * Checks the admission of events again. It uses a queue instead of recursion, because each event
+   * may admit another, through thousands.
+   */
+  #recheck(candidates: Iterable<Candidate>): void {
+    const isBusy = this.#recheckQueue.length > 0;
+    for (const candidate of candidates) this.#recheckQueue.push(candidate);
     if (isBusy) return;
-    for (const candidate of this.#open) this.#weighOne(candidate);
-    this.#open.length = 0;
+    for (const candidate of this.#recheckQueue) this.#recheckOne(candidate);
+    this.#recheckQueue.length = 0;
     if (this.#isRecounted) this.history.unarchiveNeededVotes();
     this.#isRecounted = false;
   }
 
-  #weighOne(candidate: Candidate): void {
+  #recheckOne(candidate: Candidate): void {
     const { hash } = candidate.event;
-    // Another, of which this one's change was the cause, may have seen to it.
-    const isHere = this.#here.has(hash);
+    // An earlier check in the queue may already have admitted or dropped this event.
+    const isHere = this.#inMemory.has(hash);
     if (!isHere && !this.#waiting.has(hash)) return;
     const isGood = this.#refusalOf(candidate) === undefined;
     if (isGood && !isHere) this.#add(candidate);

@@ -1,4 +1,4 @@
-/** Which events a reader wants. */
+/** Filters that select ledger events, and their evaluation. */
 
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { addresseeOf } from "../event/addressed.ts";
@@ -20,42 +20,57 @@ import type { EventBody, SignedEvent } from "../event/envelope.ts";
 export interface Predicate {
   /** Path of the step. */
   readonly step?: string;
-  /** Turn of a recursion. */
+  /** The loop iteration. */
   readonly iteration?: number;
-  /** Name of the event's declaration, or some of which any will do; an empty list matches nothing. */
+  /** The event's declared name, or a list of alternatives. An empty list matches nothing. */
   readonly type?: string | readonly string[];
   /** Device ids; an empty list matches nothing. */
   readonly authors?: readonly string[];
-  /** Device that the slot is for, where each of a family has its own; `null`: a slot for everyone. */
+  /**
+   * The receiver of an event that is addressed to one member of a family, or `null` for events that
+   * are not addressed.
+   */
   readonly addressee?: string | null;
-  /** The author's epoch; both ends are within the range. */
+  /** An inclusive range for the epoch at which the author wrote the event. */
   readonly epoch?: { readonly atLeast?: number; readonly atMost?: number };
-  /** Who vouches for the event. */
+  /** The kind of key that signed the event: `device`, `guardian` or `vote`. */
   readonly authorization?: EventBody["authorization"]["kind"];
-  /** All must hold. */
+  /** Matches if all of these predicates match. */
   readonly and?: readonly Predicate[];
-  /** One must hold; an empty list matches nothing. */
+  /** Matches if any of these predicates matches. An empty list matches nothing. */
   readonly or?: readonly Predicate[];
-  /** Must not hold. */
+  /** Matches if this predicate does not. */
   readonly not?: Predicate;
 }
 
-/** The events of one session for which every key that is given holds. @tier advanced */
+/**
+ * Selects the events of one session that meet every given condition.
+ * @tier advanced
+ */
 export interface EventFilter extends Predicate {
-  /** Hex id of the session. Causal order, in which events are given, is that of a session. */
+  /**
+   * Hex id of the session. It is required because results are in causal order, which is defined per
+   * session.
+   */
   readonly session: string;
   /**
-   * What plain data cannot say: a pure function of the event. One that throws has refused the event:
-   * events come from peers, and a peer must not be able to stop the reader.
+   * An additional condition, which must be a pure function of the event. If it throws, the event
+   * does not match, so that a peer's event cannot crash the reader.
    */
   readonly where?: (event: SignedEvent) => boolean;
 }
 
-/** Deepest nesting of `and`, `or` and `not`, and most predicates in one filter. */
+/**
+ * Limits on a filter: the nesting depth of `and`, `or` and `not`, and the total number of
+ * predicates.
+ */
 const MAX_DEPTH = 16;
 const MAX_PREDICATES = 1024;
 
-/** Whether the event passes the filter. Does not throw: what cannot be asked does not match. */
+/**
+ * Whether the event passes the filter. Never throws: a condition that fails with an error does not
+ * match.
+ */
 export function matches(filter: EventFilter, event: SignedEvent): boolean {
   if (filter.session !== event.session) return false;
   try {
@@ -66,8 +81,8 @@ export function matches(filter: EventFilter, event: SignedEvent): boolean {
 }
 
 /**
- * Refuses a filter that takes too long to ask. Types cannot: a predicate may come from elsewhere.
- *
+ * Rejects a filter that would be too slow to evaluate. This is a run-time check, because a
+ * predicate may come from untyped data.
  * @throws ProtocolError `InvalidInput` for predicates nested more than 16 deep, or more than 1024
  */
 export function checkFilter(filter: EventFilter): void {
@@ -88,16 +103,19 @@ function partsOf({ and = [], or = [], not }: Predicate): readonly Predicate[] {
 function holds(predicate: Predicate, event: SignedEvent): boolean {
   const { and, or, not } = predicate;
   return (
-    isAt(predicate, event) &&
-    says(predicate, event) &&
+    matchesSlot(predicate, event) &&
+    matchesContent(predicate, event) &&
     (and === undefined || and.every((part) => holds(part, event))) &&
     (or === undefined || or.some((part) => holds(part, event))) &&
     (not === undefined || !holds(not, event))
   );
 }
 
-/** The conditions on the slot. */
-function isAt({ step, iteration, authors, addressee }: Predicate, event: SignedEvent): boolean {
+/** Checks the conditions on an event's slot: its step, iteration, author and addressee. */
+function matchesSlot(
+  { step, iteration, authors, addressee }: Predicate,
+  event: SignedEvent,
+): boolean {
   return (
     (step === undefined || step === event.step) &&
     (iteration === undefined || iteration === event.iteration) &&
@@ -106,8 +124,8 @@ function isAt({ step, iteration, authors, addressee }: Predicate, event: SignedE
   );
 }
 
-/** The conditions on what stands in the slot. */
-function says({ type, epoch, authorization }: Predicate, event: SignedEvent): boolean {
+/** Checks the conditions on an event's type, epoch and authorization. */
+function matchesContent({ type, epoch, authorization }: Predicate, event: SignedEvent): boolean {
   return (
     (type === undefined || isOneOf(type, event.type)) &&
     (epoch?.atLeast === undefined || epoch.atLeast <= event.epoch) &&

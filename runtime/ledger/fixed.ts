@@ -1,7 +1,7 @@
 /**
- * A ledger in memory for a roster without voters. Nobody can join or leave it and no session can be closed, so an
- * event is admitted or refused for good. It refuses account events, and otherwise behaves as a
- * `MemoryLedger` with that roster, in far less code for a page.
+ * An in-memory ledger for a roster without voters. Nobody can join or leave and no session can be
+ * closed, so admission is final. It refuses account events, and otherwise behaves like a
+ * `MemoryLedger` with that roster, in far less code for a browser bundle.
  */
 import { accountEvents } from "../../dsl/model/event.ts";
 import type { AccountRoster } from "../account/authority.ts";
@@ -22,9 +22,12 @@ import { unstored } from "./unstored.ts";
 export class FixedLedger implements Ledger {
   readonly account: string;
   readonly state: FixedState;
-  /** Sessions that were dropped lately. Their events are refused. */
+  /** The ids of recently dropped sessions, whose events are refused. */
   expired: ReadonlySet<string> = new Set();
-  /** Events were dropped, here or before a restart, so an author's chain has gaps. */
+  /**
+   * Set once events have been dropped, now or before a restart, which leaves gaps in the authors'
+   * hash chains.
+   */
   hasGaps = false;
   readonly #store: WriteEvents;
   readonly #events = new Map<string, SignedEvent>();
@@ -55,7 +58,7 @@ export class FixedLedger implements Ledger {
     return admission;
   }
 
-  /** As {@link append}, for results of `readEvent` that are stored together. */
+  /** Like {@link append}, for several decoded events that are stored in one write. */
   receive(events: readonly SignedEvent[]): void {
     const added: SignedEvent[] = [];
     for (const event of events) this.#admit(event.bytes, added, event);
@@ -151,7 +154,7 @@ export class FixedLedger implements Ledger {
     return this.#topics.subscribe("admitted", listener, scope);
   }
 
-  /** No event is ever retracted. */
+  /** Does nothing, because this ledger never retracts an event. */
   onRetract(): () => void {
     return () => undefined;
   }

@@ -19,7 +19,10 @@ export { FORMAT_SESSION };
 
 const TYPE = "SupportFormat";
 
-/** The step of this release's advertisement. Earlier ones use {@link TYPE}, and read only the type and the iteration. */
+/**
+ * The step of this release's advertisement. Earlier releases use {@link TYPE} as the step, and read
+ * only the type and the iteration.
+ */
 const WITH_COMPUTED = "SupportFormat.computed";
 
 const uniform = new WeakSet<Ledger>();
@@ -44,7 +47,10 @@ export function mayReadComputed(ledger: Ledger, device: string): boolean {
   return steps.length === 0 || steps.includes(WITH_COMPUTED);
 }
 
-/** Otherwise a participant runs a release whose monitor would report a `SessionComputed` record as a fault. */
+/**
+ * Whether all participants can read `SessionComputed` records. An older release's monitor would
+ * report one as a violation.
+ */
 export function allReadComputed(ledger: Ledger, { participants }: Session): boolean {
   return Object.values(participants)
     .flat()

@@ -1,20 +1,22 @@
 /**
- * A set of hashes that two replicas can compare piece by piece: a Merkle tree whose shape is a function of
- * the set (Merkle 1987; by prefix of the key as in Auvolat and Taiani, "Merkle Search Trees", 2019). Two
- * sets with one digest would be a collision of SHA-256. Hashes that can be added up, without a tree, need
- * thousands of bits to be as strong (Bellare and Micciancio 1997, Wagner 2002).
+ * A set of hashes that two replicas can compare part by part: a Merkle tree whose shape depends
+ * only on the set (Merkle 1987; partitioned by key prefix, compare Auvolat and Taiani, "Merkle
+ * Search Trees", 2019). Two sets with one digest would be a SHA-256 collision. An additive set hash
+ * would need thousands of bits to be as strong (Bellare and Micciancio 1997, Wagner 2002).
  */
 
 import { labelled } from "../crypto/hash.ts";
 import type { SortedTable } from "./archive/table.ts";
 
-/** Members below a prefix, few enough to be hashed in one go. */
+/** The hashes with one prefix, if they are few enough to be digested together. */
 interface Leaf {
   readonly kind: "leaf";
   readonly members: string[];
 }
 
-/** More members than that, by their next digit. */
+/**
+ * The hashes with one prefix, if they are too many for a leaf, partitioned by their next hex digit.
+ */
 interface Branch {
   readonly kind: "branch";
   readonly children: Map<string, Subtree>;
@@ -33,7 +35,7 @@ const MAX_CACHED = 1 << 15;
 export class HashTree {
   #root: Subtree = leafOf([]);
   readonly #tables: readonly SortedTable[];
-  /** @internal By prefix. */
+  /** @internal Cached digests, by prefix. */
   readonly digests = new Map<string, Uint8Array>();
 
   /**
@@ -45,7 +47,7 @@ export class HashTree {
     for (const hash of hashes) this.add(hash);
   }
 
-  /** How many members begin with the digits. */
+  /** Returns the number of hashes with this hex prefix. */
   size(prefix = ""): number {
     const tree = this.#at(prefix);
     const own = tree?.kind === "branch" ? tree.size : this.#own(prefix).length;
@@ -66,7 +68,10 @@ export class HashTree {
     this.#invalidate(hash);
   }
 
-  /** Hash of the set of members that begin with the digits; what has changed since is hashed anew. */
+  /**
+   * Returns the digest of the hashes with this hex prefix. Only the parts that have changed are
+   * hashed again.
+   */
   digest(prefix = ""): Uint8Array {
     const digest = this.#part(prefix);
     if (this.digests.size > MAX_CACHED)
@@ -74,7 +79,7 @@ export class HashTree {
     return digest.length === 0 ? leafDigest([]) : Uint8Array.from(digest);
   }
 
-  /** The members that begin with the digits. */
+  /** Returns the hashes with this hex prefix. */
   below(prefix: string): readonly string[] {
     return [...this.#own(prefix), ...this.#tables.flatMap((table) => table.keys(prefix))];
   }
@@ -89,7 +94,7 @@ export class HashTree {
     return tree === undefined ? [] : membersOf(tree).filter((hash) => hash.startsWith(prefix));
   }
 
-  /** Empty for a part without members. */
+  /** Computes and caches the digest for a prefix. It is empty if no hash has that prefix. */
   #part(prefix: string): Uint8Array {
     const cached = this.digests.get(prefix);
     if (cached !== undefined) return cached;
@@ -108,7 +113,7 @@ export class HashTree {
       this.digests.delete(hash.slice(0, length));
   }
 
-  /** The smallest part of the tree that has all of them. */
+  /** Returns the smallest subtree that contains all hashes with this prefix. */
   #at(prefix: string): Subtree | undefined {
     let tree: Subtree | undefined = this.#root;
     for (let depth = 0; depth < prefix.length && tree?.kind === "branch"; depth += 1) {
@@ -122,7 +127,9 @@ function leafOf(members: readonly string[]): Leaf {
   return { kind: "leaf", members: [...members] };
 }
 
-/** `undefined` if the hash is a member already. */
+/**
+ * Inserts a hash and returns the resulting subtree, or `undefined` if the hash was already present.
+ */
 function added(tree: Subtree, hash: string, depth: number): Subtree | undefined {
   if (tree.kind === "branch") {
     const digit = hash.charAt(depth);

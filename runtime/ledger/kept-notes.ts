@@ -1,6 +1,7 @@
 /**
- * Copies of notes that must outlast their author. A removal retracts each event of the removed device that a replica
- * cannot link to its last one, as after a long absence. A copy is a note of the member that keeps it, so it stays.
+ * Copies of notes that must outlast their author. A removal retracts each event of the removed
+ * device that a replica cannot link to its last one, as after a long absence. A copy is signed by
+ * the member that keeps it, so it is not retracted.
  */
 import type { FormerMember, Member } from "../account/constitution.ts";
 import { EVENT_LIMITS, isSignedBy, readEvent } from "../event/envelope.ts";
@@ -26,7 +27,7 @@ export const copies: NoteType<Copies> = noteType(
 
 export interface KeptNote<Payload> {
   readonly note: Note<Payload>;
-  /** Whether the ledger has the note itself. */
+  /** Whether the original note is admitted on this ledger, and not only a copy. */
   readonly isAdmitted: boolean;
   /** Ids of the members and removed devices that keep a copy. */
   readonly keepers: readonly string[];
@@ -40,7 +41,10 @@ interface Copied {
 
 const parsed = new WeakMap<SignedEvent, readonly Copied[]>();
 
-/** The voters and the removed devices: those whose notes and copies speak for the account. */
+/**
+ * Returns the current voters and the removed devices, whose notes and copies are trusted to
+ * describe the account.
+ */
 export function devicesEver({ state }: Ledger): readonly (Member | FormerMember)[] {
   const { voters, former } = state.constitution;
   return [...voters, ...former].filter(({ kind }) => kind === "device");

@@ -1,4 +1,4 @@
-/** The replicated log of signed events, as its readers and writers see it. */
+/** The `Ledger` interface: a replica of the account's log of signed events. */
 
 import type { AccountView } from "../account/state.ts";
 import type { UnclosedSession } from "./closing.ts";
@@ -12,25 +12,29 @@ import type { EventListener, Scope } from "./topics.ts";
 import type { SessionState } from "../account/sessions.ts";
 
 /**
- * State is a function of the set of admitted events: two ledgers that hold the same set answer every
- * question alike, whatever the order of arrival.
+ * A replica of an account's signed events. Its state is a function of the set of admitted events,
+ * so two ledgers with the same set answer every query alike, whatever the order of arrival.
  * @tier advanced
  */
 export interface Ledger {
   /** Hex id of the account. */
   readonly account: string;
-  /** The account as its events have made it: members, keys, locks, counters, sessions. */
+  /**
+   * The account's state as derived from its events: members, keys, locks, counters and sessions.
+   */
   readonly state: AccountView;
-  /** The highest epoch that an admitted event was written at; 0 for an empty ledger. */
+  /** The highest epoch of any admitted event; 0 for an empty ledger. */
   readonly epoch: number;
-  /** Offers the bytes of a signed event. Refused bytes are an outcome, not an error. */
+  /**
+   * Appends the bytes of a signed event if they pass admission. Invalid input is reported in the
+   * result, not thrown.
+   */
   append(bytes: Uint8Array): Admission;
-  /** The admitted event of this hex hash. */
+  /** Returns the admitted event with this hex hash. */
   get(hash: string): SignedEvent | undefined;
   /**
-   * The admitted events that pass the filter: in causal order, then by hash.
-   *
-   * @throws ProtocolError `InvalidInput` for a filter that takes too long to ask
+   * Returns the admitted events that pass the filter, in causal order and then by hash.
+   * @throws ProtocolError `InvalidInput` for a filter that is too large or too deeply nested
    */
   events(filter: EventFilter): readonly SignedEvent[];
   /** @internal Use `recentEvents` of `live.ts`. */
@@ -41,50 +45,64 @@ export interface Ledger {
   hasExpired?(id: string): boolean;
   /** @internal Whether the event has never arrived. One that was compacted or has expired is not lacking. */
   lacks?(hash: string): boolean;
-  /** The same events of one session, in causal order, then by hash. */
+  /** Sorts events of one session in causal order, and then by hash. */
   ordered(session: string, events: readonly SignedEvent[]): readonly SignedEvent[];
-  /** Hex hashes that the next event of the session names as its parents, ascending. */
+  /**
+   * Returns the sorted hex hashes of the session's latest events, which its next event names as
+   * parents.
+   */
   heads(session: string): readonly string[];
   /** The nonce of the author's next event in the session. */
   nextNonce(author: string, session: string): number;
   /**
-   * Hex hashes of the author's events, of any session, that none of its own follows: one, unless it ran from two states.
-   * Its next event names the first.
+   * Returns the hex hashes of the author's last events across all sessions. There is one, unless
+   * the author forked, for example by running from two copies of its state. Its next event names
+   * the first as `previous`.
    */
   ends(author: string): readonly string[];
-  /** Hashes of two events that fill the slot with different content; empty for an honest slot. */
+  /**
+   * Returns the hashes of two events that fill the slot with different content, or an empty list if
+   * there is no equivocation.
+   */
   equivocation(slot: Slot): readonly string[];
-  /** The nonces of the session that an author used twice: evidence, the events stay admitted. */
+  /**
+   * Returns the nonces that an author used twice in the session. The events stay admitted, as
+   * evidence.
+   */
   forks(session: string): readonly Fork[];
-  /** What is left of a session whose events were dropped; nothing for one that has them. */
+  /**
+   * Returns the leaves of a compacted session, or `undefined` if the session still has its events.
+   */
   closed(session: string): ClosedSession | undefined;
   /**
-   * Drops the events of sessions that the account's snapshots have closed. How they ended stays, with the
-   * evidence for it, and the hashes of the rest. An event that the snapshot does not cover is taken back
-   * and refused, where this replica can tell which it is; see {@link unclosed}.
-   *
-   * @returns hex ids of the sessions that were closed now
+   * Drops the events of sessions that the account's snapshots have closed. The end records, the
+   * evidence that they cite and the hashes of the other events remain. An event that the snapshot
+   * does not cover is retracted and refused, if this replica can identify it; see {@link unclosed}.
+   * @returns hex ids of the sessions that this call compacted
    */
   compact(): readonly string[];
-  /** Sessions that the account has closed, and that `compact` leaves alone: other events are here. */
+  /**
+   * Returns the closed sessions that `compact` skips, because their events on this replica do not
+   * match the snapshot.
+   */
   unclosed(): readonly UnclosedSession[];
   /**
-   * Takes in `closed(session)` of another replica, so that this one knows what the session had: other events
-   * of it are taken back. Replicas that are connected tell each other.
-   *
-   * @returns whether it is what the account has signed
+   * Accepts another replica's `closed(session)`, which lists the events that the snapshot covers,
+   * and retracts the session's other events. Connected replicas exchange these lists automatically.
+   * @returns whether the list matches the root that the account voted for
    */
   learnClosed(closed: ClosedSession): boolean;
   /** The latest refused input, oldest first. */
   quarantined(): readonly Quarantined[];
   /**
-   * Calls back once for each event admitted from now on, local or remote. Returns how to stop. A step's listeners run
-   * first, then its session's, then the rest. `append` rethrows a listener's error after all have run.
+   * Calls back once for each event admitted from now on, local or remote. Returns a function that
+   * unsubscribes. A step's listeners run first, then its session's, then the rest. `append`
+   * rethrows a listener's error after all have run.
    */
   subscribe(listener: EventListener, scope?: Scope): () => void;
   /**
-   * Calls back once for each admitted event that is taken back, since its author has left the account and this
-   * is not among what counts of it. Returns how to stop.
+   * Calls back once for each admitted event that is retracted, for example because its author's
+   * removal invalidates it. Returns a function that unsubscribes.
    */
   onRetract(listener: EventListener, scope?: Scope): () => void;
 }

@@ -4,12 +4,17 @@ import type { SignedEvent } from "../event/envelope.ts";
 import type { EventFilter } from "./filter.ts";
 import type { Ledger } from "./ledger.ts";
 
-/** As `ledger.events`, but may omit superseded key offers, tickets, lock votes and counter votes. */
+/**
+ * Like `ledger.events`, but may omit superseded key offers, tickets, lock votes and counter votes.
+ */
 export function recentEvents(ledger: Ledger, filter: EventFilter): readonly SignedEvent[] {
   return ledger.recentEvents?.(filter) ?? ledger.events(filter);
 }
 
-/** As `state.sessions`, but may omit finished sessions, except those that manage keys or that this device can resume. */
+/**
+ * Like `state.sessions`, but may omit finished sessions, except those that manage keys or that this
+ * device can resume.
+ */
 export function recentSessions(ledger: Ledger): readonly SessionState[] {
   return ledger.recentSessions?.() ?? ledger.state.sessions();
 }

@@ -1,4 +1,7 @@
-/** A ledger in the memory of one process; what it is given to store events with keeps them beyond that. */
+/**
+ * The standard `Ledger` implementation. It holds events in memory, and persists them through an
+ * optional callback.
+ */
 
 import type { AccountView } from "../account/state.ts";
 import { EVENT_LIMITS, type SignedEvent, readEvent } from "../event/envelope.ts";
@@ -18,14 +21,16 @@ import { unstored } from "./unstored.ts";
 import type { History } from "./archive/history.ts";
 import type { SessionState } from "../account/sessions.ts";
 
-/** Stores events durably before it returns. Throws where it cannot: then they do not count. */
+/** Stores events durably before it returns. If it throws, the events are not admitted. */
 export type WriteEvents = (events: readonly SignedEvent[]) => void;
 
-/** Another replica, as this one passes events on to it. */
+/** Another replica to which this one forwards new events. */
 export interface Peer {
-  /** Device id. A peer without one is sent all events, and is not named to others. */
+  /**
+   * The peer's device id. A peer without one receives all events, and is never listed in `sentTo`.
+   */
   readonly id?: string;
-  /** Takes events in the order in which they came, and the ids of all peers that are sent them. */
+  /** Sends new events, in order of admission, with the ids of all peers that receive them. */
   readonly send: (events: readonly SignedEvent[], sentTo: readonly string[]) => void;
 }
 
@@ -45,10 +50,13 @@ export class MemoryLedger implements Ledger {
   readonly #store: WriteEvents | undefined;
   readonly #topics = new EventTopics();
   readonly #peers = new Set<Peer>();
-  /** Events that another change let in and that could not be stored: they are tried again with the next. */
+  /**
+   * Events that became admissible through another change, but could not be stored. They are retried
+   * with the next change.
+   */
   readonly #unstored: SignedEvent[] = [];
 
-  /** @param store without it, events are as good as stored */
+  /** @param store persists admitted events. Without it, they exist only in memory */
   constructor(roster: AccountRoster, store?: WriteEvents) {
     this.index = new EventIndex(roster);
     this.#store = store;
@@ -66,7 +74,7 @@ export class MemoryLedger implements Ledger {
     return this.index.state;
   }
 
-  /** How many events there are. */
+  /** The number of admitted events, including archived ones. */
   get size(): number {
     return this.index.size;
   }
@@ -91,26 +99,25 @@ export class MemoryLedger implements Ledger {
     return this.history.expiredIds.has(id) || this.history.expired.has(id);
   }
 
-  /** @throws ProtocolError `Storage` where the event cannot be stored: then nothing has changed */
+  /** @throws ProtocolError `Storage` if the event cannot be stored; the ledger is then unchanged */
   append(bytes: Uint8Array): Admission {
     this.guard?.beforeAppend();
     if (this.#continuesExpired(bytes)) return { status: "quarantined", reason: "Closed" };
     const admission = this.index.admit(bytes);
-    this.#settle([admission], []);
+    this.#commit([admission], []);
     return admission;
   }
 
   /**
-   * Takes in events that came from a peer together, and stores them at once.
-   *
+   * Admits a batch of events from a peer, and stores them in one write.
    * @param sentTo ids of the peers that have them already
-   * @throws ProtocolError `Storage` where they cannot be stored: then nothing has changed
+   * @throws ProtocolError `Storage` if they cannot be stored; the ledger is then unchanged
    */
   receive(events: readonly Uint8Array[], sentTo: readonly string[]): void {
     const admissions = events.map((bytes) => this.index.admit(bytes));
     for (const each of admissions)
       if (each.status === "admitted") this.guard?.onReceive(each.event);
-    this.#settle(admissions, sentTo);
+    this.#commit(admissions, sentTo);
   }
 
   /**
@@ -120,7 +127,7 @@ export class MemoryLedger implements Ledger {
    */
   adopt(roster: AccountRoster): void {
     this.index.adopt(roster);
-    this.#settle([], []);
+    this.#commit([], []);
   }
 
   /** Constitutions that a quorum voted for in place of one that this replica has adopted. */
@@ -128,7 +135,7 @@ export class MemoryLedger implements Ledger {
     return this.index.state.authority.rivals;
   }
 
-  /** Takes back an event that was stored, and tells nobody. */
+  /** Loads a stored event, without storing it again or notifying subscribers. */
   restore(bytes: Uint8Array): Admission {
     const admission = this.index.admit(bytes);
     this.index.expire();
@@ -137,7 +144,7 @@ export class MemoryLedger implements Ledger {
     return admission;
   }
 
-  /** Keeps a session closed that was closed when the ledger was last open. */
+  /** Marks a session as compacted when the ledger is reopened. */
   restoreClosed(closed: ClosedSession): void {
     this.index.close(closed);
     this.index.drain();
@@ -148,7 +155,7 @@ export class MemoryLedger implements Ledger {
     return this.index.get(hash);
   }
 
-  /** As {@link EventIndex.find}. */
+  /** Like `get`, but also finds events that their session's snapshot does not cover. */
   find(hash: string): SignedEvent | undefined {
     return this.index.find(hash);
   }
@@ -195,7 +202,7 @@ export class MemoryLedger implements Ledger {
 
   compact(): readonly string[] {
     const closed = this.index.compact();
-    this.#settle([], []);
+    this.#commit([], []);
     return closed;
   }
 
@@ -205,26 +212,29 @@ export class MemoryLedger implements Ledger {
 
   learnClosed(closed: ClosedSession): boolean {
     const isSigned = this.index.learnClosed(closed);
-    this.#settle([], []);
+    this.#commit([], []);
     return isSigned;
   }
 
-  /** As {@link EventIndex.leavesWhenClosed}. */
+  /**
+   * Returns the leaves that a closed session's snapshot covers, whether or not the session is
+   * compacted here.
+   */
   leavesWhenClosed(session: string): ClosedSession | undefined {
     return this.index.leavesWhenClosed(session);
   }
 
-  /** As {@link EventIndex.shared}. */
+  /** Returns the set of event hashes that replicas compare. */
   shared(): HashTree {
     return this.index.shared();
   }
 
-  /** As {@link EventIndex.lacks}. */
+  /** Whether the event is unknown here: it is not admitted, pending, dropped or expired. */
   lacks(hash: string): boolean {
     return this.index.lacks(hash);
   }
 
-  /** Events that may yet be admitted. */
+  /** Returns the pending events, which may be admitted later. */
   waiting(): readonly SignedEvent[] {
     return [...this.index.waiting.events(), ...this.#unstored];
   }
@@ -233,7 +243,7 @@ export class MemoryLedger implements Ledger {
     return this.index.quarantine.list();
   }
 
-  /** Records input that cannot be used. */
+  /** Adds unusable input to the quarantine list. */
   refuse(reason: QuarantineReason, detail: string, bytes?: Uint8Array): void {
     this.index.quarantine.add(reason, detail, bytes);
   }
@@ -246,35 +256,44 @@ export class MemoryLedger implements Ledger {
     return this.#topics.subscribe("retracted", listener, scope);
   }
 
-  /** Passes on to the peer what it does not have yet, from now on. Returns how to stop. */
+  /**
+   * Forwards each new event to the peer, unless it is known to have it. Returns a function that
+   * disconnects.
+   */
   connect(peer: Peer): () => void {
     this.#peers.add(peer);
     return () => void this.#peers.delete(peer);
   }
 
-  /** Sees to all that was changed: what came in is stored before anybody hears of it, or goes again. */
-  #settle(admissions: readonly Admission[], sentTo: readonly string[]): void {
+  /**
+   * Commits the index's pending changes: stores the new events, forwards them and notifies
+   * subscribers. If storing fails, the events are withdrawn unseen.
+   */
+  #commit(admissions: readonly Admission[], sentTo: readonly string[]): void {
     for (const { bytes } of this.#unstored.splice(0)) this.index.admit(bytes);
     const changes = this.index.drain();
     const events = changes.filter(({ kind }) => kind !== "retracted").map(({ event }) => event);
     if (events.length > 0) {
       this.#storeOrWithdraw(events, changes, admissions);
-      // Before any subscriber can write what follows them.
-      this.#passOn(events, sentTo);
+      // Forward the events before any subscriber can write events that follow them.
+      this.#forward(events, sentTo);
     }
     this.index.waiting.trim();
     this.publish(changes);
-    if (this.index.expire()) this.#settle([], []);
+    if (this.index.expire()) this.#commit([], []);
   }
 
-  /** A device cannot know what it has signed in an expired session, so it could equivocate there. */
+  /**
+   * Whether the bytes are a new event in an expired session. A device no longer knows what it
+   * signed there, so it could equivocate.
+   */
   #continuesExpired(bytes: Uint8Array): boolean {
     if (this.history.expiredIds.size === 0) return false;
     const reading = readEvent(bytes, EVENT_LIMITS);
     return reading.ok && this.hasExpired(reading.event.session) && this.lacks(reading.event.hash);
   }
 
-  /** Tells the subscribers, in the order of the changes. */
+  /** Notifies the subscribers, in the order of the changes. */
   protected publish(changes: readonly Change[]): void {
     this.#topics.publish(changes);
   }
@@ -296,8 +315,8 @@ export class MemoryLedger implements Ledger {
   }
 
   /**
-   * Withdraws what else the changes let in, and what comes in its place, until only events are here that
-   * were here before. Tells of those that are gone all the same.
+   * After a failed write, withdraws the events that the changes admitted indirectly, until no new
+   * event remains. Publishes a retraction for each earlier event that stays retracted.
    */
   #withdrawOthers(changes: readonly Change[]): void {
     const before = new Map<SignedEvent, boolean>();
@@ -319,10 +338,10 @@ export class MemoryLedger implements Ledger {
   }
 
   /**
-   * Events carry the names of those they were sent to: in a full mesh each goes to each peer once, from
-   * its writer; where peers are connected in a line, it is passed on.
+   * Forwards events to the peers not listed in `sentTo`. In a full mesh each peer then gets an
+   * event once, from its author, and in a sparser network events are relayed.
    */
-  #passOn(events: readonly SignedEvent[], sentTo: readonly string[]): void {
+  #forward(events: readonly SignedEvent[], sentTo: readonly string[]): void {
     const unsent: Peer[] = [];
     for (const peer of this.#peers)
       if (peer.id === undefined || !sentTo.includes(peer.id)) unsent.push(peer);

@@ -27,7 +27,10 @@ export interface NoteType<Payload> {
   readonly session: string;
   /** Whether the event is a well-formed note of this type. It does not check the signature. */
   readonly matches: (event: SignedEvent) => event is Note<Payload>;
-  /** The well-formed notes, in no meaningful order. Any member, present or former, may be the author. */
+  /**
+   * Returns the well-formed notes of this type, in no meaningful order. Any member, present or
+   * former, may be the author.
+   */
   readonly read: (ledger: Ledger) => readonly Note<Payload>[];
   /** Signs a note without appending it. */
   readonly sign: (author: NoteAuthor, payload: Payload) => SignedEvent;
@@ -35,7 +38,11 @@ export interface NoteType<Payload> {
   readonly write: (author: NoteAuthor, payload: Payload) => SignedEvent;
 }
 
-/** @param topic names the session: at most 31 ASCII characters, so that its id is no hash */
+/**
+ * Declares a type of note.
+ * @param topic names the reserved session: at most 31 ASCII characters, so that its id cannot
+ * collide with a hash
+ */
 export function noteType<Payload>(
   topic: string,
   type: string,

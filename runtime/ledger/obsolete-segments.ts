@@ -5,14 +5,18 @@ import { abortedStep, completedStep, readRecord } from "../event/record.ts";
 import { callerOf, castOf, membersOf } from "../event/session.ts";
 import { grouped } from "./grouped.ts";
 
-/** A device that the stream can do without is left behind after so many segments. */
+/**
+ * A segment is dropped once one this many later has completed, even if an optional device has not
+ * finished it.
+ */
 export const WINDOW = 16;
 
 /**
- * The ids of those segments, and of the sessions that they called. A device resumes in a segment until it has entered
- * the next, so it must have ended a later one too.
+ * Returns the ids of the obsolete segments, and of the sessions that they called. A restarted
+ * device resumes in a segment until it has entered the next, so every device must also have ended a
+ * later one.
  */
-export function passedSessions(events: readonly SignedEvent[]): ReadonlySet<string> {
+export function obsoleteSessions(events: readonly SignedEvent[]): ReadonlySet<string> {
   const bySession = grouped(events, ({ session }) => session);
   const has = (session: string, step: string, author: string): boolean =>
     bySession.get(session)?.some((each) => each.step === step && each.author === author) === true;
@@ -29,7 +33,8 @@ export function passedSessions(events: readonly SignedEvent[]): ReadonlySet<stri
       ),
     );
     const { status } = sessionOutcome(bySession.get(id) ?? [], deciders, () => true);
-    // A participant can open a session with any cast, which must not count for the real stream.
+    // Identify a stream by its participants too, because a device could open a segment with other
+    // participants, which must not count for the real stream.
     const stream = JSON.stringify([segment.of, segment.loop, deciders, cast]);
     return { id, stream, index: segment.index, isEnded, isCompleted: status === "completed" };
   });

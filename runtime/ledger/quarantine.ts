@@ -1,8 +1,11 @@
-/** What was refused, and why: kept for inspection, never applied. */
+/**
+ * The quarantine: input that the ledger refused, with the reason. It is kept for inspection and
+ * never applied.
+ */
 
-/** Why input was refused. The list is closed. */
+/** All reasons for which a ledger refuses input. */
 export const QUARANTINE_REASONS = [
-  /** These three: the bytes are not an event. */
+  /** `TooLarge`, `Malformed` and `NotCanonical` mean that the bytes are not a valid event. */
   "TooLarge",
   "Malformed",
   "NotCanonical",
@@ -10,25 +13,33 @@ export const QUARANTINE_REASONS = [
   "WrongAccount",
   /** The event is of a version that this program does not read. */
   "UnknownVersion",
-  /** Nobody has vouched for the author, so far. The event is kept, and admitted once somebody does. */
+  /**
+   * The author is not a known member. The event stays pending, and is admitted if the author joins.
+   */
   "UnknownAuthor",
-  /** It is a vote under a constitution that is not known, so far. The event is kept as above. */
+  /**
+   * The event is a vote under an unknown constitution. It stays pending until that constitution is
+   * known.
+   */
   "UnknownConstitution",
-  /** The author has left the account, and this is not among what counts of it. */
+  /** The author was removed from the account, and the event does not precede its last valid one. */
   "NotAMember",
-  /** Events of this type are for others to author. */
+  /** The author or its kind of key may not write this type of event. */
   "NotAuthorized",
-  /** An account event outside the account's session or its own slot, or another event inside. */
+  /**
+   * An account event is outside the account's session or its prescribed slot, or a protocol event
+   * is inside that session.
+   */
   "Misplaced",
-  /** The payload of an account event is not one of its type. */
+  /** An account event's payload is invalid for its type. */
   "BadPayload",
-  /** The session is closed by a snapshot that does not know the event. */
+  /** The session is closed by a snapshot that does not cover the event. */
   "Closed",
   /** The author's nonce is too high. */
   "TooManyEvents",
   /** The signature is not the author's. */
   "BadSignature",
-  /** A frame of a peer that cannot be read. */
+  /** A peer's replication message cannot be read. */
   "BadFrame",
   /** An event that could not be stored. It does not count until it is. */
   "NotStored",
@@ -40,14 +51,16 @@ export type QuarantineReason = (typeof QUARANTINE_REASONS)[number];
 export interface Quarantined {
   readonly reason: QuarantineReason;
   readonly detail: string;
-  /** The refused bytes; empty where they were too large to keep, or where there were none. */
+  /** The refused bytes. Empty if they were too large to keep, or if there were none. */
   readonly bytes: Uint8Array;
 }
 
 const MAX_ENTRIES = 256;
 const MAX_KEPT_BYTES = 64 * 1024;
 
-/** The latest refusals; the oldest make space, so that a flood costs bounded memory. */
+/**
+ * A bounded list of the latest refusals. The oldest are evicted, so a flood costs limited memory.
+ */
 export class Quarantine {
   readonly #entries: Quarantined[] = [];
 

@@ -3,10 +3,13 @@ import type { Member } from "../account/constitution.ts";
 import { type SignedEvent, isSignedBy } from "../event/envelope.ts";
 import type { Refusal } from "./admission.ts";
 
-/** Most nonces of one author in one session. The account's own session has no limit. */
+/**
+ * The maximum number of events of one author in one session. The account's own session has no
+ * limit.
+ */
 const MAX_NONCE = 1 << 16;
 
-/** Why no event with this account and nonce is admitted. */
+/** Refuses an event of another account, or with too high a nonce. */
 export function envelopeRefusal(event: SignedEvent, account: string): Refusal | undefined {
   const { hash, author, nonce } = event;
   if (event.account !== account) return { reason: "WrongAccount", detail: hash };
@@ -14,7 +17,7 @@ export function envelopeRefusal(event: SignedEvent, account: string): Refusal | 
   return { reason: "TooManyEvents", detail: `nonce ${nonce} of ${author}` };
 }
 
-/** Why an event of a protocol is not admitted, whoever signed it. */
+/** Refuses a protocol event that is in the account's session, or that is signed as a vote. */
 export function stepRefusal({
   account,
   session,
@@ -27,7 +30,7 @@ export function stepRefusal({
   return { reason: "NotAuthorized", detail: `${type} cannot be authorized by a vote` };
 }
 
-/** Why an event that is not a vote is not this member's. */
+/** Refuses an event, other than a vote, unless the member's kind and signing key match it. */
 export function memberRefusal(
   event: SignedEvent,
   { kind, signingKey }: Pick<Member, "kind" | "signingKey">,

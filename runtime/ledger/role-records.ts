@@ -35,7 +35,7 @@ export interface RoleRecords {
   endOf(role: string, device: string): RoleEnd;
 }
 
-/** By default, a record counts as soon as the ledger has it. */
+/** Reads the roles' end records. By default, a record counts as soon as the ledger has it. */
 export function recordsIn(
   ledger: Events,
   session: string,
@@ -49,14 +49,14 @@ export function recordsIn(
   };
 }
 
-/** A record counts once the ledger also has its causal past. */
+/** Reads the roles' end records, counting each only once the ledger also has its causal past. */
 export function causalRecords({ ledger, session, past }: CausalView): RoleRecords {
   return recordsIn(ledger, session.id, (versions) =>
     versions.find((event) => past.isComplete(event)),
   );
 }
 
-/** The end of the role that this device is playing. */
+/** Returns the end records of the role that this device is playing. */
 export function ownEnd({ ledger, session, script, device }: OwnView): RoleEnd {
   return recordsIn(ledger, session.id).endOf(script.role, device.id);
 }
@@ -84,12 +84,17 @@ export class RoleEnd {
     return this.#read(abortedStep);
   }
 
-  /** The completion of a role that has never aborted. Only this keeps side effects among peers. */
+  /**
+   * The completion of a role that has never aborted. In a session among peers, only such a
+   * completion makes side effects final.
+   */
   get unopposedCompletion(): SignedEvent | undefined {
     return this.abort === undefined ? this.completion : undefined;
   }
 
-  /** A role that has only confirmed is still open, because it can still abort. */
+  /**
+   * The role's status. A role that has only confirmed is still open, because it can still abort.
+   */
   get status(): "open" | "completed" | "aborted" {
     if (this.isCompleted) return "completed";
     return this.abort === undefined ? "open" : "aborted";

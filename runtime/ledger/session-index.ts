@@ -1,4 +1,7 @@
-/** The admitted events of one session, by every key that a reader asks with. */
+/**
+ * Indexes the admitted events of one session by author, step, type and slot, and detects forks and
+ * equivocation.
+ */
 import { getOrMake } from "../get-or-make.ts";
 import { CausalGraph } from "./causal-graph.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -9,13 +12,13 @@ import { isOutsideChain } from "./author-chains.ts";
 
 type Events = readonly SignedEvent[];
 
-/** Filtering so many events costs less than looking for a shorter list. */
+/** Up to this many events, filtering a list costs less than looking for a narrower index. */
 const FEW = 16;
 
 /**
- * Every view is a function of the set of events: none depends on the order in which they were added,
- * nor on what was added and removed again. The tables are made when they are first asked for, and kept up
- * from then on: a ledger that is opened has many sessions that nobody asks about.
+ * The index of one session. Every query depends only on the set of events, not on the order of
+ * additions and removals. The lookup tables are built on first use, because most sessions of a
+ * ledger are never queried.
  */
 export class SessionIndex {
   readonly #events: SignedEvent[] = [];
@@ -23,7 +26,7 @@ export class SessionIndex {
   #madeTables: SessionTables | undefined;
   readonly #floors: ReadonlyMap<string, number> | undefined;
 
-  /** @param floors as in {@link CausalGraph} */
+  /** @param floors the causal depths that events had before their ancestors were archived */
   constructor(events: Events = [], floors?: ReadonlyMap<string, number>) {
     this.#floors = floors;
     for (const event of events) this.add(event);
@@ -34,7 +37,7 @@ export class SessionIndex {
     return new Map(events.map(({ hash }) => [hash, this.#tables.graph.depthOf(hash)]));
   }
 
-  /** A copy without these events, in which the others keep their order. */
+  /** Returns a copy without these events, in which the others keep their causal order. */
   without(events: Events): SessionIndex {
     const gone = new Set(events);
     const rest = this.#events.filter((event) => !gone.has(event));
@@ -52,7 +55,7 @@ export class SessionIndex {
     this.#madeTables?.add(event);
   }
 
-  /** Takes back an event, if it is in the index. */
+  /** Removes an event, if it is in the index. */
   remove(event: SignedEvent): void {
     const at = this.#events.lastIndexOf(event);
     if (at < 0) return;
@@ -69,7 +72,7 @@ export class SessionIndex {
     return found.length < 2 ? found : this.ordered(found);
   }
 
-  /** A superset of the events that pass the filter, from the narrowest lists that there are. */
+  /** Returns a superset of the events that pass the filter, from the narrowest applicable index. */
   candidates(filter: EventFilter): Events {
     const slots = filter.step === undefined ? undefined : this.#tables.atStep(filter);
     const inSlot = slots === undefined || slots.length > 1 ? undefined : (slots[0] ?? []);
@@ -90,7 +93,7 @@ export class SessionIndex {
     return this.#tables.graph.heads();
   }
 
-  /** As {@link CausalGraph.isFollowed}. */
+  /** Whether the event has a descendant by another author. */
   isFollowed(event: SignedEvent): boolean {
     return this.#tables.graph.isFollowed(event);
   }
@@ -105,12 +108,14 @@ export class SessionIndex {
     return [...this.#authors.values()].flatMap((log) => log.forks()).sort(byAuthorAndNonce);
   }
 
-  /** As {@link Slots.equivocation}. */
+  /**
+   * Returns the hashes of two events that fill the slot with different content, or an empty list.
+   */
   equivocation(slot: Slot): readonly string[] {
     return this.#tables.slots.equivocation(slot);
   }
 
-  /** As {@link CausalGraph.ordered}. */
+  /** Sorts events in causal order, and then by hash. */
   ordered(events: Events): Events {
     return this.#tables.graph.ordered(events);
   }
@@ -133,7 +138,7 @@ export class SessionIndex {
   }
 }
 
-/** The events by step, type and slot, and which follows which. */
+/** A session's lookup tables by step, type and slot, and its causal graph. */
 class SessionTables {
   readonly #steps = new Map<string, Map<number, SignedEvent[]>>();
   readonly #types = new Map<string, SignedEvent[]>();
@@ -167,7 +172,10 @@ class SessionTables {
     this.graph.remove(event);
   }
 
-  /** In lists that have all that the filter's step and iteration let pass; nothing where it has none. */
+  /**
+   * Returns the lists of events at the filter's step and iteration, or `undefined` if the filter
+   * names no step.
+   */
   atStep({ step, iteration }: EventFilter): readonly Events[] | undefined {
     if (step === undefined) return undefined;
     const iterations = this.#steps.get(step);
@@ -175,7 +183,9 @@ class SessionTables {
     return [iterations?.get(iteration) ?? []];
   }
 
-  /** The same, for the filter's types. */
+  /**
+   * Returns the lists of events of the filter's types, or `undefined` if the filter names no type.
+   */
   ofTypes({ type }: EventFilter): readonly Events[] | undefined {
     if (type === undefined) return undefined;
     const types = typeof type === "string" ? [type] : [...new Set(type)];
@@ -188,11 +198,15 @@ function byAuthorAndNonce(a: Fork, b: Fork): number {
   return a.nonce - b.nonce;
 }
 
-/** Two signed events with one nonce: the author ran from two states. @tier advanced */
+/**
+ * Evidence that an author signed several events with one nonce, for example by running from two
+ * copies of its state.
+ * @tier advanced
+ */
 export interface Fork {
   readonly author: string;
   readonly nonce: number;
-  /** Hex hashes, in ascending order. */
+  /** The events' hex hashes, in ascending order. */
   readonly hashes: readonly string[];
 }
 
@@ -203,7 +217,7 @@ export class AuthorLog {
   readonly #forked = new Map<number, SignedEvent[]>();
   #next = 0;
 
-  /** One above the highest nonce. */
+  /** The author's next nonce: one above its highest. */
   get next(): number {
     return this.#next;
   }
@@ -232,8 +246,8 @@ export class AuthorLog {
   }
 
   /**
-   * Every nonce that was used twice. A vote for a constitution is stored before it is told, and an honest device may
-   * write something else meanwhile.
+   * Returns every nonce that was used twice. Votes for constitutions are exempt: a device stores
+   * one before it appends it, and may honestly write another event in between.
    */
   forks(): readonly Fork[] {
     return [...this.#forked].flatMap(([nonce, all]) => {
@@ -245,7 +259,7 @@ export class AuthorLog {
   }
 }
 
-/** The place that an author fills once: one event of one author, in one turn of one step. */
+/** One author's place in one iteration of one step. An honest author fills each slot once. */
 export interface Slot {
   readonly session: string;
   readonly step: string;
@@ -254,8 +268,8 @@ export interface Slot {
 }
 
 /**
- * What decides whether a slot is honest, in constant space: the event of the lowest hash, and among
- * those with other content the one of the lowest hash.
+ * A constant-size summary of a slot for detecting equivocation: its event with the lowest hash, and
+ * the lowest among those with different content.
  */
 interface Content {
   readonly lowest: SignedEvent;
@@ -270,7 +284,7 @@ class Slots {
     this.#contents.set(key, withEvent(this.#contents.get(key), event));
   }
 
-  /** @param rest the events of its step and turn that stay */
+  /** @param rest the remaining events of the same step and iteration */
   remove(event: SignedEvent, rest: readonly SignedEvent[]): void {
     const content = this.#contents.get(keyOf(event));
     if (event !== content?.lowest && event !== content?.other) return;
@@ -301,7 +315,10 @@ function sameContent(a: SignedEvent, b: SignedEvent): boolean {
   return a.type === b.type && equalBytes(payloadOf(a), payloadOf(b));
 }
 
-/** Of events that stand in one slot with another: each is compared with all that come. */
+/**
+ * Caches the encoded payloads of events that share a slot, because each is compared with every
+ * later arrival.
+ */
 const payloads = new WeakMap<SignedEvent, Uint8Array>();
 
 function payloadOf(event: SignedEvent): Uint8Array {

@@ -1,6 +1,6 @@
 /**
- * What two replicas should both have, and therefore compare: all events, but of the sessions that the account
- * has closed only those that stay, whether the others are dropped here yet or not.
+ * The set of event hashes that two replicas compare. For a closed session it holds only the events
+ * that survive compaction, so that replicas agree whether or not they have compacted it.
  */
 
 import type { SignedEvent } from "../event/envelope.ts";
@@ -14,14 +14,17 @@ interface SharedSetOptions {
   readonly tables: readonly SortedTable[];
   /** All events of a session. */
   readonly eventsOf: (session: string) => readonly SignedEvent[];
-  /** Those of a session that stay when it is closed; nothing where the account has not closed it. */
+  /**
+   * Returns the events of a closed session that survive compaction, or `undefined` if the session
+   * is not closed.
+   */
   readonly keptOf: (session: string) => readonly SignedEvent[] | undefined;
 }
 
 export class SharedSet {
   readonly #options: SharedSetOptions;
   readonly #tree: HashTree;
-  /** Sessions that the account has closed, and of which the tree may have too much or too little. */
+  /** The closed sessions whose hashes in the tree may be out of date. */
   readonly #stale: Set<string>;
 
   /** @param closed sessions that the account has closed */
@@ -39,7 +42,10 @@ export class SharedSet {
     this.#tree.delete(hash);
   }
 
-  /** Other events of a session may stay than before. */
+  /**
+   * Marks a session's hashes as out of date, because the events that survive compaction may have
+   * changed.
+   */
   lookAnew(session: string): void {
     this.#stale.add(session);
   }

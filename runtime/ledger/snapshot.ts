@@ -1,7 +1,7 @@
 /**
- * Forgetting, with everybody's consent: a quorum of devices votes for the account's state and, for each
- * session that is over, the root of a tree over the events that it had. Then every device may drop
- * those events; whoever kept one can still prove that it was there.
+ * Snapshots for compaction. A quorum votes for the account's state hash and, for each finished
+ * session, a Merkle root of its events. Every device may then drop those events, and anyone who
+ * kept one can still prove that it was there.
  */
 import { type AccountPayload, MAX_CLOSED, isPayloadOf } from "../account/events.ts";
 import { isOver } from "../account/sessions.ts";
@@ -14,22 +14,27 @@ import type { Constitution } from "../account/constitution.ts";
 import { voteFault } from "./admission.ts";
 import type { Ledger } from "./ledger.ts";
 
-/** What is left of a session whose events may be dropped. @tier advanced */
+/**
+ * The record that remains of a closed session after its events are dropped.
+ * @tier advanced
+ */
 export interface ClosedSession {
-  /** Hex id. */
+  /** The session id, in hex. */
   readonly session: string;
-  /** {@link leafOf} each event that it had, ascending. */
+  /** The {@link leafOf} each of the session's events, in ascending order. */
   readonly leaves: readonly string[];
 }
 
 const NONE = "0".repeat(64);
 
-/** What is left of an event: hex, its hash and that of its author's event before. */
+/**
+ * Returns an event's Merkle leaf: its hex hash, followed by that of its author's previous event.
+ */
 export function leafOf({ hash, previous }: Pick<SignedEvent, "hash" | "previous">): string {
   return `${hash}${previous ?? NONE}`;
 }
 
-/** The event of a leaf. */
+/** Splits a leaf into the event's hash and its `previous` hash. */
 export function eventOfLeaf(leaf: string): Pick<SignedEvent, "hash" | "previous"> {
   const hash = leaf.slice(0, 64);
   const previous = leaf.slice(64);
@@ -45,10 +50,9 @@ export interface ClosedProof {
 }
 
 /**
- * What a snapshot would say now: the sessions that are over and were last written to before the epoch,
- * but for those that an earlier one has closed; a second root would take that back.
- * Devices that hold the same events say the same, and sign no other.
- *
+ * Builds the payload of a snapshot vote, which closes the finished sessions that were last written
+ * to before the epoch. Sessions that are already closed are left out, because a second root would
+ * reopen them. Devices with the same events compute the same payload, and must sign no other.
  * @param before an epoch
  * @tier advanced
  */
@@ -74,9 +78,9 @@ export function rootOf(leaves: readonly string[]): Uint8Array {
 }
 
 /**
- * The events that stay when their session is closed: how it ended, the evidence for that, and the last
- * word of each author, since the account's epoch depends on how far each has come. A session
- * that had a step keeps one, so that it still counts as begun.
+ * Returns the events that survive compaction: the session's records, the evidence that its aborts
+ * cite, and each author's last event, on which the account's epoch depends. At least one step is
+ * kept if there was any, so that the session still counts as begun.
  */
 export function keptOf(events: readonly SignedEvent[]): readonly SignedEvent[] {
   const read = events.map((event) => ({ event, record: readRecord(event) }));
@@ -105,7 +109,10 @@ function isLater(a: SignedEvent, b: SignedEvent): boolean {
   return a.nonce > b.nonce || (a.nonce === b.nonce && a.hash < b.hash);
 }
 
-/** Proves that the event was in the closed session; nothing where it was not. @tier advanced */
+/**
+ * Proves that an event was in a closed session. Returns `undefined` if it was not.
+ * @tier advanced
+ */
 export function closedProof(closed: ClosedSession, event: SignedEvent): ClosedProof | undefined {
   const index = closed.leaves.indexOf(leafOf(event));
   if (index < 0) return undefined;
@@ -114,11 +121,10 @@ export function closedProof(closed: ClosedSession, event: SignedEvent): ClosedPr
 }
 
 /**
- * Whether the proof holds, for somebody who has neither the session nor the account: a quorum voted for a snapshot
- * whose root for the session covers the event.
- *
- * @param votes events of the account, of type `CommitSnapshot`
- * @param constitution the one under which they voted
+ * Verifies, without a ledger, that a quorum voted for a snapshot whose root for the session covers
+ * the event.
+ * @param votes the account's `CommitSnapshot` events
+ * @param constitution the constitution under which they were cast
  * @tier advanced
  */
 export function verifiesClosed(

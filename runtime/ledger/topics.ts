@@ -1,19 +1,25 @@
-/** Delivery of new events to those who asked for them, and to nobody else. */
+/** Dispatches a ledger's admissions and retractions to its subscribers, by session and step. */
 
 import type { SignedEvent } from "../event/envelope.ts";
 import { getOrMake } from "../get-or-make.ts";
 
 export type EventListener = (event: SignedEvent) => void;
 
-/** Narrows a subscription. Without it, every event of the account. */
+/**
+ * Limits a subscription to one session, or one of its steps. Without a scope, it covers every event
+ * of the account.
+ */
 export interface Scope {
   /** Hex id of the session. */
   readonly session: string;
-  /** Path of a step; all steps where absent. */
+  /** Path of a step. If absent, the scope covers all steps. */
   readonly step?: string | undefined;
 }
 
-/** An event that came in, that came too late for its session and does not count, or that was taken back. */
+/**
+ * A change to the ledger: an event was admitted, was retracted, or arrived too late for its closed
+ * session and does not count.
+ */
 export interface Change {
   readonly kind: "admitted" | "late" | "retracted";
   readonly event: SignedEvent;
@@ -23,10 +29,13 @@ interface Subscription {
   readonly listener: EventListener;
 }
 
-/** By session, then by step. The empty key stands for all. */
+/** Subscriptions by session, then by step. The empty key stands for all. */
 type Subscriptions = Map<string, Map<string, Set<Subscription>>>;
 
-/** The cost of an event grows with the listeners of its own session and step only. */
+/**
+ * A ledger's subscriptions, indexed so that delivering an event does not visit the listeners of
+ * other sessions and steps.
+ */
 export class EventTopics {
   readonly #topics: Readonly<Record<Change["kind"], Subscriptions>> = {
     admitted: new Map(),
@@ -36,7 +45,9 @@ export class EventTopics {
   readonly #queue: Change[] = [];
   #draining = false;
 
-  /** Calls back once for each change of this kind from now on. Returns how to stop. */
+  /**
+   * Calls back once for each change of this kind from now on. Returns a function that unsubscribes.
+   */
   subscribe(kind: Change["kind"], listener: EventListener, scope?: Scope): () => void {
     const session = scope?.session ?? "";
     const step = scope?.step ?? "";
@@ -53,9 +64,9 @@ export class EventTopics {
   }
 
   /**
-   * Tells of changes, in their order. What a listener changes waits until all have heard of what is under
-   * way, so that everybody sees one order. Every listener is called even if one throws; the first error is
-   * thrown at the end.
+   * Delivers changes in order. Changes that a listener causes are queued, so all listeners see the
+   * same order. Every listener is called even if one throws, and the first error is rethrown at the
+   * end.
    */
   publish(changes: readonly Change[]): void {
     for (const change of changes) this.#queue.push(change);
@@ -71,14 +82,19 @@ export class EventTopics {
 
   #deliver({ kind, event }: Change, errors: unknown[]): void {
     const sessions = this.#topics[kind];
-    // The narrowest first: who listens to all events finds those who follow one step up to date.
-    tell(sessions.get(event.session)?.get(event.step), event, errors);
-    tell(sessions.get(event.session)?.get(""), event, errors);
-    tell(sessions.get("")?.get(""), event, errors);
+    // Notify the narrowest scope first, so that a listener to all events finds the step listeners
+    // up to date.
+    notify(sessions.get(event.session)?.get(event.step), event, errors);
+    notify(sessions.get(event.session)?.get(""), event, errors);
+    notify(sessions.get("")?.get(""), event, errors);
   }
 }
 
-function tell(entries: Set<Subscription> | undefined, event: SignedEvent, errors: unknown[]): void {
+function notify(
+  entries: Set<Subscription> | undefined,
+  event: SignedEvent,
+  errors: unknown[],
+): void {
   if (entries === undefined) return;
   for (const { listener } of [...entries]) {
     try {

@@ -1,6 +1,7 @@
 /**
- * What people carry from one device to another: where a new device starts; and a constitution for which there is no
- * quorum any more, since an account of two or three has lost a device. No device follows that by itself.
+ * Manual overrides of the membership, for an account that has lost its quorum, and the codes by
+ * which users verify a roster or key that they carry between devices. No device adopts an override
+ * automatically.
  */
 import type { AccountRoster } from "../account/authority.ts";
 import { amended } from "../account/amendment.ts";
@@ -9,10 +10,10 @@ import { labelled, toHex } from "../crypto/hash.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 
 /**
- * The account after a change on which its holder decides alone. Open the ledger of each remaining device with it.
- *
- * @param ledger says where the account stands, and the last events of who leaves
- * @throws ProtocolError `InvalidInput` for a change that cannot be
+ * Returns the roster after a change that the user makes without a vote. Reopen the ledger of each
+ * remaining device with it.
+ * @param ledger provides the current roster, and the last events of removed members
+ * @throws ProtocolError `InvalidInput` for an invalid change
  * @tier advanced
  */
 export function changedByHand(
@@ -24,7 +25,11 @@ export function changedByHand(
   return withEarlier(roster, constitution);
 }
 
-/** Takes back the last change, as one that was made by hand and came to nothing. @tier advanced */
+/**
+ * Undoes the last manual override of a roster. Returns `undefined` if the roster has no earlier
+ * constitution.
+ * @tier advanced
+ */
 export function changedBack({ account, earlier }: AccountRoster): AccountRoster | undefined {
   const constitution = earlier.at(-1);
   return constitution && Object.freeze({ account, constitution, earlier: earlier.slice(0, -1) });
@@ -39,15 +44,20 @@ export function withEarlier(
 }
 
 /**
- * Twenty digits that people compare on both screens before a device takes the roster over: too many to try for. They are
- * of the account and where it stands, which decides all that comes after; what a device was told of the past can differ.
+ * Returns a 20-digit code that users compare on two screens before a device adopts a roster. It is
+ * too long to match by brute force. It covers the account id and current constitution, which
+ * determine all later changes, but not the earlier constitutions.
  * @tier advanced
  */
 export function codeOf({ account, constitution }: AccountRoster): string {
   return digitsOf(labelled("aura/roster/code/v2", account, constitution.hash));
 }
 
-/** Twenty digits of a member's key. A new device shows its own, and whoever is asked to take it in compares them. @tier everyday */
+/**
+ * Returns a 20-digit fingerprint of a member's signing key. A new device displays its own, and the
+ * user who approves it compares the two.
+ * @tier everyday
+ */
 export function keyFingerprint({ signingKey }: Pick<Member, "signingKey">): string {
   return digitsOf(labelled("aura/member/fingerprint/v1", signingKey));
 }

@@ -1,4 +1,7 @@
-/** A vote on what a quorum decides for a session: each device has one, and none where it may have forgotten another. */
+/**
+ * Casts a device's vote on a lock, counter, snapshot or session epoch. A device votes once per
+ * slot, and not at all if it may have forgotten an earlier vote.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { AccountFact } from "../account/events.ts";
 import type { VotingSecret } from "../crypto/voting-key.ts";
@@ -9,7 +12,10 @@ import type { Ledger } from "../ledger/ledger.ts";
 import { voteEvent } from "./propose.ts";
 import { FORMAT_SESSION } from "../format.ts";
 
-/** What a quorum decides on without a question to people. @tier advanced */
+/**
+ * A decision on which devices vote without asking their users.
+ * @tier advanced
+ */
 export type Motion = Extract<
   AccountFact,
   {
@@ -23,8 +29,9 @@ export type Motion = Extract<
 >;
 
 /**
- * Signs and appends the vote, unless the device has voted on that before: then that stands. In one go, so that two
- * sessions cannot have it vote twice; and the ledger has it on the disk before anybody hears of it.
+ * Signs and appends a vote, or returns the device's earlier vote in that slot. It is synchronous,
+ * so two sessions cannot make the device vote twice, and the ledger stores the vote before sending
+ * it.
  */
 export function castVote(
   ledger: Ledger,
@@ -37,7 +44,8 @@ export function castVote(
   const said = ledger.events({ session, step, iteration, authors: [voter.id] });
   const content = encode(payload);
   const { hash } = ledger.state.constitution;
-  // The same counts only with what others say under the same constitution: under a later one it is said again.
+  // Votes are tallied per constitution, so an identical vote is cast again under a later one. Any
+  // other earlier vote stands.
   const earlier = said.find(
     ({ authorization: by, ...one }) =>
       (by.kind === "vote" && by.constitution === hash) ||
@@ -50,19 +58,19 @@ export function castVote(
 }
 
 /**
- * Whether the ledger has all that the device has said. One that was put back to an earlier state has not, until the
- * other devices have told it; and of one that has gone on from there, two events follow one.
- *
- * @param last hash of its last vote
- * @param abandoned ends of branches that a restore has left behind
+ * Whether the ledger has all of the device's own events. After a rollback it lacks some until peers
+ * resend them, and if the device wrote in the meantime its chain has forked.
+ * @param last hash of the device's last vote
+ * @param abandoned the ends of forks that a restore has left behind
  */
-export function knowsItself(
+export function hasOwnHistory(
   ledger: Ledger,
   device: string,
   last: string | undefined,
   abandoned: readonly string[] = [],
 ): boolean {
-  // A device advertises its format before it has caught up. That contradicts nothing it has said.
+  // Ignore format advertisements: a device writes one before it has caught up, and it contradicts
+  // nothing.
   const ends = ledger.ends(device).filter((hash) => ledger.get(hash)?.session !== FORMAT_SESSION);
   return (
     (last === undefined || ledger.get(last) !== undefined || ledger.hasExpired?.(last) === true) &&
@@ -70,8 +78,11 @@ export function knowsItself(
   );
 }
 
-/** A device that could vote against its own word. */
-export function forgetful(device: string): ProtocolError {
+/**
+ * Returns the error for a device that must not vote, because it could contradict a vote that its
+ * ledger has lost.
+ */
+export function missingHistoryError(device: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
     what: "this device cannot vote because its ledger is missing some of its own events",
@@ -80,7 +91,7 @@ export function forgetful(device: string): ProtocolError {
   });
 }
 
-/** @throws ProtocolError `NotAdmitted` where the ledger refuses what this device says */
+/** @throws ProtocolError `NotAdmitted` if the ledger refuses this device's event */
 export function requireAdmitted(ledger: Ledger, event: SignedEvent): void {
   const admission = ledger.append(event.bytes);
   if (admission.status !== "quarantined") return;

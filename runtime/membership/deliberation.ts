@@ -1,49 +1,56 @@
 /**
- * How devices come to one mind on what comes after a constitution, so that no two honest votes differ. Each says which
- * proposals its holder wants. Those that a quorum wants have their turns, one a round: a device approves of it or not,
- * is ready for it once a quorum approves, and votes once a quorum is ready. Where somebody may have been ready for a
- * proposal, the next round goes on with that one, and whoever did not want it gives in to the quorum that does: so a
- * split freezes nothing.
+ * Consensus on the successor of a constitution, so that honest votes never conflict.
+ *
+ * Each device announces the proposals that its user wants. Those that a quorum wants are considered
+ * one per round: a device approves or not, becomes ready once a quorum approves, and votes once a
+ * quorum is ready. If any device may have been ready for a proposal, the next round keeps it, and
+ * dissenters defer to the quorum. A split therefore never blocks the account.
  */
 import type { Constitution } from "../account/constitution.ts";
 import type { ConstitutionSupport } from "../account/events.ts";
 
-/** What a device said. */
+/** A consensus message, with its sender. */
 interface Support extends ConstitutionSupport {
-  /** Device id. */
+  /** The sender's device id. */
   readonly by: string;
 }
 
 export interface Deliberation {
   /** This device's id. */
   readonly self: string;
-  /** The constitution that holds. */
+  /** The current constitution, whose successor is being chosen. */
   readonly on: Constitution;
   readonly quorum: number;
-  /** What its voters said on it. */
+  /** The voters' consensus messages under this constitution. */
   readonly said: readonly Support[];
-  /** What was proposed to come next, by hash. */
+  /** The proposed successors, by hash. */
   readonly proposed: ReadonlyMap<string, Constitution>;
-  /** Hashes of those that whoever holds this device agrees to. */
+  /** Hashes of the proposals that this device's user has agreed to. */
   readonly wanted: ReadonlySet<string>;
-  /** A withdrawn proposal keeps its turn, and is approved only if an earlier round carries it. */
+  /**
+   * Whether a proposal is withdrawn. It keeps its round in the rotation, but is approved only if an
+   * earlier round carries it over.
+   */
   readonly isWithdrawn: (hash: string) => boolean;
 }
 
-/** What the device says next: something of a proposal, or its vote. */
-export type Saying =
+/** A device's next move in the consensus: a message about a proposal, or its final vote. */
+export type ConsensusMove =
   | { readonly kind: "support"; readonly support: ConstitutionSupport }
   | { readonly kind: "vote"; readonly successor: Constitution };
 
-/** Each wish gives so many more rounds. Without an end, one that lies about what it wants would keep all busy. */
+/**
+ * The number of rounds allowed per proposal and quorum member. Without a limit, a Byzantine device
+ * could keep the others busy forever.
+ */
 const ROUNDS = 8;
 
-/** Nothing where others have to speak first. */
-export function nextSaying(deliberation: Deliberation): Saying | undefined {
+/** Returns this device's next move in the consensus, or `undefined` if it must wait for others. */
+export function nextMove(deliberation: Deliberation): ConsensusMove | undefined {
   const { self, quorum, said, proposed, wanted, isWithdrawn } = deliberation;
-  const wishes = new Voices(said.filter(({ stage }) => stage === "wanted"));
-  const untold = [...wanted].sort().find((choice) => !wishes.says(self, choice));
-  if (untold !== undefined) return saying(deliberation, 0, "wanted", untold);
+  const wishes = new StageTally(said.filter(({ stage }) => stage === "wanted"));
+  const unannounced = [...wanted].sort().find((choice) => !wishes.says(self, choice));
+  if (unannounced !== undefined) return supportMove(deliberation, 0, "wanted", unannounced);
   let before: Round | undefined;
   let round = new Round(deliberation, 0);
   for (; round.ready.speakers >= quorum; round = new Round(deliberation, round.number + 1)) {
@@ -55,16 +62,21 @@ export function nextSaying(deliberation: Deliberation): Saying | undefined {
   if (round.number >= ROUNDS * quorum * open.length) return undefined;
   const [carried] = before?.ready.choices ?? [];
   if (carried !== undefined) return round.next(carried);
-  const turn = open[round.number % open.length];
-  // What it said before a restart stands: its holder may not have answered again yet.
-  const isWanted = turn !== undefined && wishes.says(self, turn) && !isWithdrawn(turn);
-  // Empty rounds would use up those that the proposal needs if it is made again.
+  const candidate = open[round.number % open.length];
+  // Use the device's announcement on the ledger, because after a restart its user may not have
+  // answered again yet.
+  const isWanted =
+    candidate !== undefined && wishes.says(self, candidate) && !isWithdrawn(candidate);
+  // Do not run empty rounds: they would use up those that a proposal needs if it is made again.
   if (open.every(isWithdrawn) && !round.hasApprovalOf(self)) return undefined;
-  return round.next(isWanted ? turn : undefined);
+  return round.next(isWanted ? candidate : undefined);
 }
 
-/** Who said what at one stage: a device may have said several things, though no honest one has in one round. */
-class Voices {
+/**
+ * The messages of one consensus stage, grouped by proposal. A Byzantine device may appear under
+ * several proposals in one round.
+ */
+class StageTally {
   readonly #by = new Map<string | undefined, Set<string>>();
 
   constructor(said: readonly Support[]) {
@@ -77,7 +89,7 @@ class Voices {
     return new Set([...this.#by.values()].flatMap((devices) => [...devices])).size;
   }
 
-  /** The proposals that somebody named, in ascending order. */
+  /** The hashes of the proposals that any device named, in ascending order. */
   get choices(): readonly string[] {
     return [...this.#by.keys()].filter((choice) => choice !== undefined).sort();
   }
@@ -97,43 +109,46 @@ class Voices {
 
 class Round {
   readonly number: number;
-  /** Only where it is proven: a quorum has approved of what somebody is ready for. */
-  readonly ready: Voices;
-  readonly #approved: Voices;
+  /**
+   * The round's `ready` messages. One for a proposal counts only if a quorum is seen to have
+   * approved that proposal.
+   */
+  readonly ready: StageTally;
+  readonly #approved: StageTally;
   readonly #deliberation: Deliberation;
 
   constructor(deliberation: Deliberation, round: number) {
     this.number = round;
     this.#deliberation = deliberation;
     const now = deliberation.said.filter((each) => each.round === round);
-    this.#approved = new Voices(now.filter(({ stage }) => stage === "approved"));
+    this.#approved = new StageTally(now.filter(({ stage }) => stage === "approved"));
     const proven = new Set(this.#approved.withQuorum(deliberation.quorum));
     const isProven = ({ choice }: Support): boolean => choice === undefined || proven.has(choice);
-    this.ready = new Voices(now.filter((each) => each.stage === "ready" && isProven(each)));
+    this.ready = new StageTally(now.filter((each) => each.stage === "ready" && isProven(each)));
   }
 
   hasApprovalOf(device: string): boolean {
     return this.#approved.speaks(device);
   }
 
-  /** @param choice what the device approves of, if anything */
-  next(choice: string | undefined): Saying | undefined {
+  /** @param choice the hash of the proposal that this device approves, if any */
+  next(choice: string | undefined): ConsensusMove | undefined {
     const { self, quorum } = this.#deliberation;
     if (!this.#approved.speaks(self)) {
-      return saying(this.#deliberation, this.number, "approved", choice);
+      return supportMove(this.#deliberation, this.number, "approved", choice);
     }
     if (this.ready.speaks(self) || this.#approved.speakers < quorum) return undefined;
     const [agreed] = this.#approved.withQuorum(quorum);
-    return saying(this.#deliberation, this.number, "ready", agreed);
+    return supportMove(this.#deliberation, this.number, "ready", agreed);
   }
 }
 
-function saying(
+function supportMove(
   { on: { hash: on } }: Deliberation,
   round: number,
   stage: ConstitutionSupport["stage"],
   choice: string | undefined,
-): Saying {
+): ConsensusMove {
   return {
     kind: "support",
     support: { on, round, stage, ...(choice === undefined ? {} : { choice }) },

@@ -1,6 +1,7 @@
 /**
- * A recovery changes the account without its devices' votes. Guardians endorse the result instead, and prove that they
- * hold a share of one of the account's keys, so that a stranger can check both who they are and how many it takes.
+ * Guardians' endorsements of a recovery, which changes the account without its devices' votes. Each
+ * endorsement proves possession of a share of one of the account's keys, so a third party can
+ * verify both the guardians and their threshold.
  */
 import type { RandomBytes } from "../../dsl/model/action.ts";
 import { proveFactor, provesFactor } from "../crypto/factor-proof.ts";

@@ -1,4 +1,8 @@
-/** One device's part in keeping the account: it proposes, asks its holder, and votes with the others; in sessions, too. */
+/**
+ * `AccountKeeper`, a device's voter. It proposes changes of members and keys, asks its user about
+ * other devices' proposals, runs the consensus, and casts the votes that lock and counter sessions
+ * request.
+ */
 import type { Duration } from "../../dsl/model/duration.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Awaitable, Verdict } from "../../dsl/model/action.ts";
@@ -26,9 +30,9 @@ import {
   stillOpen,
   withdrawals,
 } from "./proposal-notes.ts";
-import { proposalEventsIn, sayingIn, votedBy } from "./proceedings.ts";
+import { proposalEventsIn, nextMoveIn, votedBy } from "./proceedings.ts";
 import type { Proposal, ProposalEvent } from "./proceedings.ts";
-import { castVote, forgetful, knowsItself, requireAdmitted } from "./cast-vote.ts";
+import { castVote, missingHistoryError, hasOwnHistory, requireAdmitted } from "./cast-vote.ts";
 import type { Motion } from "./cast-vote.ts";
 import { awaitsReporter, lossReports, lossesIn } from "./loss.ts";
 import { VotingMemory } from "./voting-memory.ts";
@@ -39,16 +43,22 @@ import { waitUntil } from "../time/wait-until.ts";
 
 /** @tier advanced */
 export interface KeeperOptions {
-  /** With a voting key; see `makeMember`. */
+  /** This device, which needs a voting key; see `makeMember`. */
   readonly device: Device;
   readonly ledger: Ledger;
   readonly time: TimeSource;
-  /** Asks whoever holds this device whether they want that too. Asked again when the device restarts. The signal fires when the proposal is closed. */
+  /**
+   * Asks this device's user whether to agree to a proposal. Called again after a restart. The
+   * signal fires when the proposal is closed.
+   */
   readonly approve: (
     proposal: Proposal,
     asking: { readonly signal: AbortSignal },
   ) => Awaitable<boolean | Verdict>;
-  /** Hears of a policy that throws, and of a disk that is full: the device tries that again in the next epoch. */
+  /**
+   * Receives errors such as a policy that throws or a full disk. The keeper retries a failed write
+   * in the next epoch.
+   */
   readonly onError: (error: unknown) => void;
 }
 
@@ -68,8 +78,11 @@ export interface ChangeOptions {
   readonly resumable?: boolean;
 }
 
-/** Of one device's proposals for what comes next, so many are shown to the holder: nobody reads thousands. */
-const QUESTIONS = 64;
+/**
+ * The maximum number of one device's proposals per constitution that the user is asked about, which
+ * limits spam.
+ */
+const MAX_QUESTIONS = 64;
 
 /** @tier advanced */
 export class AccountKeeper {
@@ -82,35 +95,37 @@ export class AccountKeeper {
   readonly #asking = new Map<string, AbortController>();
   /** Hashes of the events that this keeper has proposed. */
   readonly #proposed = new Set<string>();
-  /** Who proposed on which constitution → how much of that the holder was asked about. */
+  /** Proposer and constitution → the number of its proposals that the user has been asked about. */
   readonly #questions = new Map<string, number>();
   readonly #stop: () => void;
   readonly #closing = new AbortController();
-  #isToLook = false;
+  #isScheduled = false;
   #cancelRetry: () => void = () => undefined;
-  /** A vote must be kept before the next look at the ledger. */
-  readonly #inTurn = oneByOne();
+  /**
+   * Serialises the keeper's work, so that a vote is stored before the ledger is evaluated again.
+   */
+  readonly #serially = oneByOne();
 
   constructor(options: KeeperOptions) {
     this.#options = options;
     this.#memory = new VotingMemory(options.device.erasable);
-    this.#stop = this.#subscribe(() => this.#look());
-    this.#look();
+    this.#stop = this.#subscribe(() => this.#scheduleEvaluation());
+    this.#scheduleEvaluation();
   }
 
   /**
-   * Changes who belongs to the account, or which keys it has, once a quorum wants it: however long that takes. Of two or
-   * three devices, all have to.
-   *
-   * @returns the constitution that it has then
-   * @throws ProtocolError `InvalidInput` for a change that cannot be; `Aborted` where another change came first, too many
-   * devices refused, the proposal was withdrawn, or this keeper was closed meanwhile; `NotAdmitted` where this device has no say, or none has a vote
+   * Proposes a change of the account's members or keys, and waits until a quorum adopts it. Without
+   * `expires` or `signal` there is no time limit. With two or three devices, all must agree.
+   * @returns the new constitution
+   * @throws ProtocolError `InvalidInput` for an invalid change; `Aborted` if another change came
+   * first, too many devices refused, the proposal was withdrawn, or this keeper was closed;
+   * `NotAdmitted` if this device may not propose, or no device has a vote
    */
   async change(change: ConstitutionChange, options: ChangeOptions = {}): Promise<Constitution> {
     const { ledger, time } = this.#options;
     const expires = deadlineOf("expires", options.expires, time);
     const before = ledger.state.constitution;
-    if (before.voters.length === 0) throw voteless();
+    if (before.voters.length === 0) throw noVotersError();
     const next = amended(before, change, (id) => ledger.ends(id));
     if (options.signal?.aborted === true) throw withdrawn([], options);
     const proposal = successorPayload(before, next);
@@ -120,7 +135,7 @@ export class AccountKeeper {
       (options.resumable === true ? this.#ownOpenProposal(next) : undefined) ??
       this.#propose(proposal, expires, options.resumable);
     this.#proposed.add(event);
-    this.#look();
+    this.#scheduleEvaluation();
     const isDecided = (): boolean => ledger.state.constitution.hash !== before.hash;
     await waitUntil(() => isDecided() || blockedBy(ledger, event).length > 0, {
       watch: (wake) => this.#subscribe(wake),
@@ -152,15 +167,15 @@ export class AccountKeeper {
   }
 
   /**
-   * Votes for a session, once the device has done what it was at.
-   *
-   * @param choose what it votes for, by what it has said until then; nothing to keep silent
-   * @returns the vote that stands in that slot, which is an earlier one where there was one; nothing where the device
-   *   keeps silent, or has no vote
-   * @throws ProtocolError `NotAdmitted` where the ledger refuses the vote, and what the ledger throws
+   * Casts a vote on behalf of a session, after the keeper's queued work.
+   * @param choose returns the motion to vote for, or `undefined` to abstain. No other vote is cast
+   * while it runs
+   * @returns this device's vote in that slot, which may be an earlier one; `undefined` if it
+   * abstains or has no vote
+   * @throws ProtocolError `NotAdmitted` if the ledger refuses the vote, and the ledger's own errors
    */
   async vote(choose: () => Motion | undefined): Promise<SignedEvent | undefined> {
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       const { ledger, device, time } = this.#options;
       const secret = await this.#secretForNow();
       const motion = secret === undefined ? undefined : choose();
@@ -179,7 +194,7 @@ export class AccountKeeper {
    * @internal
    */
   attest(sign: (secret: VotingSecret) => SignedEvent | undefined, isFinal: boolean): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serially(async () => {
       const { ledger } = this.#options;
       const kept = await this.#memory.load();
       const { height } = ledger.state.constitution;
@@ -192,7 +207,7 @@ export class AccountKeeper {
     });
   }
 
-  /** Says that the device does not hold, nor want, an operation's lock under this token. */
+  /** Releases a lock's token, or renounces it if it was not granted. */
   release(operation: string, token: number): void {
     const { ledger, device, time } = this.#options;
     const payload = { operation, token };
@@ -202,13 +217,16 @@ export class AccountKeeper {
     if (said.length === 0) requireAdmitted(ledger, event);
   }
 
-  /** Waits until there is nothing to do, as far as this device knows. */
+  /** Waits until the keeper has processed all events that this device has seen. */
   async settled(): Promise<void> {
-    do await this.#inTurn(() => Promise.resolve());
-    while (this.#isToLook);
+    do await this.#serially(() => Promise.resolve());
+    while (this.#isScheduled);
   }
 
-  /** Takes no more part. Whoever waits for a change is told so; the others may still make it. */
+  /**
+   * Stops the keeper. Pending `change` calls reject, although the other devices may still adopt
+   * their proposals.
+   */
   close(): void {
     this.#stop();
     this.#cancelRetry();
@@ -216,7 +234,7 @@ export class AccountKeeper {
     for (const question of this.#asking.values()) question.abort();
   }
 
-  /** Returns the hash of the proposal event. */
+  /** Appends a proposal, and returns the hash of its event. */
   #propose(
     proposal: ReturnType<typeof successorPayload>,
     expires?: number,
@@ -245,43 +263,49 @@ export class AccountKeeper {
     return () => stops.forEach((stop) => stop());
   }
 
-  /** The voting key, where the device has a vote now, and knows all that it has voted for. */
+  /**
+   * Returns the voting secret, if the device has a vote at the current height and its ledger has
+   * all of its earlier votes.
+   */
   async #secretForNow(): Promise<VotingSecret | undefined> {
     const { ledger, device, onError } = this.#options;
     const { voters, height } = ledger.state.constitution;
     if (this.#closing.signal.aborted || !voters.some(({ id }) => id === device.id))
       return undefined;
     const last = await this.#memory.lastCast();
-    if (!knowsItself(ledger, device.id, last, await this.#memory.abandonedEnds())) {
-      onError(forgetful(device.id));
+    if (!hasOwnHistory(ledger, device.id, last, await this.#memory.abandonedEnds())) {
+      onError(missingHistoryError(device.id));
       return undefined;
     }
     const kept = await this.#memory.load();
     return kept === undefined || kept.secret.height > height ? undefined : kept.secret;
   }
 
-  #look(): void {
-    // One look sees all that has come: others can send thousands of events at once.
-    if (this.#isToLook) return;
-    this.#isToLook = true;
-    this.#inTurn(() => this.#go()).catch((error) => this.#fail(error));
+  #scheduleEvaluation(): void {
+    // Coalesce evaluations, because peers can send thousands of events at once.
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#serially(() => this.#evaluate()).catch((error) => this.#fail(error));
   }
 
-  /** The others may be waiting for this device, and nothing that they say would make it look again. */
+  /**
+   * Reports an error and retries in the next epoch. The other devices may be waiting for this one,
+   * so no new event would trigger the retry.
+   */
   #fail(error: unknown): void {
     const { time, onError } = this.#options;
     this.#cancelRetry();
     if (!this.#closing.signal.aborted) {
-      this.#cancelRetry = time.at(time.epoch() + 1, () => this.#look());
+      this.#cancelRetry = time.at(time.epoch() + 1, () => this.#scheduleEvaluation());
     }
     onError(error);
   }
 
-  async #go(): Promise<void> {
-    this.#isToLook = false;
+  async #evaluate(): Promise<void> {
+    this.#isScheduled = false;
     const { ledger, device, time } = this.#options;
     const on = ledger.state.constitution;
-    // A restored backup has a key that the device has used since.
+    // A restored backup may hold a key for this height that the device has since used, so erase it.
     const isSpent =
       votedBy(ledger, device.id).length > 0 ||
       lossesIn(ledger).some(
@@ -289,7 +313,7 @@ export class AccountKeeper {
       );
     const kept = await this.#memory.forgetBelow(on.height + (isSpent ? 1 : 0));
     if (this.#closing.signal.aborted) return;
-    // A crash may have come between the vote and the ledger.
+    // Append the stored vote again, in case the device crashed between storing and appending it.
     if (kept?.vote !== undefined) ledger.append(kept.vote);
     if (kept === undefined || kept.secret.height > on.height) return;
     const all = proposalEventsIn(ledger);
@@ -304,7 +328,7 @@ export class AccountKeeper {
     const proposals = all.map(({ proposal }) => proposal);
     const closed = this.#withdrawn(all, open);
     const isWithdrawn = (hash: string): boolean => closed.has(hash);
-    const move = sayingIn(ledger, device.id, proposals, isWanted, isWithdrawn);
+    const move = nextMoveIn(ledger, device.id, proposals, isWanted, isWithdrawn);
     if (move === undefined) return;
     const now = time.epoch();
     if (move.kind === "support") {
@@ -333,7 +357,7 @@ export class AccountKeeper {
     const repeated = open.filter(
       ({ proposal: { next } }) => closed.has(next.hash) && this.#wanted.has(next.hash),
     );
-    for (const { event, proposal } of repeated.slice(0, QUESTIONS)) {
+    for (const { event, proposal } of repeated.slice(0, MAX_QUESTIONS)) {
       const hasAgreed = renewals
         .read(ledger)
         .some(({ author, payload }) => author === device.id && payload.event === event);
@@ -369,10 +393,11 @@ export class AccountKeeper {
       if (this.#wanted.has(hash) || this.#asking.has(hash) || this.#asked.has(event)) continue;
       const asker = `${proposal.from} ${previous}`;
       const before = this.#questions.get(asker) ?? 0;
-      if (before >= QUESTIONS) continue;
+      if (before >= MAX_QUESTIONS) continue;
       this.#questions.set(asker, before + 1);
       this.#asked.add(event);
-      // People take their time. The device forgets, and votes on other things, meanwhile.
+      // Do not wait for the user: the keeper must keep erasing old keys and casting other votes
+      // meanwhile.
       this.#askAbout(proposal).catch(this.#options.onError);
     }
   }
@@ -391,11 +416,11 @@ export class AccountKeeper {
       if (signal.aborted) return;
       if (verdict.accepted) {
         this.#wanted.add(hash);
-        return this.#look();
+        return this.#scheduleEvaluation();
       }
       const canRefuse = ledger.state.constitution.voters.some(({ id }) => id === device.id);
       const events = proposalEventsIn(ledger).filter((each) => each.proposal.next.hash === hash);
-      for (const { event } of stillOpen(ledger, events, 0).slice(0, QUESTIONS)) {
+      for (const { event } of stillOpen(ledger, events, 0).slice(0, MAX_QUESTIONS)) {
         this.#asked.add(event);
         if (!canRefuse) continue;
         const { reason } = verdict;
@@ -429,7 +454,7 @@ function withdrawn(missing: readonly string[], { signal }: ChangeOptions): Proto
 }
 
 /** Nobody could ever change it. */
-function voteless(): ProtocolError {
+function noVotersError(): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
     what: "no device of the account has a vote",

@@ -47,9 +47,14 @@ const signatureSchema = record<LossSignature>({
 const aboutReport = record<{ readonly report: string }>({ report: hash });
 
 export const lossReports = noteType("losses", "LossReported", reportSchema);
-/** From the witness a refusal. From the reporter a promise never to sign, which releases the witness's signature. */
+/**
+ * Cancels a loss report. From the witness it is a refusal. From the reporter it is a promise never
+ * to sign, which releases the witness's signature.
+ */
 export const lossCancellations = noteType("losses", "LossCancelled", aboutReport);
-/** Starts the delay of a member that has no vote. */
+/**
+ * Records that a member without a vote has seen a loss report, which starts that member's delay.
+ */
 export const lossNotices = noteType("losses", "LossNoticed", aboutReport);
 export const lossSignatures = noteType("losses", "LossSigned", signatureSchema);
 

@@ -1,4 +1,4 @@
-/** What stands on the ledger of the question what comes after a constitution. */
+/** Reads the proposals, consensus messages and votes on the next constitution from the ledger. */
 import { successionFault } from "../account/amendment.ts";
 import type { Constitution, FormerMember, GroupKey, Member } from "../account/constitution.ts";
 import { isPayloadOf } from "../account/events.ts";
@@ -7,13 +7,13 @@ import { getOrMake } from "../get-or-make.ts";
 import { show } from "../event/show.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { factsIn } from "./propose.ts";
-import { nextSaying } from "./deliberation.ts";
-import type { Saying } from "./deliberation.ts";
+import { nextMove } from "./deliberation.ts";
+import type { ConsensusMove } from "./deliberation.ts";
 import { successorIn } from "../account/successor.ts";
 
 /** A proposed change of members or keys, as passed to `policy.change`. @tier advanced */
 export interface Proposal {
-  /** Id of the device that proposes it. */
+  /** Id of the proposing device. */
   readonly from: string;
   /** The constitution that would result. */
   readonly next: Constitution;
@@ -23,29 +23,39 @@ export interface Proposal {
   readonly removed: readonly FormerMember[];
   /** The keys that would be added or changed. */
   readonly keys: readonly GroupKey[];
-  /** Set when two devices of three remove this one without a quorum. Approve only if it really is lost. */
+  /**
+   * The id of the device that two of three remove without a quorum. Approve only if that device
+   * really is lost.
+   */
   readonly lost?: string;
 }
 
 const type = "ProposeConstitution";
 
-/** By what they were to follow: a device can propose thousands, and all are looked at whenever anybody says something. */
-const read = new WeakMap<Constitution, WeakMap<SignedEvent, readonly Proposal[]>>();
+/**
+ * Caches parsed proposals, by constitution and event. A device can propose thousands, and all are
+ * examined after every account event.
+ */
+const parsedProposals = new WeakMap<Constitution, WeakMap<SignedEvent, readonly Proposal[]>>();
 
-/** What was proposed to come after the constitution that holds. */
+/** Returns the valid proposals for the successor of the current constitution. */
 export function proposalsIn(ledger: Ledger): readonly Proposal[] {
   return proposalEventsIn(ledger).map(({ proposal }) => proposal);
 }
 
 export interface ProposalEvent {
-  /** Hash of the event. */
+  /** Hash of the proposal's event. */
   readonly event: string;
   readonly proposal: Proposal;
 }
 
 export function proposalEventsIn(ledger: Ledger): readonly ProposalEvent[] {
   const on = ledger.state.constitution;
-  const known = getOrMake(read, on, () => new WeakMap<SignedEvent, readonly Proposal[]>());
+  const known = getOrMake(
+    parsedProposals,
+    on,
+    () => new WeakMap<SignedEvent, readonly Proposal[]>(),
+  );
   return ledger
     .events({ session: ledger.account, type, iteration: on.height + 1 })
     .flatMap((event) =>
@@ -63,7 +73,7 @@ export function votedBy(ledger: Ledger, voter: string): readonly Constitution[] 
     .filter(({ previous }) => previous === ledger.state.constitution.hash);
 }
 
-/** The event's proposal, where it can come after that constitution. */
+/** Returns the event's proposal if it is a valid successor of `on`, and otherwise an empty list. */
 function proposalIn({ author, payload }: SignedEvent, on: Constitution): readonly Proposal[] {
   if (!isPayloadOf(type, payload)) return [];
   const next = successorIn(payload, () => on);
@@ -84,19 +94,19 @@ export function proposalOf(from: string, on: Constitution, next: Constitution): 
 }
 
 /**
- * What a device says next; nothing where others have to speak first.
- *
+ * Returns a device's next move in the consensus, given the ledger, or `undefined` if it must wait
+ * for others.
  * @param self the device's id
- * @param proposals those that {@link proposalsIn} gives
- * @param isWanted whether its holder wants that constitution
+ * @param proposals the result of {@link proposalsIn}
+ * @param isWanted whether the device's user has agreed to that constitution
  */
-export function sayingIn(
+export function nextMoveIn(
   ledger: Ledger,
   self: string,
   proposals: readonly Proposal[],
   isWanted: (next: Constitution) => boolean,
   isWithdrawn: (hash: string) => boolean = () => false,
-): Saying | undefined {
+): ConsensusMove | undefined {
   const on = ledger.state.constitution;
   const voters = new Set(on.voters.map(({ id }) => id));
   const said = factsIn(ledger, "SupportConstitution")
@@ -104,5 +114,5 @@ export function sayingIn(
     .map(({ author, payload }) => ({ ...payload, by: author }));
   const proposed = new Map(proposals.map(({ next }) => [next.hash, next]));
   const wanted = new Set([...proposed.values()].filter(isWanted).map(({ hash }) => hash));
-  return nextSaying({ self, on, quorum: on.quorum, said, proposed, wanted, isWithdrawn });
+  return nextMove({ self, on, quorum: on.quorum, said, proposed, wanted, isWithdrawn });
 }

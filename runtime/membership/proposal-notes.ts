@@ -12,7 +12,10 @@ import type { ProposalEvent } from "./proceedings.ts";
 
 const about = record<{ readonly event: string }>({ event: text() });
 export const refusals = noteType("proposals", "ProposalRefused", about);
-/** Written before a refusal, whose payload released devices read strictly. `event` is a proposal or a loss report. */
+/**
+ * The reason for a refusal. It is a separate note, written first, because released devices allow no
+ * extra field in a refusal. `event` is a proposal or a loss report.
+ */
 export const refusalReasons = noteType(
   "proposals",
   "RefusalReason",
@@ -50,7 +53,10 @@ export function stillOpen(
   return proposals.filter(({ event, proposal }) => !closed.has(`${proposal.from} ${event}`));
 }
 
-/** The voters who refused a proposal event, if the rest are no quorum. Otherwise none. */
+/**
+ * Returns the voters that refused a proposal event, if the rest cannot form a quorum. Otherwise
+ * returns an empty list.
+ */
 export function blockedBy(ledger: Ledger, event: string): readonly string[] {
   const { voters, quorum } = ledger.state.constitution;
   const notes = refusals.read(ledger).filter(({ payload }) => payload.event === event);
@@ -58,7 +64,10 @@ export function blockedBy(ledger: Ledger, event: string): readonly string[] {
   return voters.length - ids.length < quorum ? ids : [];
 }
 
-/** The reason for a refusal in parentheses, or nothing. It is quoted, since another device wrote it. */
+/**
+ * Formats the reason for a refusal in parentheses, or returns an empty string. It is quoted, since
+ * another device wrote it.
+ */
 export function because(reason: string | undefined): string {
   return reason === undefined ? "" : ` (${JSON.stringify(peerText(reason))})`;
 }

@@ -20,10 +20,9 @@ export function factsIn<Name extends AccountEventName>(ledger: Ledger, type: Nam
 }
 
 /**
- * An account event that a device signs alone.
- *
- * @param epoch the epoch that it is written at
- * @throws ProtocolError `InvalidInput` for a payload that is not of the type, or a type that is voted on
+ * Builds and signs an account event that needs no vote.
+ * @param epoch the event's epoch
+ * @throws ProtocolError `InvalidInput` for an invalid payload, or a type that is voted on
  * @tier advanced
  */
 export function factEvent<Name extends AccountEventName>(
@@ -44,8 +43,7 @@ export function factEvent<Name extends AccountEventName>(
 }
 
 /**
- * A device's vote, under the current constitution.
- *
+ * Builds and signs a device's vote under the current constitution.
  * @param epoch the event's epoch
  * @throws ProtocolError `InvalidInput` for an invalid payload, or a type that is not voted on; `InvalidState` if the
  *   device has erased its voting key for this height

@@ -1,4 +1,6 @@
-/** Tells changes that devices have voted for from recoveries, losses and manual overrides. */
+/**
+ * Distinguishes changes that devices have voted for from recoveries, losses and manual overrides.
+ */
 import { successorIn } from "../account/successor.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { factsIn } from "./propose.ts";

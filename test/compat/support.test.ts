@@ -18,7 +18,7 @@ import {
   virtualClock,
 } from "../../runtime/index.ts";
 import type { Device } from "../../runtime/index.ts";
-import { knowsItself } from "../../runtime/membership/cast-vote.ts";
+import { hasOwnHistory } from "../../runtime/membership/cast-vote.ts";
 import { Simulation } from "../../runtime/simulator/index.ts";
 
 const laptop = deviceOf("laptop", { signing: new Uint8Array(32).fill(1) });
@@ -67,7 +67,7 @@ it.each([1, 2, 3, 4, 5, 6])("keeps its vote if it advertises before catching up 
   startOn(ledger, laptop);
   ledger.append(earlier.bytes);
   expect(ledger.ends("laptop")[0]).toBe(earlier.hash);
-  expect(knowsItself(ledger, "laptop", undefined)).toBe(true);
+  expect(hasOwnHistory(ledger, "laptop", undefined)).toBe(true);
 });
 
 it("knows at once that local and simulated devices are current", () => {

@@ -4,7 +4,7 @@
  */
 import { CONTINUED } from "../../../runtime/event/continued.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { passedSessions } from "../../../runtime/ledger/obsolete-segments.ts";
+import { obsoleteSessions } from "../../../runtime/ledger/obsolete-segments.ts";
 import { hasStream } from "../../../runtime/monitor/local-types.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
@@ -259,7 +259,7 @@ export class SessionReplica {
   #passed(): ReadonlySet<string> {
     const isDue = this.#mayDrop && this.hasStreams && this.draft.saved === undefined;
     this.#mayDrop = false;
-    return isDue ? passedSessions(this.events) : new Set();
+    return isDue ? obsoleteSessions(this.events) : new Set();
   }
 
   #take({ version, manifest, events, secrets }: Revision): void {

@@ -11,7 +11,7 @@ import { type Files, writeWhole } from "../../platform/files.ts";
 import { CHECKPOINT_FILE, asideName, segmentFile, segmentOf } from "./names.ts";
 
 export class ArchiveFiles implements SegmentStore {
-  /** What opening has found. */
+  /** The file problems found while opening the folder. */
   readonly problems: FileProblem[] = [];
   /** Set when a read finds damage. No checkpoint is written after that. */
   damage: ProtocolError | undefined;
@@ -29,7 +29,7 @@ export class ArchiveFiles implements SegmentStore {
     this.#nextId = (this.ids().at(-1) ?? 0) + 1;
   }
 
-  /** Ascending. */
+  /** Returns the ids of the segment files, in ascending order. */
   ids(): readonly number[] {
     return this.#files
       .list(this.#folder)
@@ -37,7 +37,10 @@ export class ArchiveFiles implements SegmentStore {
       .sort((a, b) => a - b);
   }
 
-  /** Segments with a lower id are not stored under the current key. */
+  /**
+   * Returns the first segment id that is encrypted with the current key. Lower ids use an earlier
+   * key, or none.
+   */
   keyFrom(): number {
     const { keyId } = this.#codec;
     if (keyId !== this.#key.keyId) this.#key = { keyId, keyFrom: this.#nextId };
@@ -116,7 +119,9 @@ export class ArchiveFiles implements SegmentStore {
     }
   }
 
-  /** The next opening then verifies everything and rebuilds the index. */
+  /**
+   * Deletes the checkpoint, so that the next opening verifies everything and rebuilds the index.
+   */
   discardCheckpoint(): void {
     if (this.#files.list(this.#folder).includes(CHECKPOINT_FILE))
       this.#files.remove(this.#at(CHECKPOINT_FILE));

@@ -31,7 +31,7 @@ const header = v.object({
   depths: counts,
   digests: v.array(v.tuple([text, v.custom<Uint8Array<ArrayBuffer>>(isBytes, "not bytes")])),
   segments: v.array(v.object({ id: count, bytes: count, oldest: count, steps })),
-  /** The number of pieces of each. */
+  /** The number of records into which each table is split. */
   tables: v.array(count),
   keyId: text,
   keyFrom: count,
@@ -52,8 +52,7 @@ export function encodeCheckpoint(codec: RecordCodec, checkpoint: StoredCheckpoin
 }
 
 /**
- * Returns nothing for a damaged file.
- *
+ * Decodes a checkpoint file. Returns `undefined` if it is damaged.
  * @throws ProtocolError as {@link RecordCodec.read}
  */
 export function readCheckpoint(

@@ -1,4 +1,7 @@
-/** When a checkpoint is worth its cost, which grows with the events in memory and with the archive's index. */
+/**
+ * Decides when a checkpoint is worth its cost, which grows with the events in memory and with the
+ * archive's index.
+ */
 import type { Checkpoint } from "../archive/checkpoint.ts";
 import type { StoredLedger } from "./stored-ledger.ts";
 import { LEAF_BYTES } from "../archive/expiry.ts";
@@ -23,7 +26,8 @@ export class CheckpointSchedule {
 
   isDue(isClosing: boolean): boolean {
     const { history, state, total } = this.#ledger;
-    // Deleted events must leave the disk, and replaying a removal reads the whole archive.
+    // Checkpoint at once after an expiry, so that deleted events leave the disk, and after a
+    // membership change, because replaying a removal reads the whole archive.
     if (history.expired.size !== this.#expired) return true;
     if (history.archive.segments.size > 0 && state.constitution.hash !== this.#constitution)
       return true;
@@ -31,7 +35,10 @@ export class CheckpointSchedule {
     return added >= (isClosing ? ON_CLOSE : Math.max(WHILE_OPEN, this.#inMemory / 2, total / 256));
   }
 
-  /** After an attempt, even a failed one: a full disk is not tried again at each event. */
+  /**
+   * Restarts the count after a checkpoint attempt, even a failed one, so that a full disk is not
+   * retried at every event.
+   */
   reset(): void {
     const { history, state } = this.#ledger;
     this.#inMemory = this.#countInMemory();

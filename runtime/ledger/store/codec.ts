@@ -8,9 +8,9 @@ import { type RecordReading, readRecords } from "./record-file.ts";
 import { RECORD_KINDS, type StoredRecord, encodeRecord, hasNewerRecord } from "./record.ts";
 
 export interface LedgerKeys {
-  /** Encrypts new records. Without it they are plaintext. */
+  /** The key that encrypts new records. Without it they are plaintext. */
   readonly current: Uint8Array | undefined;
-  /** All keys that the folder has had. */
+  /** Every key that the folder has used, for reading older records. */
   readonly all: readonly Uint8Array[];
   readonly random: RandomBytes;
 }

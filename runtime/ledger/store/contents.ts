@@ -1,4 +1,4 @@
-/** Reads what a folder holds, changing nothing. */
+/** Reads and checks the files of a ledger folder, without modifying them. */
 
 import { fileFault } from "../../../dsl/errors/file-error.ts";
 import type { ClosedSession } from "../snapshot.ts";
@@ -14,10 +14,10 @@ import { refuseNewerFolder } from "./folder-format.ts";
 import { unknownRecord } from "./other-formats.ts";
 
 /**
- * What is wrong with a file. `Torn`: it ends in the middle of a record. `Damaged`: some of its bytes
- * make no sense. `Misplaced`: it says that it is another one. `Foreign`: it belongs to another account
- * or device. `Missing`: it was there. `Unreadable`: the platform does not read it. `Stray`: no file of
- * a ledger has such a name.
+ * A problem with a file. `Torn`: it ends in the middle of a record. `Damaged`: some of its bytes
+ * are unreadable. `Misplaced`: its content belongs under another name. `Foreign`: it belongs to
+ * another account or device. `Missing`: it existed earlier. `Unreadable`: reading it failed.
+ * `Stray`: its name is not that of a ledger file.
  */
 type FileFault = "Torn" | "Damaged" | "Misplaced" | "Foreign" | "Missing" | "Unreadable" | "Stray";
 
@@ -50,11 +50,11 @@ export interface FolderContents {
   readonly events: readonly EventsFile[];
   readonly documents: readonly DocumentFile[];
   readonly problems: readonly FileProblem[];
-  /** The highest incarnation that left a trace. */
+  /** The highest incarnation, the count of the ledger's openings, that any file shows. */
   readonly incarnation: number;
 }
 
-/** What one file gave. */
+/** The content and problems found in one file. */
 interface FileReading {
   readonly state?: StoredState | undefined;
   readonly events?: EventsFile;
@@ -120,7 +120,10 @@ export function readFolder(
 const CUT_SHORT = { fault: "Torn", detail: "the file ends in the middle of a record" } as const;
 const FAILED_WRITE = { fault: "Torn", detail: "a failed write, which is ignored" } as const;
 
-/** A state is written whenever files of events are. */
+/**
+ * Returns the files that should exist but do not: those that the state file lists, or the state
+ * file itself if any event was stored.
+ */
 function missing(
   state: StoredState | undefined,
   events: readonly EventsFile[],
@@ -138,14 +141,14 @@ function readFile(
   folder: string,
   file: string,
   codec: RecordCodec,
-  most?: number,
+  maxBytes?: number,
 ): FileReading {
   const kind = kindOf(file);
   if (kind === "passed over") return {};
   if (kind === "stray") return { problem: { fault: "Stray", detail: "not a ledger file" } };
   let bytes: Uint8Array;
   try {
-    bytes = files.read(`${folder}/${file}`).subarray(0, most);
+    bytes = files.read(`${folder}/${file}`).subarray(0, maxBytes);
   } catch (error) {
     return { problem: { fault: "Unreadable", detail: fileFault(error).what } };
   }
@@ -164,7 +167,10 @@ function readFile(
   };
 }
 
-/** Zeros count as damage here. Only the state file can show that nothing was stored in their place. */
+/**
+ * Describes a file's damage, if any. Trailing zeros count as damage here, because only the state
+ * file can show that nothing was stored in their place.
+ */
 export function damageOf(
   { damaged, torn }: RecordReading,
   bytes: Uint8Array,
@@ -174,7 +180,7 @@ export function damageOf(
   return lost === 0 ? undefined : { fault: "Damaged", detail: `${lost} bytes` };
 }
 
-/** Everything readable, whatever the name of the file promises. */
+/** Decodes all records of a file by their kind, regardless of the file's name. */
 function contentOf(
   folder: string,
   file: string,
@@ -201,7 +207,10 @@ function contentOf(
   };
 }
 
-/** A copy of a session's events. If it was merged with others, any event of the session says whose it is. */
+/**
+ * Reads an Automerge copy of a session's events. It may have been merged with other documents, so
+ * any event of the named session confirms its name.
+ */
 function documentIn(file: string, bytes: Uint8Array): FileReading {
   const { events, damaged } = readDocument(bytes);
   let found: SignedEvent | undefined;
@@ -218,7 +227,7 @@ function documentIn(file: string, bytes: Uint8Array): FileReading {
   return { document, problem: { fault: "Misplaced", detail: `it belongs to session ${session}` } };
 }
 
-/** A file holds one thing, the one that its name says. */
+/** Checks that a file's header matches its name. */
 function misplacementOf(file: string, { state, events }: FileReading) {
   const names = [
     ...(state === undefined ? [] : [STATE_FILE]),

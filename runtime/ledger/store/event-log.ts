@@ -1,4 +1,7 @@
-/** The files that new events are appended to, each synchronised before anybody hears of its event. */
+/**
+ * The append-only log files of a ledger folder. Each event is synced to disk before anyone is
+ * notified of it.
+ */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { joinBytes } from "../../crypto/hash.ts";
@@ -11,7 +14,7 @@ import type { RecordCodec } from "./codec.ts";
 import { RecordFile } from "./record-file.ts";
 import { type FileLength, type Origin, encodeClosed, encodeOrigin } from "./schema.ts";
 
-/** Where a file of events ends and the next begins. */
+/** The size at which a log file is closed and the next is begun. */
 const FULL_BYTES = 8 * 1024 * 1024;
 
 interface LogOrigin extends AccountRoster {
@@ -27,12 +30,18 @@ export class EventLog {
   readonly #written = new Map<string, number>();
   #parts = 0;
   #bytes = 0;
-  /** Nothing is known of what a failed write left: nothing follows it, and the next file says so. */
+  /**
+   * The file being appended to. It is abandoned after a failed write, and the next file's header
+   * records its valid length.
+   */
   #current: RecordFile | undefined;
   readonly #failed = new Set<string>();
   #closed = false;
 
-  /** Never appends to files of another incarnation: their ends may be torn. */
+  /**
+   * Creates the log of one incarnation. It never appends to the files of an earlier one, whose ends
+   * may be torn.
+   */
   constructor(files: Files, folder: string, origin: LogOrigin, codec: RecordCodec) {
     this.#codec = codec;
     this.#files = files;
@@ -45,17 +54,19 @@ export class EventLog {
     return [...this.#written].map(([file, bytes]) => ({ file, bytes }));
   }
 
-  /** Those of them whose last write failed: what comes after so many bytes does not count. */
+  /**
+   * Returns the files whose last write failed, each with its valid length. Later bytes are ignored.
+   */
   cut(): readonly FileLength[] {
     return this.written().filter(({ file }) => this.#failed.has(file));
   }
 
-  /** Stores the events; when this returns, they survive a loss of power. Throws where it cannot. */
+  /** Appends events durably, so that they survive a power cut. Throws if it cannot. */
   append(events: readonly Uint8Array[]): void {
     this.#append(joinBytes(events.map((event) => this.#codec.encode("event", event))));
   }
 
-  /** Stores what is left of sessions whose events were dropped. Throws where it cannot. */
+  /** Appends the leaves of compacted sessions durably. Throws if it cannot. */
   appendClosed(closed: readonly ClosedSession[]): void {
     if (closed.length === 0) return;
     this.#append(joinBytes(closed.map((each) => this.#codec.encode("closed", encodeClosed(each)))));
@@ -68,12 +79,12 @@ export class EventLog {
     this.append([]);
   }
 
-  /** The next write begins a new file. */
+  /** Makes the next write begin a new file. */
   rotate(): void {
     this.#current = undefined;
   }
 
-  /** These files are about to be removed. */
+  /** Stops tracking files that are about to be removed. */
   forget(files: readonly string[]): void {
     for (const file of files) this.#written.delete(file);
   }

@@ -49,7 +49,7 @@ export interface LedgerInspection {
   readonly events: number;
   /** Events that were recovered from documents, because their log file is damaged. */
   readonly recovered: number;
-  /** How many events have gone since the ledger was last closed or flushed. */
+  /** The number of events that have disappeared since the ledger was last closed or flushed. */
   readonly lost: number;
   readonly sessions: readonly SessionInspection[];
   readonly quarantine: readonly Quarantined[];

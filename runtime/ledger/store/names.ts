@@ -1,4 +1,4 @@
-/** The names of a store's files, which say what each holds. */
+/** Builds and parses the file names in a ledger folder. */
 
 import { TEMPORARY } from "../../platform/files.ts";
 import { FORMAT_FILE } from "./folder-format.ts";
@@ -9,7 +9,10 @@ export const CHECKPOINT_FILE = "checkpoint";
 
 export type FileKind = "state" | "events" | "document" | "passed over" | "stray";
 
-/** What a file is, by its name. Files that were set aside are not looked at again. */
+/**
+ * Classifies a file by its name. `passed over` covers the files that are read elsewhere or never,
+ * such as those set aside as corrupt.
+ */
 export function kindOf(file: string): FileKind {
   if (file === STATE_FILE) return "state";
   if (/^events-\d{1,15}-\d{1,15}$/.test(file)) return "events";
@@ -25,12 +28,15 @@ export function kindOf(file: string): FileKind {
   return known ? "passed over" : "stray";
 }
 
-/** The file of the events that one incarnation of the device stored: its n-th. */
+/**
+ * Returns the name of log file number `part` of one incarnation, which is one opening of the
+ * ledger.
+ */
 export function eventsFile(incarnation: number, part: number): string {
   return `events-${incarnation}-${part}`;
 }
 
-/** The incarnation in such a name. */
+/** Returns the incarnation in a log file's name. */
 export function incarnationOf(file: string): number {
   return Number(/^events-(\d+)-/.exec(file)?.[1] ?? 0);
 }
@@ -40,7 +46,7 @@ export function documentFile(session: string): string {
   return `${session}.automerge`;
 }
 
-/** The session in such a name. */
+/** Returns the session id in the name of an Automerge document file. */
 export function sessionOf(file: string): string | undefined {
   return /^([0-9a-f]{1,64})\.automerge$/.exec(file)?.[1];
 }
@@ -55,7 +61,7 @@ export function segmentOf(file: string): number | undefined {
   return id === undefined ? undefined : Number(id);
 }
 
-/** A name for a corrupt file that none of these has. */
+/** Returns an unused name under which to set aside a corrupt file. */
 export function asideName(file: string, taken: readonly string[]): string {
   let number = 1;
   while (taken.includes(`${file}.corrupt-${number}`)) number += 1;

@@ -1,4 +1,7 @@
-/** A ledger that is kept in a folder. */
+/**
+ * Opens a ledger that is stored in a folder: loads and repairs it, logs new events, and writes
+ * checkpoints.
+ */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { fileError } from "../../../dsl/errors/file-error.ts";
@@ -29,19 +32,31 @@ export interface OpenLedgerOptions {
   readonly device: string;
 }
 
-/** What was found in the folder. @tier advanced */
+/**
+ * A summary of the events and problems found when the ledger was opened.
+ * @tier advanced
+ */
 export interface OpenReport {
-  /** Counts the times that the device opened its ledger, from 1. */
+  /** The number of times that the device has opened this ledger, including this one. */
   readonly incarnation: number;
-  /** Events in the ledger. */
+  /** The number of events in the ledger. */
   readonly events: number;
-  /** Of these, events that were in documents only. */
+  /**
+   * The number of events that were missing from the logs, and were recovered from their Automerge
+   * copies.
+   */
   readonly recovered: number;
-  /** Stored records that are not admitted. The ledger lists them as waiting or as quarantined. */
+  /**
+   * The number of stored records that are not admitted. The ledger lists them as pending or
+   * quarantined.
+   */
   readonly refused: number;
-  /** How many events fewer there are than there were; peers may have them. */
+  /**
+   * The number of events that have disappeared since the ledger was last open. Peers may still have
+   * them.
+   */
   readonly lost: number;
-  /** Files that are not as they were written; what is good in them is kept. */
+  /** The files that are damaged, missing or foreign. Their intact records are kept. */
   readonly problems: readonly FileProblem[];
 }
 
@@ -50,50 +65,53 @@ export interface OpenLedger {
   readonly ledger: MemoryLedger;
   readonly report: OpenReport;
   /**
-   * Writes a copy of each session's events as an Automerge document, and what was refused or waits. Events
-   * themselves are stored before anybody hears of them.
+   * Writes each session's Automerge copy, and saves the quarantined and pending events. Admitted
+   * events need no flush: they are stored on admission.
    */
   readonly flush: () => void;
   /**
-   * Drops the events of sessions that the account's snapshots have closed, see `Ledger.compact`. The disk
-   * has the space back when the folder is opened the next time.
-   *
-   * @returns hex ids of the sessions that were closed now
+   * Drops the events of sessions that the account's snapshots have closed; see `Ledger.compact`.
+   * The disk space is reclaimed the next time the folder is opened.
+   * @returns hex ids of the sessions that this call compacted
    */
   readonly compact: () => readonly string[];
-  /** As `flush`, and lets other processes in. The ledger takes no more events. */
+  /** Flushes the ledger and unlocks its folder. The ledger then accepts no more events. */
   readonly close: () => void;
 }
 
-/** Turns on checkpoints, the archive and encryption. */
+/** Options that enable checkpoints, the archive and encryption. */
 interface Upkeep {
-  /** Called once the folder is locked. */
+  /** Returns the encryption keys. Called once the folder is locked. */
   readonly keys: () => LedgerKeys;
   /** Called once the folder is known to be readable. It must lock out releases that would take these files for damage. */
   readonly beforeWriting: () => void;
   readonly policy: (ledger: MemoryLedger) => KeepPolicy;
-  /** Receives a failed checkpoint, which loses nothing, and damage in the archive. */
+  /**
+   * Receives the error of a failed checkpoint, which loses no data, and of damage in the archive.
+   */
   readonly onError: (error: unknown) => void;
 }
 
 export interface OpenFolder extends OpenLedger {
-  /** Rewrites the whole folder under other keys. After a crash, opening it with them finishes that. */
+  /**
+   * Re-encrypts the whole folder with other keys. After a crash, opening it with those keys
+   * finishes the job.
+   */
   readonly rekey: (keys: LedgerKeys) => void;
 }
 
-/** So many segments are in memory at once while they are encrypted again. */
+/** The number of archive segments that are in memory at once during re-encryption. */
 const REKEYED_AT_ONCE = 32;
 
-/** So many files of events are merged into one. */
+/** Opening a folder with at least this many log files merges them into one. */
 const MANY_FILES = 16;
 
 /**
- * Opens the ledger in a folder, and makes the folder where it is not there. A file that is damaged is
- * reported and set aside under a name that ends in `.corrupt-N`; everything else loads.
- *
- * @throws ProtocolError `Storage` where another process has the folder open, or it belongs to another
- *   account or device, or it cannot be read or written to; `InvalidInput` for a malformed device id;
- *   `Outdated` for a ledger of another format, which is left untouched
+ * Opens the ledger in a folder, creating the folder if necessary. A damaged file is reported and
+ * renamed to end in `.corrupt-N`, and everything else loads.
+ * @throws ProtocolError `Storage` if another process has the folder open, if it belongs to another
+ * account or device, or if it cannot be read or written; `InvalidInput` for a malformed device id;
+ * `Outdated` for a ledger of another format, which is left untouched
  */
 export function openFolder(
   files: Files,
@@ -123,7 +141,7 @@ export function openFolder(
         throw failed(folder, "cannot be saved", error);
       }
     };
-    // Its functions can be taken out of it.
+    // Return closures instead of methods, so that callers can destructure the result.
     return Object.freeze({
       ledger,
       report,
@@ -150,9 +168,9 @@ class FolderLedger {
   readonly #unlock: () => void;
   readonly #log: EventLog;
   readonly #device: string;
-  /** Files of events of earlier incarnations that stay. */
+  /** The log files of earlier incarnations that are still in use. */
   #kept: readonly FileLength[];
-  /** Sessions whose copies are not as their events are. */
+  /** The sessions whose Automerge copies are out of date. */
   readonly #uncopied = new Set<string>();
   /** Hashes of the events of closed sessions. */
   readonly #dropped: ReadonlySet<string>;
@@ -160,7 +178,9 @@ class FolderLedger {
   readonly #codec: RecordCodec;
   readonly #archive: ArchiveFiles;
   readonly #schedule: CheckpointSchedule;
-  /** Stored records that this release does not admit. Checkpoints carry them along. */
+  /**
+   * Stored records that this release does not admit. They are copied whenever the log is rewritten.
+   */
   readonly #unadmitted: readonly Uint8Array[];
   readonly #closedSessions: string[];
   #closed = false;
@@ -270,7 +290,7 @@ class FolderLedger {
     if (ids.length > 0) this.#later(() => this.#checkpoint());
   }
 
-  /** Runs once the ledger has finished its current change. */
+  /** Runs `work` in a microtask, after the ledger has finished its current change. */
   #later(work: () => void): void {
     void Promise.resolve().then(() => this.#closed || this.#reporting(work));
   }
@@ -292,7 +312,7 @@ class FolderLedger {
     return [...this.ledger.history.archive.segments.values()].filter(({ id }) => id < from);
   }
 
-  /** Leaves nothing under an earlier key. */
+  /** Rewrites the whole folder, so that nothing stays encrypted with an earlier key. */
   #rewrite(): void {
     if (this.#upkeep === undefined) return;
     for (const id of this.ledger.sessionsInMemory()) this.#uncopied.add(id);
@@ -316,13 +336,16 @@ class FolderLedger {
     }
   }
 
-  /** Starts a log of the events in memory. Each file is removed only after what replaces it is durable. */
+  /**
+   * Replaces all logs with one that holds the events in memory, and writes a checkpoint. Each file
+   * is removed only after its replacement is durable.
+   */
   #replaceLog(): void {
     const { ledger } = this;
     const names = this.#files.list(this.#folder);
     const live = new Set(ledger.sessionsInMemory());
     for (const id of this.#uncopied) if (!live.has(id)) this.#uncopied.delete(id);
-    // A copy may hold events that have expired since.
+    // Rewrite the Automerge copies that may hold events which have since expired.
     for (const id of live)
       if (id === ledger.account || ledger.hasExpired(id)) this.#uncopied.add(id);
     const isOutdated = (id: string | undefined): boolean =>
@@ -356,8 +379,8 @@ class FolderLedger {
   }
 
   /**
-   * Begins the files of this incarnation, and writes to them the events of those files that cannot
-   * stay, before these go. The incarnation is on the disk before anything is written under it.
+   * Starts this incarnation's log, copies into it the events of damaged or merged files, and then
+   * removes those files. The incarnation number is on disk before anything is written under it.
    */
   #tidy(contents: FolderContents, recovered: readonly Uint8Array[]) {
     const files = this.#files;
@@ -386,7 +409,8 @@ class FolderLedger {
     for (const { file, fault } of faulty) {
       if (fault === "Torn") files.remove(at(file));
       else files.rename(at(file), at(asideName(file, files.list(this.#folder))));
-      // What of it does not count is said in a later file, which may go next.
+      // Make the removal durable first: this file's valid length is recorded in a later file, which
+      // may be removed next.
       files.syncFolder(this.#folder);
     }
     for (const { file } of going) if (!leaves.has(file)) files.remove(at(file));
@@ -406,7 +430,7 @@ class FolderLedger {
     return this.#files.list(this.#folder).includes(file);
   }
 
-  /** Whether the event is one of those that were dropped with their session. */
+  /** Whether the event was dropped when its session was compacted. */
   #isDropped(bytes: Uint8Array): boolean {
     const hash = eventHash(bytes);
     return this.#dropped.has(hash) && this.ledger.get(hash) === undefined;
@@ -431,8 +455,8 @@ class FolderLedger {
 }
 
 /**
- * Without the events of a file that is there, the device would use its nonces a second time. Documents
- * are copies: the ledger opens without them.
+ * Refuses to open the ledger if a log cannot be read, because the device would reuse the nonces of
+ * its events. Automerge documents are only copies, and may be unreadable.
  */
 function checkReadable(folder: string, { problems }: FolderContents): void {
   const unread = problems.find(
@@ -447,8 +471,8 @@ function checkReadable(folder: string, { problems }: FolderContents): void {
 }
 
 /**
- * Where the state says that the folder is the device's own, single files of others are a problem;
- * where there is no state, they are all there is to go by.
+ * Checks that the folder belongs to this account and device. If the state file confirms that,
+ * foreign files are only reported as problems. Without a state file, any foreign file is an error.
  */
 function ownContents(
   folder: string,
@@ -481,9 +505,11 @@ function ownContents(
 }
 
 /**
- * Opens the ledger in a folder of the disk, as {@link openFolder} does.
- *
- * @throws ProtocolError as there
+ * Opens the ledger in a folder on disk, creating the folder if necessary. A damaged file is
+ * reported and renamed to end in `.corrupt-N`, and everything else loads.
+ * @throws ProtocolError `Storage` if the folder is in use, unreadable, or belongs to another
+ * account or device; `InvalidInput` for a malformed device id; `Outdated` for a ledger of another
+ * format
  * @tier advanced
  */
 export function openLedger(folder: string, options: OpenLedgerOptions): OpenLedger {

@@ -30,7 +30,10 @@ function listsDevices(payload: Uint8Array): boolean {
   return "devices" in reading.value && !("constitution" in reading.value);
 }
 
-/** Only admitted events are logged. So a logged event with unknown fields or an unknown type was admitted by newer rules. */
+/**
+ * Throws `Outdated` for a logged event with unknown fields or an unknown type. Only admitted events
+ * are logged, so a newer release must have admitted it.
+ */
 export function refuseNewerEvent(path: string, bytes: Uint8Array): void {
   const reading = readEvent(bytes, EVENT_LIMITS);
   const isUnknown = reading.ok
@@ -40,11 +43,14 @@ export function refuseNewerEvent(path: string, bytes: Uint8Array): void {
 }
 
 /** Whether the bytes begin a CBOR map of at least an event's 13 fields. */
-function beginsEnvelope([head = 0]: Uint8Array): boolean {
-  return head >= 0xad && head <= 0xb8;
+function beginsEnvelope([firstByte = 0]: Uint8Array): boolean {
+  return firstByte >= 0xad && firstByte <= 0xb8;
 }
 
-/** Peers rely on the format that a device has advertised, so the device cannot go back to an earlier one. */
+/**
+ * Throws `Outdated` if the device has advertised a newer format than this release's. Peers rely on
+ * that advertisement, so it cannot downgrade.
+ */
 export function refuseDowngrade(folder: string, ledger: Ledger, device: string): void {
   const advertised = formatOf(ledger, device);
   if (advertised > FORMAT) throw newerFormat(folder, advertised);

@@ -1,18 +1,24 @@
-/** An append-only file of records: how it is written, and how a tail that a crash has torn is told from damage. */
+/**
+ * Writes and reads an append-only file of records, and distinguishes a tail torn by a crash from
+ * other damage.
+ */
 import { newerFormat } from "../../format.ts";
 import { writeWhole } from "../../platform/files.ts";
 import type { FileAccess } from "../../platform/files.ts";
 import { HEADER_BYTES, hasNewerRecord, isPrefix, nextRecord, recordAt } from "./record.ts";
 import type { StoredRecord } from "./record.ts";
 
-/** The unit in which a disk writes, in any order until the flush. */
+/** The size of a disk sector. Until a flush, sectors may be written in any order. */
 const SECTOR_BYTES = 512;
 
 export interface RecordReading {
   readonly records: readonly StoredRecord[];
-  /** Bytes that no interrupted append explains. */
+  /** The number of unreadable bytes that an interrupted append cannot explain. */
   readonly damaged: number;
-  /** Where an interrupted append begins, if the file has no other fault. A power cut can leave zeros in its place. */
+  /**
+   * The offset of an interrupted append, if the file has no other fault. A power cut can leave
+   * zeros in its place.
+   */
   readonly torn?: { readonly at: number; readonly hasZeros: boolean };
 }
 
@@ -58,8 +64,8 @@ function hasUnwrittenSector(bytes: Uint8Array, from: number): boolean {
 }
 
 /**
- * Takes encoded records. A write that returns survives a power cut. One that throws may have left a torn tail, so
- * replace or recover the file before the next append.
+ * A durable file of encoded records. A write that returns survives a power cut. One that throws may
+ * have left a torn tail, so replace or recover the file before the next append.
  */
 export class RecordFile {
   readonly name: string;
@@ -92,7 +98,9 @@ export class RecordFile {
     return { payloads: reading.records.map(({ payload }) => payload), isDamaged };
   }
 
-  /** Throws if the file exists. Unlike `replace`, a crash can tear it. */
+  /**
+   * Creates the file, and throws if it exists. Unlike with `replace`, a crash can leave it torn.
+   */
   create(records: Uint8Array): void {
     this.#files.create(this.path, records);
     this.sync();
@@ -108,7 +116,7 @@ export class RecordFile {
     this.sync();
   }
 
-  /** Durable only after `sync`. Read such a file with `defersSync`. */
+  /** Appends a record that is durable only after `sync`. Read such a file with `defersSync`. */
   appendUnsynced(record: Uint8Array): void {
     this.#files.append(this.path, record);
   }

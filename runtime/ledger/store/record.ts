@@ -1,10 +1,12 @@
-/** Records of a file: each says how long it is and what its bytes hash to, so damage shows. */
+/**
+ * The framing of records in a file. Each has a length and a checksum, so that damage is detected.
+ */
 
 import { equalBytes, labelled } from "../../crypto/hash.ts";
 
 /**
- * What a record holds. A file has the place in this list as a number, so none may change: "document" is
- * written no more, and keeps its own.
+ * The kinds of record. Files store the index in this list, so the order must never change.
+ * `document` is never written, but keeps its index.
  */
 export const RECORD_KINDS = [
   "origin",
@@ -41,7 +43,7 @@ export function encodeRecord(kind: RecordKind, payload: Uint8Array): Uint8Array 
   return bytes;
 }
 
-/** Whether the bytes begin as a file of records does. */
+/** Whether the bytes begin with a record's magic number. */
 export function beginsRecord(bytes: Uint8Array): boolean {
   return hasMagic(bytes, 0);
 }
@@ -86,7 +88,7 @@ export function nextRecord(bytes: Uint8Array, from: number): number | undefined 
   return undefined;
 }
 
-/** Whether these bytes are how a record could begin that is longer than they are. */
+/** Whether the bytes could be the truncated start of a record. */
 export function isPrefix(rest: Uint8Array): boolean {
   if (rest.length < HEADER_BYTES) return rest.every((byte, at) => at >= 4 || byte === MAGIC[at]);
   return hasMagic(rest, 0) && HEADER_BYTES + lengthAt(rest, 0) > rest.length;
@@ -100,7 +102,10 @@ function lengthAt(bytes: Uint8Array, at: number): number {
   return new DataView(bytes.buffer, bytes.byteOffset + at + 5, 4).getUint32(0);
 }
 
-/** A hash, not a signature: it shows accidents. What an event says is under its author's signature. */
+/**
+ * Returns a record's checksum. It detects only accidental damage; an event's authenticity comes
+ * from its signature.
+ */
 function checksum(kind: RecordKind, payload: Uint8Array): Uint8Array {
   return labelled("aura/store/record/v1", kind, payload).subarray(0, CHECK_BYTES);
 }

@@ -1,4 +1,7 @@
-/** Brings what a folder holds into a ledger: from the files of events, and what they lost from documents. */
+/**
+ * Replays a folder's contents into a ledger: the logs first, and then the Automerge copies if the
+ * logs have lost events.
+ */
 
 import type { MemoryLedger } from "../memory.ts";
 import type { FolderContents } from "./contents.ts";
@@ -7,17 +10,20 @@ import type { StoredState } from "./schema.ts";
 import { eventHash } from "../../event/envelope.ts";
 
 export interface Recovered {
-  /** Including the expired ones. */
+  /** The number of events, including expired ones. */
   readonly events: number;
-  /** Events that were counted when the state was written, and whose records are gone. */
+  /** The number of events that the state file counted, but whose records are gone. */
   readonly lost: number;
-  /** Events that only documents had. */
+  /** The events that were found only in Automerge copies. */
   readonly recovered: readonly Uint8Array[];
-  /** Events that were waiting, and count under the roster that the folder is opened with now. */
+  /**
+   * The events that were pending, and are admitted under the roster that the folder is now opened
+   * with.
+   */
   readonly admitted: readonly Uint8Array[];
-  /** Records that are not admitted: they wait, or are quarantined. */
+  /** The number of stored records that are not admitted, but pending or quarantined. */
   readonly refused: number;
-  /** Those of them that do not wait either. */
+  /** The refused records that are not pending either. */
   readonly unadmitted?: readonly Uint8Array[];
 }
 
@@ -37,7 +43,8 @@ export function recover(
     if (admission.status !== "quarantined") held.add(admission.event.hash);
     return admission.status === "quarantined";
   };
-  // Weighing an event of the checkpoint again would read its author's whole history.
+  // Skip the pending events that the checkpoint restored, because checking one again would read its
+  // author's whole history.
   const resumed = new Set(ledger.waiting().map(({ hash }) => hash));
   const wasResumed = ledger.size > 0;
   const count = (): number => {
@@ -45,7 +52,7 @@ export function recover(
     return wasResumed || expired > 0 ? ledger.size + expired : held.size;
   };
   const stored = [...events.flatMap((file) => file.events), ...archived];
-  // An event can stand before the one that vouches for its author.
+  // Make two passes, because an event can be stored before the vote that admits its author.
   const refused = stored.filter(isRefused).filter(isRefused);
   for (const bytes of refused) refuseNewerEvent(`an event in ${folder}`, bytes);
   const lost = (): number =>
@@ -71,7 +78,10 @@ export function recover(
   };
 }
 
-/** How many of the refused records the state still counted. A membership change since then has retracted them. */
+/**
+ * Returns the number of refused records that the state file still counted as admitted. A later
+ * membership change has retracted them, so they are not lost.
+ */
 function retractedSince(
   state: StoredState | undefined,
   refused: readonly Uint8Array[],

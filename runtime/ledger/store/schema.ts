@@ -1,4 +1,4 @@
-/** What the records of a store hold: canonical CBOR, read field by field. */
+/** The schemas of the records in a ledger folder, which are encoded as canonical CBOR. */
 
 import * as v from "valibot";
 import { isBytes } from "../../../dsl/support/built-ins.ts";
@@ -20,16 +20,18 @@ const bytes = v.custom<Uint8Array>(isBytes);
 const sessionId = v.pipe(v.string(), v.regex(SESSION_ID));
 const deviceId = v.pipe(v.string(), v.regex(DEVICE_ID));
 
-/** Begins each file of events: who wrote it, and which file it is, by its own words. */
+/** The header of a log file. It identifies the account, the device and the file itself. */
 export interface Origin {
   readonly account: string;
   readonly incarnation: number;
   readonly part: number;
   readonly device: string;
-  /** The roster when the file was begun. The newest file's is the one to replay the whole folder with. */
+  /**
+   * The roster when the file was begun. The whole folder is replayed with that of the newest file.
+   */
   readonly constitution: ConstitutionDocument;
   readonly earlier: readonly ConstitutionDocument[];
-  /** Earlier files whose last write failed: what comes after so many bytes does not count. */
+  /** Earlier files whose last write failed, each with its valid length. Later bytes are ignored. */
   readonly cut: readonly FileLength[];
 }
 
@@ -38,23 +40,29 @@ export interface FileLength {
   readonly bytes: number;
 }
 
-/** What was there when the store was last open: so that a lost file is noticed. */
+/**
+ * The state file: a summary of the folder when it was last open, by which lost files and events are
+ * noticed.
+ */
 export interface StoredState {
   readonly account: string;
   readonly device: string;
   readonly incarnation: number;
   readonly files: readonly FileLength[];
-  /** As in {@link Origin}: no later file may have been begun that says so. */
+  /**
+   * The files whose last write failed, as in {@link Origin}. Repeated here because no later log
+   * file may have been begun.
+   */
   readonly cut: readonly FileLength[];
   readonly events: number;
-  /** Events that may yet be admitted. */
+  /** The pending events, which may be admitted later. */
   readonly waiting: readonly Uint8Array[];
   readonly refusals: readonly Quarantined[];
 }
 
 const files = v.array(v.strictObject({ file: v.string(), bytes: count }));
 
-// Fields that a former version did not write are optional: its folders open.
+// Fields that earlier releases did not write are optional, so that their folders still open.
 const origin: Stored<Origin> = v.strictObject({
   account: sessionId,
   incarnation: count,
@@ -82,7 +90,7 @@ const state: Stored<StoredState> = v.strictObject({
   refusals: v.array(refusal),
 });
 
-/** What a session had whose events were dropped. */
+/** The schema of a compacted session's leaves. */
 const closed: Stored<ClosedSession> = v.strictObject({
   session: sessionId,
   leaves: v.array(v.pipe(v.string(), v.regex(/^[0-9a-f]{128}$/))),
@@ -96,7 +104,7 @@ export function encodeState(value: StoredState): Uint8Array {
   return encode(value);
 }
 
-/** Refused input with no more of its bytes than is worth keeping. */
+/** Truncates a quarantine entry for storage. */
 export function storedRefusal({ reason, detail, bytes: refused }: Quarantined) {
   return { reason, detail: wellFormed(detail), bytes: refused.slice(0, MAX_KEPT_BYTES) };
 }
@@ -124,7 +132,9 @@ function parse<Value>(schema: Stored<Value>, payload: Uint8Array): Value | undef
   return parsed.success ? parsed.output : undefined;
 }
 
-/** Details can quote what a peer sent, and a lone surrogate has no encoding. */
+/**
+ * Replaces lone surrogates, which cannot be encoded. A refusal's detail can quote text from a peer.
+ */
 function wellFormed(text: string): string {
   return text.replaceAll(/\p{Surrogate}/gu, "\u{fffd}");
 }

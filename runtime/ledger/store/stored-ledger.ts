@@ -12,7 +12,7 @@ export class StoredLedger extends MemoryLedger {
   onCompact: ((sessions: readonly string[]) => void) | undefined;
   onAdopt: ((roster: AccountRoster) => void) | undefined;
 
-  /** Events in memory, archived and expired. */
+  /** The number of events, whether in memory, archived or expired. */
   get total(): number {
     return this.size + this.history.expired.size;
   }
@@ -30,9 +30,8 @@ export class StoredLedger extends MemoryLedger {
   }
 
   /**
-   * Call after a replay. It refuses events that precede the event that admits them, and events that were retracted
-   * and wait. Neither are rejected input.
-   *
+   * Restores the saved quarantine after a replay. It discards the replay's own refusals of events
+   * that were admitted later or are pending, since those are not rejected input.
    * @param stored the quarantine when the folder was last open
    */
   restoreQuarantine(stored: readonly Quarantined[]): void {
@@ -43,7 +42,7 @@ export class StoredLedger extends MemoryLedger {
       this.refuse(reason, detail, bytes);
   }
 
-  /** False for an event that was admitted later. */
+  /** Whether a quarantined event is still refused, and was not admitted or expired later. */
   readonly isStillRefused = ({ bytes }: Quarantined): boolean => {
     const hash = eventHash(bytes);
     return !this.hasExpired(hash) && this.get(hash) === undefined;

@@ -12,7 +12,7 @@ import { documentOf, readDocument } from "./document.ts";
 interface DocumentName {
   /** Hex id of the session. */
   readonly session: string;
-  /** 0, except in documents that format 0 saved. So is `generation`. */
+  /** Always 0, as is `generation`, except in documents that format 0 saved. */
   readonly epoch: number;
   readonly generation: number;
 }
@@ -20,16 +20,16 @@ interface DocumentName {
 interface SavedDocument {
   readonly name: DocumentName;
   readonly bytes: Uint8Array;
-  /** Hex hashes of the events in it, ascending. */
+  /** Hex hashes of the document's events, in ascending order. */
   readonly carried: readonly string[];
 }
 
-/** A peer that takes events as Automerge changes, for its `receiveChange`. */
+/** A peer that receives events as Automerge changes, to pass to its `receiveChange`. */
 interface ChangeListener {
   /** Device id. */
   readonly peer: string;
   change(name: DocumentName, change: Uint8Array, sentTo: readonly string[]): void;
-  /** Never called: every event travels in a change. Nor is `advanced`. */
+  /** Never called, because every event travels in a change. `advanced` is never called either. */
   event?(event: SignedEvent): void;
   advanced?(session: string): void;
 }
@@ -49,7 +49,7 @@ interface AutomergeLedgerOptions {
 /** A `MemoryLedger` that saves and loads Automerge documents. If you have a `Repo`, use `replicateWith` instead. @tier advanced */
 export class AutomergeLedger extends MemoryLedger {
   readonly #device: string;
-  /** Documents that could not be read here. They are saved as they came. */
+  /** The documents that could not be read. They are saved again unchanged. */
   readonly #unread: SavedDocument[] = [];
 
   /** @throws ProtocolError `InvalidInput` for a malformed device id */
@@ -83,7 +83,7 @@ export class AutomergeLedger extends MemoryLedger {
     return [...documents, ...this.#unread];
   }
 
-  /** Tells the peer of new events from now on. Returns how to stop. */
+  /** Sends the peer each new event from now on. Returns a function that disconnects. */
   override connect(peer: Peer | ChangeListener): () => void {
     if ("send" in peer) return super.connect(peer);
     return super.connect({
@@ -96,8 +96,8 @@ export class AutomergeLedger extends MemoryLedger {
   }
 
   /**
-   * Takes in the events of one change. It needs no earlier change, since each event carries its own signature.
-   *
+   * Admits the events of one Automerge change. It needs no earlier change, since each event carries
+   * its own signature.
    * @param sentTo ids of the peers that have the change
    * @throws ProtocolError `Storage` if the events cannot be stored
    */
@@ -135,7 +135,10 @@ export class AutomergeLedger extends MemoryLedger {
     return this.documents(session).map(({ generation }) => generation);
   }
 
-  /** Whether events travel outside documents: never, since no peer can break one. */
+  /**
+   * Always returns `false`: events never have to travel outside documents, because no peer can
+   * break one.
+   */
   gaveUp(_session: string): boolean {
     return false;
   }

@@ -1,10 +1,13 @@
 /** Splits lists for messages of limited size. */
 
-/** The list, cut into parts of at most so many items that together weigh at most so much. */
+/**
+ * Splits a list into batches of at most `maxItems` items and a total weight of at most `maxWeight`.
+ * A heavier item gets a batch of its own.
+ */
 export function batches<T>(
   list: readonly T[],
-  most: number,
-  heaviest = Number.POSITIVE_INFINITY,
+  maxItems: number,
+  maxWeight = Number.POSITIVE_INFINITY,
   weigh: (item: T) => number = () => 0,
 ): readonly T[][] {
   const all: T[][] = [];
@@ -12,7 +15,7 @@ export function batches<T>(
   for (const item of list) {
     weight += weigh(item);
     const last = all.at(-1);
-    if (last !== undefined && last.length < most && weight <= heaviest) last.push(item);
+    if (last !== undefined && last.length < maxItems && weight <= maxWeight) last.push(item);
     else {
       all.push([item]);
       weight = weigh(item);

@@ -1,28 +1,39 @@
-/** A connection between two devices: whole messages, both ways. */
+/** The transport interface for replication, and an in-process implementation. */
 
 import { soon } from "../../time/wall-clock.ts";
 import { Inbox } from "./inbox.ts";
 
-/** Messages may be lost, but not altered: what is on top detects loss and repairs it. @tier advanced */
+/**
+ * A two-way message connection between two devices. It may lose messages, which replication detects
+ * and repairs, but must not alter them.
+ * @tier advanced
+ */
 export interface Channel {
   send(bytes: Uint8Array): void;
-  /** Calls back for each message from now on. Returns how to stop. */
+  /** Calls back for each message from now on. Returns a function that unsubscribes. */
   onMessage(handler: (bytes: Uint8Array) => void): () => void;
-  /** Ends the connection at both ends. Messages under way are dropped. */
+  /** Closes the connection at both ends. Messages in transit are dropped. */
   close(): void;
-  /** Calls back when the connection has ended, whoever has ended it; at once where it has already. */
+  /** Calls back when either end has closed the connection, or at once if it is already closed. */
   onClose(handler: () => void): void;
 }
 
 /** @tier advanced */
 export interface InProcessOptions {
-  /** Runs a delivery later: after the current task where not given. */
+  /** Schedules a delivery. By default it runs after the current task. */
   readonly deliver?: (task: () => void) => void;
-  /** Messages under way in one direction; more are dropped. 4096 where not given. */
+  /**
+   * The maximum number of messages in transit per direction; further ones are dropped. Defaults to
+   * 4096.
+   */
   readonly capacity?: number;
 }
 
-/** Two ends of one connection inside a process. Messages arrive in order, never within `send`. @tier advanced */
+/**
+ * Returns the two ends of an in-process connection. Messages arrive in order, and never
+ * synchronously within `send`.
+ * @tier advanced
+ */
 export function inProcessChannel(options: InProcessOptions = {}): readonly [Channel, Channel] {
   const { deliver = soon, capacity = 4096 } = options;
   const left = new Inbox();
@@ -33,7 +44,7 @@ export function inProcessChannel(options: InProcessOptions = {}): readonly [Chan
   };
   const end = (own: Inbox, other: Inbox): Channel => {
     const queue: Uint8Array[] = [];
-    // One at a time: a burst of messages leaves time for others.
+    // Deliver one message per task, so that a burst does not starve other work.
     let isWaiting = false;
     const deliverNext = (): void => {
       isWaiting = queue.length > 1;

@@ -1,12 +1,12 @@
 /**
- * Events as an Automerge document, which any tool, storage or server of that ecosystem can hold: a map from
- * the hash of each event to its bytes. The change that puts an event there is a function of the event, so
- * documents that were made apart merge into that of all events, and no change can be forged or doubled. A
- * document is a copy: it decides nothing. Its events are offered to a ledger like any other bytes.
+ * Encodes events as an Automerge document, which any Automerge tool, storage or server can hold: a
+ * map from each event's hash to its bytes. The change that adds an event depends only on that
+ * event, so independently made documents merge into their union, and no change can be forged or
+ * duplicated. A document is only a copy: its events pass admission like any other bytes.
  *
- * These changes are encoded by hand because they are a wire format: relay mailboxes accept them byte for byte, and
- * refuse all others without decoding them. Devices also store them without loading WebAssembly. Whatever else a
- * document holds is left to Automerge.
+ * These changes are encoded by hand because they are a wire format: relay mailboxes accept them
+ * byte for byte, and refuse all others without decoding them. Devices also store them without
+ * loading WebAssembly. Anything else in a document is left to Automerge.
  *
  * Format: https://automerge.org/automerge-binary-format-spec/
  */
@@ -26,25 +26,34 @@ const CHECKSUM_BYTES = 4;
 const ACTOR_BYTES = 16;
 const DOCUMENT_CHUNK = 0;
 const CHANGE_CHUNK = 1;
-/** A column of one row: minus one, as a run of literal values has it. */
+/** The run-length prefix for one literal value: −1 in signed LEB128. */
 const ONE = 0x7f;
-/** In a change's content, the length of its event stands so far from the beginning. */
+/** The offset of the event's length within a change's body. */
 const LENGTH_AT = 24 + 9;
-/** Bytes after the event. */
+/** The number of bytes that follow the event in a change. */
 const AFTER = 2;
-/** The kind of a value that is bytes, in the low bits under its length. */
+/**
+ * Automerge's type code for a byte string, stored in the low four bits below the value's length.
+ */
 const BYTES = 7;
 
-/** A document of these events. Documents of one session after the other make one of both. @tier advanced */
+/**
+ * Encodes events as an Automerge document. Concatenating two such documents gives one with the
+ * events of both.
+ * @tier advanced
+ */
 export function documentOf(events: readonly { readonly bytes: Uint8Array }[]): Uint8Array {
   return joinBytes(events.map(({ bytes }) => changeOf(bytes)));
 }
 
-/** What a document holds. @tier advanced */
+/**
+ * The result of reading an Automerge document of events.
+ * @tier advanced
+ */
 export interface DocumentReading {
-  /** The bytes of its events, unread. */
+  /** The bytes of the document's events, not yet decoded or verified. */
   readonly events: readonly Uint8Array[];
-  /** Bytes that cannot be read. */
+  /** The number of bytes that could not be read. */
   readonly damaged: number;
 }
 
@@ -82,31 +91,35 @@ function readChunks(document: Uint8Array, readOther: typeof eventsInChunk): Docu
   return { events: events.flat(), damaged };
 }
 
-/** Whether the bytes are one change, as {@link documentOf} writes it. */
+/** Whether the bytes are exactly one change as {@link documentOf} writes it. */
 export function isEventChange(bytes: Uint8Array): boolean {
   const chunk = chunkAt(bytes, 0);
   return chunk !== undefined && eventOf(bytes, chunk.body) !== undefined;
 }
 
-/** Whether the bytes begin as a document does. */
+/** Whether the bytes begin with Automerge's magic number. */
 export function beginsDocument(bytes: Uint8Array): boolean {
   return equalBytes(bytes.subarray(0, MAGIC.length), MAGIC);
 }
 
-/** The one change that puts the event under its hash: the first and only one of an actor of its own. */
+/**
+ * Encodes the Automerge change that stores an event under its hash. It is the only change of an
+ * actor derived from that hash.
+ */
 function changeOf(event: Uint8Array): Uint8Array {
   const hash = sha256(event);
   const columns = [
-    [0x15, Uint8Array.of(ONE, 64, ...utf8ToBytes(toHex(hash)))], // key
-    [0x34, Uint8Array.of(1)], // inserts nothing into a list
-    [0x42, Uint8Array.of(ONE, 1)], // action: set
+    [0x15, Uint8Array.of(ONE, 64, ...utf8ToBytes(toHex(hash)))], // The column above is the map key.
+    [0x34, Uint8Array.of(1)], // The column above is the insert flag: this is no list insertion.
+    [0x42, Uint8Array.of(ONE, 1)], // The column above is the action: set.
     [0x56, Uint8Array.of(ONE, ...unsigned(event.length * 16 + BYTES))],
     [0x57, event],
-    [0x70, Uint8Array.of(ONE, 0)], // replaces nothing
+    [0x70, Uint8Array.of(ONE, 0)], // The column above is the predecessor count: nothing is overwritten.
   ] as const;
   const actor = hash.subarray(0, ACTOR_BYTES);
   const body = concatBytes(
-    // No dependencies; actor; sequence number and first operation; no time, message or other actors.
+    // The change's header: no dependencies, the actor, sequence number 1, first operation 1, and no
+    // time, message or other actors.
     Uint8Array.of(0, ACTOR_BYTES, ...actor, 1, 1, 0, 0, 0, columns.length),
     Uint8Array.from(columns.flatMap(([name, { length }]) => [name, ...unsigned(length)])),
     ...columns.map(([, data]) => data),
@@ -115,7 +128,10 @@ function changeOf(event: Uint8Array): Uint8Array {
   return concatBytes(MAGIC, sha256(hashed).subarray(0, CHECKSUM_BYTES), hashed);
 }
 
-/** Nothing where the change is not the one that the event would make. */
+/**
+ * Extracts the event from a change. Returns `undefined` unless the change is exactly that event's
+ * encoding.
+ */
 function eventOf(change: Uint8Array, body: number): Uint8Array | undefined {
   const length = unsignedAt(change, body + LENGTH_AT)?.value;
   if (length === undefined || length + AFTER > change.length) return undefined;
@@ -124,12 +140,15 @@ function eventOf(change: Uint8Array, body: number): Uint8Array | undefined {
 }
 
 interface Chunk {
-  /** Where its content begins, and where it ends. */
+  /** The offsets at which the chunk's content begins (`body`) and ends (`end`). */
   readonly body: number;
   readonly end: number;
 }
 
-/** The chunk that begins here, if it is whole. */
+/**
+ * Parses the Automerge chunk at an offset. Returns `undefined` unless it is complete and its
+ * checksum matches.
+ */
 function chunkAt(bytes: Uint8Array, at: number): Chunk | undefined {
   const start = at + MAGIC.length + CHECKSUM_BYTES;
   const length = unsignedAt(bytes, start + 1);
@@ -144,7 +163,7 @@ function chunkAt(bytes: Uint8Array, at: number): Chunk | undefined {
   return isWhole ? { body: length.end, end } : undefined;
 }
 
-/** Where a whole chunk begins next; the end where none does. */
+/** Returns the offset of the next intact chunk, or the length of the bytes if there is none. */
 function nextChunk(bytes: Uint8Array, from: number): number {
   for (let at = bytes.indexOf(MAGIC[0] ?? 0, from); at >= 0;) {
     if (chunkAt(bytes, at) !== undefined) return at;
@@ -153,7 +172,7 @@ function nextChunk(bytes: Uint8Array, from: number): number {
   return bytes.length;
 }
 
-/** LEB128. */
+/** Encodes an integer as unsigned LEB128. */
 function unsigned(value: number): readonly number[] {
   return value < 0x80 ? [value] : [(value % 0x80) + 0x80, ...unsigned(Math.floor(value / 0x80))];
 }

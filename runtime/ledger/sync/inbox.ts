@@ -1,8 +1,14 @@
-/** Messages that came in over a channel, kept until somebody asks for them. */
+/**
+ * The receiving side of a channel. It buffers incoming messages until a handler or reader takes
+ * them.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Channel } from "./channel.ts";
 
-/** So many are kept, of so many bytes together; more are lost, as on any channel. */
+/**
+ * The limits on buffered messages, by count and total size. Further messages are dropped, as any
+ * channel may do.
+ */
 const CAPACITY = 256;
 const CAPACITY_BYTES = 4 * 1024 * 1024;
 
@@ -12,11 +18,11 @@ export class Inbox {
   readonly #kept: Uint8Array[] = [];
   readonly #closing = new Set<() => void>();
   #handlers: readonly { readonly handle: Handler }[] = [];
-  /** Whoever waits for the next message. */
+  /** Resolves the pending `next()` call, if there is one. */
   #waiting: Handler | undefined;
   #isClosed = false;
 
-  /** For whoever takes the messages of a channel one by one. */
+  /** Creates an inbox for reading a channel's messages one by one with `next()`. */
   static of(channel: Channel): Inbox {
     const inbox = new Inbox();
     channel.onMessage((message) => inbox.receive(message));
@@ -24,7 +30,7 @@ export class Inbox {
     return inbox;
   }
 
-  /** The channel that hears what this inbox receives, until it is closed. */
+  /** Returns a channel that delivers this inbox's messages until it is closed. */
   channel({ send, close }: Pick<Channel, "send" | "close">): Channel {
     return Object.freeze({
       send: (message: Uint8Array) => {
@@ -45,7 +51,7 @@ export class Inbox {
     else if (this.#hasCapacity()) this.#kept.push(message);
   }
 
-  /** @throws ProtocolError `Aborted` where it is closed, and nothing is left that came before */
+  /** @throws ProtocolError `Aborted` if the inbox is closed and no buffered message is left */
   next(): Promise<Uint8Array> {
     const message = this.#kept.shift();
     if (message !== undefined) return Promise.resolve(message);
@@ -62,7 +68,7 @@ export class Inbox {
     for (const tell of told) tell();
   }
 
-  /** As a channel's. The first handler is given what was kept. */
+  /** Like `Channel.onMessage`. The first handler also receives the buffered messages. */
   onMessage(handle: Handler): () => void {
     const entry = { handle };
     this.#handlers = [...this.#handlers, entry];

@@ -1,7 +1,8 @@
 /**
- * Keeps two replicas equal over one channel. New events are passed on as they come; what is lost on the
- * way is found by comparing the two sets, from the digest of the whole to lists of hashes where they
- * differ. No message depends on an earlier one, so that none can be lost or doubled for good.
+ * Replicates a ledger with one peer over a channel. New events are pushed at once. Anti-entropy
+ * repairs losses: the peers compare digests of their event sets, and descend by hash prefix to
+ * lists of hashes where they differ. No message depends on an earlier one, so loss and duplication
+ * do no lasting harm.
  */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -33,7 +34,9 @@ import { batches } from "./batches.ts";
 
 /** @tier advanced */
 export interface ReplicatorOptions {
-  /** Repeats the comparison, which is what finds events that were lost on the way. */
+  /**
+   * Repeats the comparison of event sets every `epochs`, to find events that were lost in transit.
+   */
   readonly every?: {
     readonly time: TimeSource;
     readonly epochs: number;
@@ -46,16 +49,15 @@ export interface ReplicatorOptions {
 export interface Replicator {
   /** Compares all events with the peer's; each side sends what the other lacks. */
   reconcile(): void;
-  /** Stops. The channel stays open. */
+  /** Stops replicating. The channel stays open. */
   close(): void;
 }
 
 /**
- * Replicates the ledger over the channel until closed. Each end runs one; whatever comes in, it
- * does not throw: frames that cannot be used are dropped and listed by the ledger's `quarantined`.
- *
+ * Replicates the ledger over the channel until closed. Both ends must call it. Bad input never
+ * makes it throw: unusable frames are dropped and listed in the ledger's `quarantined`.
  * @param peer device id of the peer, as the transport authenticated it
- * @throws ProtocolError `InvalidInput` for a name that is no device id, or an interval below 1
+ * @throws ProtocolError `InvalidInput` for an invalid device id, or an interval below 1
  * @tier advanced
  */
 export function replicate(
@@ -74,17 +76,20 @@ export function replicate(
   return new PeerReplicator(ledger, channel, peer, every);
 }
 
-/** What one frame takes of events, so that the receiver is not busy for long. */
+/**
+ * The limits on the events in one frame, by count and size, so that the receiver is not busy for
+ * long.
+ */
 const MAX_BATCH = 128;
 const MAX_BATCH_BYTES = 256 * 1024;
 
-/** So many are remembered as asked for: a peer can speak of any number. */
+/** The maximum number of requested hashes to remember, because a peer can announce any number. */
 const MAX_WANTED = 1 << 16;
 
 /** A replica that has asked for more events than this is catching up. */
 const CATCHING_UP = 256;
 
-/** What a peer was asked for since the sets were last compared from the top. */
+/** The hashes requested from one peer since the last full comparison began. */
 interface Requests {
   readonly peer: string;
   readonly wanted: ReadonlySet<string>;
@@ -101,7 +106,10 @@ class PeerReplicator implements Replicator {
   readonly #channel: Channel;
   readonly #peer: string;
   readonly #wanted = new Set<string>();
-  /** Events that were left to another peer once, and will not be again. */
+  /**
+   * Events that were not requested because another peer was already asked for them. Each is
+   * deferred only once.
+   */
   readonly #deferred = new Set<string>();
   readonly #group: Set<Requests>;
   readonly #stops: (() => void)[];
@@ -167,7 +175,8 @@ class PeerReplicator implements Replicator {
     try {
       this.#answer(reading.frame);
     } catch (error) {
-      // What is not stored is not here, and is asked for again when the sets are compared.
+      // Events that could not be stored are not admitted, so the next comparison requests them
+      // again.
       if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
       this.#ledger.refuse("NotStored", error.message);
     }
@@ -185,7 +194,7 @@ class PeerReplicator implements Replicator {
           [],
         );
       case "events":
-        return this.#take(frame);
+        return this.#receiveEvents(frame);
       case "unclosed":
         for (const session of new Set(frame.sessions)) this.#sendClosed(session);
         return;
@@ -194,8 +203,11 @@ class PeerReplicator implements Replicator {
     }
   }
 
-  /** History that a new device downloads is not pushed to its other peers, who almost always have it. */
-  #take({ events, sentTo }: Extract<Frame, { readonly kind: "events" }>): void {
+  /**
+   * Admits a peer's events. History that a device downloads while catching up is not pushed to its
+   * other peers, who almost always have it.
+   */
+  #receiveEvents({ events, sentTo }: Extract<Frame, { readonly kind: "events" }>): void {
     const isHistory = sentTo.length === 0 && this.#wanted.size > CATCHING_UP;
     const skipped = isHistory ? [...this.#group].map(({ peer }) => peer) : [];
     this.#ledger.receive(events, [this.#peer, ...sentTo, ...skipped]);
@@ -218,19 +230,23 @@ class PeerReplicator implements Replicator {
 
   #compare({ parts: theirs }: Extract<Frame, { readonly kind: "compare" }>): void {
     const shared = this.#ledger.shared();
-    // It compares from the top: what was asked for before, and has not come, is to be asked for again.
+    // The peer has begun a full comparison, so events that were requested and never arrived may be
+    // requested again.
     if (theirs.some(({ prefix }) => prefix === "")) this.#wanted.clear();
     const different = theirs.filter(
       ({ prefix, digest }) => !equalBytes(digest, shared.digest(prefix)),
     );
-    this.#goInto(
+    this.#descend(
       different.map(({ prefix }) => prefix),
       false,
     );
   }
 
-  /** Lists what is here of these parts, or has their parts compared. */
-  #goInto(prefixes: readonly string[], isAnswer: boolean): void {
+  /**
+   * Descends into prefixes that differ: sends the hashes of the small ones, and the digests of the
+   * 16 sub-prefixes of the large ones.
+   */
+  #descend(prefixes: readonly string[], isAnswer: boolean): void {
     const shared = this.#ledger.shared();
     const isLarge = (prefix: string): boolean => shared.size(prefix) > MAX_LISTED;
     const lists = prefixes
@@ -258,7 +274,7 @@ class PeerReplicator implements Replicator {
     const shared = ledger.shared();
     const hasMore = ({ prefix }: { readonly prefix: string }): boolean =>
       shared.size(prefix) > MAX_LISTED || shared.below(prefix).some((hash) => !theirs.has(hash));
-    this.#goInto(
+    this.#descend(
       lists.filter(hasMore).map(({ prefix }) => prefix),
       true,
     );
@@ -268,14 +284,17 @@ class PeerReplicator implements Replicator {
     for (const frame of eventFrames(events, sentTo)) this.#channel.send(frame);
   }
 
-  /** A list that fits no frame is not sent: the peer's `unclosed` goes on to name the session. */
+  /**
+   * Sends a closed session's leaves. A list too long for one frame is not sent, so the session
+   * stays in the peer's `unclosed`.
+   */
   #sendClosed(session: string): void {
     const leaves = this.#ledger.leavesWhenClosed(session)?.leaves;
     if (leaves === undefined || leaves.length > MAX_CLOSED_EVENTS) return;
     this.#send({ kind: "closed", session, leaves: packHashes(leaves) });
   }
 
-  /** The next compaction goes by it. */
+  /** Passes a closed session's leaves to the ledger, which uses them in its next compaction. */
   #learnClosed({ session, leaves }: Extract<Frame, { readonly kind: "closed" }>): void {
     const ledger = this.#ledger;
     if (ledger.state.closedRoot(session) === undefined) return;
@@ -284,7 +303,7 @@ class PeerReplicator implements Replicator {
   }
 }
 
-/** What goes to all peers alike is encoded once. */
+/** Caches the last encoded frames, so that events pushed to several peers are encoded once. */
 let encoded:
   | {
       readonly events: readonly SignedEvent[];
@@ -302,7 +321,7 @@ function eventFrames(
   const frames = batches(all, MAX_BATCH, MAX_BATCH_BYTES, ({ length }) => length).map((some) =>
     encodeFrame({ kind: "events", events: some, sentTo: sentTo.slice(0, MAX_SENT_TO) }),
   );
-  // A long list is an answer to one peer, and is not to stay in memory.
+  // Several frames are an answer to one peer's request, and not worth keeping in memory.
   encoded = frames.length === 1 ? { events, sentTo, frames } : undefined;
   return frames;
 }

@@ -1,11 +1,14 @@
 /**
- * A channel between two devices of an account over one that anybody may read and alter. Both ends do the same:
+ * An authenticated, encrypted channel between two devices of an account, over an untrusted one.
+ * Both ends send the same two handshake messages:
  *
- *     hello   a sealing key, made for this connection
- *     proof   sealed to the other's hello: a device id, 32 secret bytes, and a signature over both hellos
+ * - hello: an ephemeral sealing key.
+ * - proof, sealed to the other's hello: a device id, 32 secret bytes, and a signature over both
+ *   hellos.
  *
- * Whoever comes between the two has to sign for a device, or to open what was sealed to another's key. What was said
- * stays secret when a device's keys are stolen later, and from a later quantum computer.
+ * A man in the middle would have to forge a device's signature, or decrypt a message sealed to
+ * another key. Traffic stays secret if a device's keys are stolen later, and against a future
+ * quantum computer.
  */
 import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -21,18 +24,18 @@ import type { Channel } from "./channel.ts";
 import { Inbox } from "./inbox.ts";
 import { newerMessage } from "../../value/newer-message.ts";
 
-/** A connection to a device that has proved to be it. */
+/** A secure channel to an authenticated device. */
 export interface Link {
-  /** Device id. */
+  /** The peer's device id. */
   readonly peer: string;
   readonly channel: Channel;
 }
 
 export interface LinkOptions {
   readonly device: Device;
-  /** Says which devices there are, and by which keys they are known. */
+  /** The ledger whose constitution lists the account's members and their signing keys. */
   readonly ledger: Ledger;
-  /** Gives up, and closes the connection. */
+  /** Aborts the handshake and closes the connection. */
   readonly signal?: AbortSignal;
 }
 
@@ -47,14 +50,13 @@ const LIMITS = { maxBytes: 512, maxDepth: 2 };
 const INFO = "aura/link/v1";
 const HANDSHAKE = "the peer's handshake";
 const NONCE_BYTES = 12;
-/** In the nonce, the number of the message stands so far from the beginning. */
+/** The offset of the message counter within the nonce. */
 const NUMBER_AT = 4;
 
 /**
- * Proves to the other end which device this is, and finds out which one that is.
- *
- * @throws ProtocolError `NotAdmitted` where the other end is no device of the account, or says nothing of use;
- *   `Aborted` where the signal fires first. The connection is closed then
+ * Runs the handshake, in which both ends authenticate as members of the account.
+ * @throws ProtocolError `NotAdmitted` if the other end is not a member or sends an invalid
+ * handshake; `Aborted` if the signal fires first. The connection is then closed
  */
 export async function secureChannel(
   channel: Channel,
@@ -65,7 +67,7 @@ export async function secureChannel(
   signal?.addEventListener("abort", stop);
   if (signal?.aborted === true) stop();
   try {
-    return await greet(channel, inbox, { device, ledger });
+    return await handshake(channel, inbox, { device, ledger });
   } catch (error) {
     stop();
     throw error;
@@ -74,7 +76,7 @@ export async function secureChannel(
   }
 }
 
-async function greet(
+async function handshake(
   channel: Channel,
   inbox: Inbox,
   { device, ledger }: LinkOptions,
@@ -84,35 +86,39 @@ async function greet(
   channel.send(own);
   const other = await inbox.next();
   if (other.length !== SEALING_KEY_BYTES || equalBytes(own, other))
-    throw newerMessage(HANDSHAKE, other) ?? stranger("sent no valid handshake");
+    throw newerMessage(HANDSHAKE, other) ?? handshakeError("sent no valid handshake");
   const { account } = ledger;
 
   const unsigned = { id: device.id, secret: device.random(32) };
-  const message = spoken(account, own, other, unsigned);
+  const message = transcriptOf(account, own, other, unsigned);
   const mine = { ...unsigned, signature: signatures.sign(device.signing.secretKey, message) };
-  const letter = { recipient: other, info: INFO, aad: lengthPrefixed(own, other) };
-  channel.send(await seal({ ...letter, plaintext: encode(mine), entropy: device.random(64) }));
+  const sealing = { recipient: other, info: INFO, aad: lengthPrefixed(own, other) };
+  channel.send(await seal({ ...sealing, plaintext: encode(mine), entropy: device.random(64) }));
 
   const sealed = { info: INFO, aad: lengthPrefixed(other, own), sealed: await inbox.next() };
   const opened = await open(opening, sealed);
   const reading = readCbor(opened, LIMITS);
   opening.fill(0);
   if (!reading.ok || !fits(proof, reading.value))
-    throw newerMessage(HANDSHAKE, opened) ?? stranger("sent no proof of identity");
+    throw newerMessage(HANDSHAKE, opened) ?? handshakeError("sent no proof of identity");
   const theirs = reading.value;
-  // Somebody in between can connect a device with itself, and a thief's copy of it knows its keys.
+  // Refuse this device's own id: an attacker could connect the device to itself, and a stolen copy
+  // has its keys.
   if (theirs.id === device.id)
-    throw stranger("is this very device, or a copy of it", "DuplicateDevice");
+    throw handshakeError("is this very device, or a copy of it", "DuplicateDevice");
   const key = ledger.state.member(theirs.id)?.signingKey;
-  const heard = spoken(account, other, own, theirs);
+  const heard = transcriptOf(account, other, own, theirs);
   if (key === undefined || !signatures.verify(key, heard, theirs.signature))
-    throw stranger(`failed to authenticate as ${theirs.id}`);
+    throw handshakeError(`failed to authenticate as ${theirs.id}`);
   const keys = { out: keyOf(mine, theirs), in: keyOf(theirs, mine) };
   return { peer: theirs.id, channel: encrypted(channel, inbox, keys) };
 }
 
-/** What a device signs: that it has said the first hello to whoever said the second, and has drawn the secret. */
-function spoken(
+/**
+ * Returns the handshake transcript that a device signs: its own hello, the peer's hello, its id and
+ * its secret.
+ */
+function transcriptOf(
   account: string,
   from: Uint8Array,
   to: Uint8Array,
@@ -121,13 +127,16 @@ function spoken(
   return labelled(INFO, account, from, to, id, secret);
 }
 
-/** The key of what goes from one to the other. */
+/** Derives the encryption key for one direction of the channel. */
 function keyOf(from: Proof, to: Proof): Uint8Array {
   const ids = lengthPrefixed(from.id, to.id);
   return hkdf(concatBytes(from.secret, to.secret), ids, INFO, 32);
 }
 
-/** Each message goes under a number of its own. One that comes twice, or after a later one, is lost. */
+/**
+ * Encrypts a channel, with a message counter as the nonce. Replayed and reordered messages are
+ * dropped.
+ */
 function encrypted(
   channel: Channel,
   sealed: Inbox,
@@ -154,7 +163,7 @@ function encrypted(
   });
 }
 
-/** Nothing where it was altered, or is no message of the other end. */
+/** Decrypts a message. Returns `undefined` if it was altered or is not from the peer. */
 function decrypted(key: Uint8Array, nonce: Uint8Array, sealed: Uint8Array): Uint8Array | undefined {
   if (nonce.length < NONCE_BYTES) return undefined;
   try {
@@ -174,7 +183,7 @@ function numberOf(nonce: Uint8Array): bigint {
   return new DataView(nonce.buffer).getBigUint64(NUMBER_AT);
 }
 
-function stranger(what: string, reason?: "DuplicateDevice"): ProtocolError {
+function handshakeError(what: string, reason?: "DuplicateDevice"): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
     reason,

@@ -1,11 +1,14 @@
-/** A channel over a stream of bytes, as a socket is: each message goes with its length before it. */
+/** A channel over a byte stream such as a TCP socket. Each message is prefixed by its length. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { concatBytes } from "../../crypto/hash.ts";
 import type { Channel } from "./channel.ts";
 import { MAX_FRAME_BYTES } from "./sync-frames.ts";
 import { Inbox } from "./inbox.ts";
 
-/** What is used of a socket of `node:net` or `node:tls`. @tier advanced */
+/**
+ * The part of a `node:net` or `node:tls` socket that the channel uses.
+ * @tier advanced
+ */
 export interface ByteSocket {
   write(bytes: Uint8Array): unknown;
   on(event: "data", listener: (bytes: Uint8Array) => void): unknown;
@@ -15,42 +18,43 @@ export interface ByteSocket {
   destroy(error: Error): unknown;
 }
 
-const HEAD = 4;
+const HEADER_BYTES = 4;
 
 /**
- * Carries messages over a socket that is connected. Nothing is encrypted, and nobody is asked who they are: events
- * are signed, but whoever listens can read them. Use TLS where that matters. Why a connection broke, the socket's own
- * `error` event says.
+ * Carries messages over a connected socket, without encryption or authentication. Events are
+ * signed, but an eavesdropper can read them, so use TLS where that matters. Listen to the socket's
+ * own `error` event to learn why a connection broke.
  * @tier advanced
  */
 export function socketChannel(socket: ByteSocket): Channel {
   const inbox = new Inbox();
-  /** What came in and is no whole message yet. */
+  /** Received bytes that do not form a whole message yet. */
   let rest: Uint8Array = new Uint8Array();
   socket.on("data", (bytes) => {
     rest = concatBytes(rest, bytes);
-    while (rest.length >= HEAD) {
+    while (rest.length >= HEADER_BYTES) {
       const length = new DataView(rest.buffer, rest.byteOffset).getUint32(0);
-      // No peer of ours sends such a message, and nobody is to fill this device's memory.
+      // No honest peer sends a message this long, and buffering it could exhaust this device's
+      // memory.
       if (length > MAX_FRAME_BYTES) {
         rest = new Uint8Array();
         socket.destroy(tooLong(length));
         return;
       }
-      if (rest.length < HEAD + length) return;
-      const message = rest.slice(HEAD, HEAD + length);
-      rest = rest.slice(HEAD + length);
+      if (rest.length < HEADER_BYTES + length) return;
+      const message = rest.slice(HEADER_BYTES, HEADER_BYTES + length);
+      rest = rest.slice(HEADER_BYTES + length);
       inbox.receive(message);
     }
   });
-  // Without a listener, a broken connection would end the process. Replicas send again what was lost.
+  // Without a listener, a broken connection would end the process. Replication resends lost events.
   socket.on("error", () => undefined);
   socket.on("close", () => inbox.close());
   return inbox.channel({
     send: (bytes) => {
-      const head = new Uint8Array(HEAD);
-      new DataView(head.buffer).setUint32(0, bytes.length);
-      socket.write(concatBytes(head, bytes));
+      const header = new Uint8Array(HEADER_BYTES);
+      new DataView(header.buffer).setUint32(0, bytes.length);
+      socket.write(concatBytes(header, bytes));
     },
     close: () => void socket.end(),
   });

@@ -1,4 +1,7 @@
-/** What two replicas say to each other about the sets of events that they hold. */
+/**
+ * The messages of the replication protocol, with which two replicas compare and exchange their sets
+ * of events.
+ */
 
 import * as v from "valibot";
 import { isBytes } from "../../../dsl/support/built-ins.ts";
@@ -7,16 +10,22 @@ import { fromHex, joinBytes, toHex } from "../../crypto/hash.ts";
 import { type CborLimits, encode, readCbor } from "../../value/cbor.ts";
 import { DEVICE_ID, EVENT_LIMITS, SESSION_ID } from "../../event/envelope.ts";
 
-/** Most parts of the set that one frame compares. */
+/** The maximum number of hash prefixes that one frame compares. */
 export const MAX_PARTS = 64;
-/** Most hashes of one part that are listed, and that one frame lists or asks for. */
+/**
+ * The maximum number of hashes listed for one prefix. `MAX_HASHES` limits those that one frame
+ * lists or requests.
+ */
 export const MAX_LISTED = 64;
 export const MAX_HASHES = 512;
-/** Most events of a closed session whose list fits a frame. */
+/** The maximum number of a closed session's leaves that fit in one frame. */
 export const MAX_CLOSED_EVENTS = 8000;
-/** Most names that an event carries along. */
+/** The maximum number of peer ids in a frame's `sentTo`. */
 export const MAX_SENT_TO = 128;
-/** Most sessions that one frame asks about: the answers can be long. */
+/**
+ * The maximum number of closed sessions that one frame asks about. It is low because the answers
+ * can be long.
+ */
 export const MAX_SESSIONS = 16;
 /** Longest frame, in bytes. */
 export const MAX_FRAME_BYTES = 512 * 1024;
@@ -35,16 +44,19 @@ const prefix = v.pipe(v.string(), v.regex(/^[0-9a-f]{0,64}$/));
 const session = v.pipe(v.string(), v.regex(SESSION_ID));
 const device = v.pipe(v.string(), v.regex(DEVICE_ID));
 
-/** All hashes of a part. */
+/** All of the sender's event hashes with one prefix. */
 const list = v.strictObject({ prefix, hashes: hashes(MAX_LISTED) });
 
 const frame = v.variant("kind", [
-  /** Digests of parts of the sender's set: of the events whose hashes begin with these digits. */
+  /** Digests of the sender's event hashes, one per prefix. */
   v.strictObject({
     kind: v.literal("compare"),
     parts: v.pipe(v.array(v.strictObject({ prefix, digest })), v.maxLength(MAX_PARTS)),
   }),
-  /** All hashes of parts of the sender's set; an answer to such lists is not answered. */
+  /**
+   * The sender's event hashes for some prefixes. With `isAnswer`, the receiver does not reply with
+   * its own lists.
+   */
   v.strictObject({
     kind: v.literal("have"),
     parts: v.pipe(v.array(list), v.maxLength(MAX_PARTS)),
@@ -52,7 +64,7 @@ const frame = v.variant("kind", [
   }),
   /** Asks for events. */
   v.strictObject({ kind: v.literal("want"), hashes: hashes(MAX_HASHES) }),
-  /** Events, and the peers that they were sent to besides. */
+  /** Events, with the ids of the other peers that they were sent to. */
   v.strictObject({
     kind: v.literal("events"),
     events: v.pipe(
@@ -61,12 +73,14 @@ const frame = v.variant("kind", [
     ),
     sentTo: v.pipe(v.array(device), v.maxLength(MAX_SENT_TO)),
   }),
-  /** Asks what these sessions had when the account closed them: the sender has other events. */
+  /**
+   * Requests the leaves of closed sessions whose events on the sender do not match the snapshot.
+   */
   v.strictObject({
     kind: v.literal("unclosed"),
     sessions: v.pipe(v.array(session), v.maxLength(MAX_SESSIONS)),
   }),
-  /** What a session had when the account closed it. */
+  /** The leaves that a closed session's snapshot covers. */
   v.strictObject({
     kind: v.literal("closed"),
     session,
@@ -81,19 +95,19 @@ export type FrameReading =
   | { readonly ok: false; readonly detail: string };
 
 /**
- * By their very bytes, not by a copy: the frames that were made here. Where both ends are in one process, the
- * other need not read them.
+ * The frames that this process encoded, keyed by the identity of their byte array. A receiver in
+ * the same process need not decode them.
  */
-const made = new WeakMap<Uint8Array, Frame>();
+const encodedHere = new WeakMap<Uint8Array, Frame>();
 
 export function encodeFrame(value: Frame): Uint8Array {
   const encoded = encode(value);
-  made.set(encoded, value);
+  encodedHere.set(encoded, value);
   return encoded;
 }
 
 export function readFrame(encoded: Uint8Array): FrameReading {
-  const own = made.get(encoded);
+  const own = encodedHere.get(encoded);
   if (own !== undefined) return { ok: true, frame: own };
   const reading = readCbor(encoded, LIMITS);
   if (!reading.ok) return { ok: false, detail: reading.detail };
@@ -103,7 +117,7 @@ export function readFrame(encoded: Uint8Array): FrameReading {
   return { ok: false, detail: `${v.getDotPath(issue) ?? "frame"}: ${issue.message}` };
 }
 
-/** Hex hashes as a frame has them, one after the other. */
+/** Concatenates hex hashes into the byte string that a frame carries. */
 export function packHashes(hex: readonly string[]): Uint8Array {
   return joinBytes(hex.map(fromHex));
 }
@@ -112,7 +126,7 @@ export function unpackHashes(packed: Uint8Array): readonly string[] {
   return unpack(packed, HASH_BYTES);
 }
 
-/** The same for what is left of a closed session's events. */
+/** Splits a frame's byte string into the hex leaves of a closed session. */
 export function unpackLeaves(packed: Uint8Array): readonly string[] {
   return unpack(packed, LEAF_BYTES);
 }

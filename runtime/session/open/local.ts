@@ -5,7 +5,7 @@ import { CONTINUED } from "../../event/continued.ts";
 import { deviceOf, drawDeviceSecrets, publicSide } from "../../event/device.ts";
 import { assumeCurrentFormat } from "../../ledger/format-support.ts";
 import { MemoryLedger } from "../../ledger/memory.ts";
-import { passedSessions } from "../../ledger/obsolete-segments.ts";
+import { obsoleteSessions } from "../../ledger/obsolete-segments.ts";
 import { leafOf } from "../../ledger/snapshot.ts";
 import { inProcessChannel } from "../../ledger/sync/channel.ts";
 import { replicate } from "../../ledger/sync/replicator.ts";
@@ -42,7 +42,7 @@ export function localAgents(...names: readonly string[]): readonly DeviceAgent[]
 /** Without a disk to archive them on, the old segments of streams are deleted. */
 function forgetPassed({ history }: MemoryLedger): void {
   const events = history.memory.events();
-  const passed = passedSessions(events);
+  const passed = obsoleteSessions(events);
   const leaves = events.filter(({ session }) => passed.has(session)).map(leafOf);
   if (passed.size > 0) history.forget(leaves, [...passed]);
 }

@@ -7,9 +7,9 @@ import { heightKey } from "../../../runtime/crypto/voting-key.ts";
 import { signEvent } from "../../../runtime/event/envelope.ts";
 import type { EventBody, SignedEvent } from "../../../runtime/event/envelope.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import type { Saying } from "../../../runtime/membership/deliberation.ts";
+import type { ConsensusMove } from "../../../runtime/membership/deliberation.ts";
 import { lossReports, lossesIn, signLoss } from "../../../runtime/membership/loss.ts";
-import { proposalsIn, sayingIn } from "../../../runtime/membership/proceedings.ts";
+import { proposalsIn, nextMoveIn } from "../../../runtime/membership/proceedings.ts";
 import { modelOf, without } from "./model.ts";
 import { person } from "./statements.ts";
 import type { Kind, LossReport, Note, Replica, Statement } from "./statements.ts";
@@ -36,10 +36,10 @@ class Twin implements Replica {
     for (const one of statements) this.#ledger.append(this.#account.eventOf(one).bytes);
   }
 
-  move(self: string, isWanted: (next: Constitution) => boolean): Saying | undefined {
+  move(self: string, isWanted: (next: Constitution) => boolean): ConsensusMove | undefined {
     const move = this.#model.move(self, isWanted);
     const proposals = proposalsIn(this.#ledger);
-    requireSame(textOf(sayingIn(this.#ledger, self, proposals, isWanted)), textOf(move));
+    requireSame(textOf(nextMoveIn(this.#ledger, self, proposals, isWanted)), textOf(move));
     return move;
   }
 
@@ -63,7 +63,7 @@ function requireSame(ledger: string | boolean, model: string | boolean): void {
   if (ledger !== model) throw new Error(`the ledger says ${ledger}, and the model ${model}`);
 }
 
-function textOf(move: Saying | undefined): string {
+function textOf(move: ConsensusMove | undefined): string {
   if (move === undefined) return "nothing";
   return move.kind === "vote"
     ? move.successor.hash

@@ -1,6 +1,6 @@
 /** The rules of `docs/internals/ledger.md`, written a second time with symbolic keys; each can be taken away. */
 import type { Constitution } from "../../../runtime/account/constitution.ts";
-import type { Saying } from "../../../runtime/membership/deliberation.ts";
+import type { ConsensusMove } from "../../../runtime/membership/deliberation.ts";
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import type { Kind, LossReport, LossSignature, Note, Replica, Statement } from "./statements.ts";
 
@@ -108,14 +108,14 @@ class ModelReplica implements Replica {
     return at === name;
   }
 
-  move(self: string, isWanted: (next: Constitution) => boolean): Saying | undefined {
+  move(self: string, isWanted: (next: Constitution) => boolean): ConsensusMove | undefined {
     const { constitution: on } = this;
     const rules = this.#rules;
     const quorum = quorumOf(on.members.length, rules);
     const proposed = (this.#proposals.get(on.hash) ?? []).filter(({ by }) => this.#hasVote(on, by));
     const open = new Map(proposed.map(({ next }) => [next.hash, next]));
     const wanted = new Set([...open.values()].filter(isWanted).map(({ hash }) => hash));
-    const vote = (choice: string): Saying | undefined => {
+    const vote = (choice: string): ConsensusMove | undefined => {
       const successor = open.get(choice);
       return successor === undefined ? undefined : { kind: "vote", successor };
     };
@@ -132,7 +132,7 @@ class ModelReplica implements Replica {
     const hasQuorum = ([, by]: readonly [string, ReadonlySet<string>]): boolean =>
       by.size >= quorum;
     let round = 0;
-    const say = (stage: Stage, choice?: string): Saying => ({
+    const say = (stage: Stage, choice?: string): ConsensusMove => ({
       kind: "support",
       support: { on: on.hash, round, stage, ...(choice === undefined ? {} : { choice }) },
     });

@@ -7,7 +7,7 @@ import type { DeviceMember } from "../../../runtime/event/device.ts";
 import type { ConstitutionSupport } from "../../../runtime/account/events.ts";
 import { makeVotingSecret, votingKeyOf } from "../../../runtime/crypto/voting-key.ts";
 import { detached } from "../../../runtime/event/detached.ts";
-import type { Saying } from "../../../runtime/membership/deliberation.ts";
+import type { ConsensusMove } from "../../../runtime/membership/deliberation.ts";
 
 export type Statement =
   | { readonly kind: "proposal"; readonly by: string; readonly next: Constitution }
@@ -56,7 +56,10 @@ export interface Replica {
   readonly constitution: Constitution;
   readonly learn: (statements: readonly Statement[]) => void;
   /** What the device would say next. */
-  readonly move: (self: string, isWanted: (next: Constitution) => boolean) => Saying | undefined;
+  readonly move: (
+    self: string,
+    isWanted: (next: Constitution) => boolean,
+  ) => ConsensusMove | undefined;
   readonly counts: (note: Note) => boolean;
   /** The successor that the survivors have signed or voted for. */
   readonly afterLoss: (report: LossReport) => Constitution | undefined;
