@@ -13,9 +13,9 @@ import type { ServiceContext } from "../options/context.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import { storedUser } from "../state/owner.ts";
 import { MAX_REASSIGNMENTS } from "../state/reassignments.ts";
-import type { Hindrance } from "../state/reassignments.ts";
+import type { ReassignRefusal } from "../state/reassignments.ts";
 
-const HINDRANCES: Readonly<Record<Hindrance, ProtocolErrorInit>> = {
+const HINDRANCES: Readonly<Record<ReassignRefusal, ProtocolErrorInit>> = {
   stranger: {
     code: "NotAdmitted",
     what: "the user in from has no such role that the server plays in this session",

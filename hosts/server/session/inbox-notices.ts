@@ -1,4 +1,7 @@
-/** For the lease's holder: calls `onPrompt` for each open prompt, and settles each unused answer, until that has succeeded. */
+/**
+ * Runs an inbox's callbacks in the lease holder: `onPrompt` for each open prompt, and `undo` or
+ * `onOrphan` for each unused answer. Each is retried until it succeeds.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { stallPause } from "../../../runtime/session/host/stall.ts";
 import { causeOf } from "../../../runtime/session/journal/cause.ts";
@@ -23,10 +26,16 @@ export class InboxNotices {
   readonly callbacks = new Callbacks();
   readonly #copy: SessionCopy;
   readonly #unused: UnusedAnswers;
-  /** The attempts that have begun, and that the stored manifest still shows as due. */
+  /**
+   * The attempts that have been started and that the stored manifest still shows as due, so that
+   * none starts twice.
+   */
   #begun: ReadonlySet<string> = new Set();
   #attempts = 0;
-  /** For each running callback, how to cancel its timer. Absent once the session has left memory. */
+  /**
+   * The functions that cancel the running callbacks' timeouts. Absent once the session has left
+   * memory.
+   */
   #timers: Set<() => void> | undefined = new Set();
 
   constructor(copy: SessionCopy) {
@@ -38,7 +47,10 @@ export class InboxNotices {
     return this.#attempts > 0;
   }
 
-  /** Tells only of what is stored. */
+  /**
+   * Starts the callbacks that are due. It reads the stored manifest, so that no callback announces
+   * an unsaved change.
+   */
   update(now: number): void {
     const { manifest } = this.#copy.replica;
     if (manifest.inbox === undefined) return;
@@ -53,7 +65,7 @@ export class InboxNotices {
     }
   }
 
-  /** Whether an answer at this slot may stand for a side effect. It needs no lease. */
+  /** Returns true if an answer at this slot may represent a side effect. This needs no lease. */
   mayBeOnce(slot: Slot): Promise<boolean> {
     return this.#unused.mayBeOnce(slot, (...given) => this.#call(slot, ...given));
   }
@@ -67,7 +79,7 @@ export class InboxNotices {
     const { replica, context, onChange } = this.#copy;
     const { time, reporter, store } = context;
     const last: { name: CallbackName } = { name: "actions" };
-    // A copy that has left memory starts nothing, because another takes over.
+    // Start no callback after the session has left memory, because another copy takes over.
     const call: Call = async (name, callback) =>
       this.#timers && this.#call(item, (last.name = name), callback);
     let next: Notice | undefined;
@@ -75,7 +87,7 @@ export class InboxNotices {
     try {
       if ("ticket" in item) await this.#unused.settle(item, call);
       else if (isInTime(time.epoch(), item.until))
-        await call("onPrompt", () => this.#tellOpen(item));
+        await call("onPrompt", () => this.#callOnPrompt(item));
     } catch (error) {
       const isUndo = "ticket" in item && last.name === "undo";
       reporter.error(isUndo ? this.#unused.undoError(item, error) : error, this.#unused.client);
@@ -84,8 +96,10 @@ export class InboxNotices {
       next = { at, failures: failures + 1, ...("ticket" in item && { cause }) };
     }
     this.#attempts -= 1;
-    const givesUp = !store.isDurable && failures + 1 >= PRESETS.memory.undoAttempts;
-    replica.update(holderChange(replica.draft, (inbox) => withNotice(inbox, item, next, givesUp)));
+    const isLastAttempt = !store.isDurable && failures + 1 >= PRESETS.memory.undoAttempts;
+    replica.update(
+      holderChange(replica.draft, (inbox) => withNotice(inbox, item, next, isLastAttempt)),
+    );
     onChange();
   }
 
@@ -116,7 +130,7 @@ export class InboxNotices {
     }
   }
 
-  #tellOpen(prompt: StoredPrompt): unknown {
+  #callOnPrompt(prompt: StoredPrompt): unknown {
     const { replica, context } = this.#copy;
     const shown = shownPrompt(context, context.id, replica.manifest, prompt);
     return context.settings.onPrompt?.(loggable(shown, ["user", "context"]));
@@ -127,8 +141,16 @@ function nameOf(item: Item): string {
   return "ticket" in item ? item.ticket : promptIdOf(item);
 }
 
-/** An answer that has been undone or reported is dropped. */
-function withNotice(inbox: Inbox, item: Item, notice: Notice | undefined, givesUp: boolean): Inbox {
+/**
+ * Records the outcome of a callback attempt. An answer that has been undone or reported is removed
+ * from the inbox.
+ */
+function withNotice(
+  inbox: Inbox,
+  item: Item,
+  notice: Notice | undefined,
+  isLastAttempt: boolean,
+): Inbox {
   if (!("ticket" in item)) {
     const prompts = inbox.prompts.map((each) =>
       nameOf(each) === nameOf(item) ? { ...each, notice } : each,
@@ -137,7 +159,7 @@ function withNotice(inbox: Inbox, item: Item, notice: Notice | undefined, givesU
   }
   if (notice === undefined) return withoutAnswer(inbox, item.ticket);
   const failed = (answer: StoredAnswer): StoredAnswer =>
-    givesUp ? abandoned({ ...answer, notice }) : { ...answer, notice };
+    isLastAttempt ? abandoned({ ...answer, notice }) : { ...answer, notice };
   const answers = inbox.answers.map((each) => (each.ticket === item.ticket ? failed(each) : each));
   return { ...inbox, answers };
 }

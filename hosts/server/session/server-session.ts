@@ -1,8 +1,10 @@
 /**
- * The calls on a session that is in this process's memory. Each changes the manifest, and its driver does the rest. A stored
- * session can be in several processes: each serves its own connections, and the lease's holder runs the roles.
+ * The operations on a session that is loaded in this process. Each changes the manifest, and the
+ * session's driver does the rest. A stored session can be loaded in several processes: each serves
+ * its own connections, and the lease holder runs the roles.
  *
- * A call resolves with `undefined` or false if the session leaves memory before its change is stored.
+ * An operation resolves with `undefined` or false if the session leaves memory before its change is
+ * stored.
  */
 import type { WebSocket } from "ws";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
@@ -25,7 +27,7 @@ import { labelOf, wasCompletedBy03 } from "../state/inbox.ts";
 import type { CheckedReply, Objection } from "../state/inbox.ts";
 import { claimed, dueTime, isHolder, needingRoles, withLease } from "../state/lease.ts";
 import { reassigned } from "../state/reassignments.ts";
-import type { Hindrance, Transfer } from "../state/reassignments.ts";
+import type { ReassignRefusal, Transfer } from "../state/reassignments.ts";
 import type { Refusal } from "../state/refusals.ts";
 import {
   answered,
@@ -44,9 +46,9 @@ import { footprintOf } from "./footprint.ts";
 import { SessionDriver } from "./session-driver.ts";
 import type { DriverOptions } from "./session-driver.ts";
 
-/** The longest that a call waits for the roles to reach their next prompts. */
+/** The longest time that a call waits for the roles to reach their next prompts. */
 const REST_SECONDS = 2;
-/** The longest that `forget` waits for an ended session to settle. */
+/** The longest time that `forget` waits for an ended session's callbacks to finish. */
 const SETTLE_SECONDS = 3;
 const SHUTDOWN: Ending = { reason: "ServerClosing", why: "it is shutting down" };
 
@@ -56,7 +58,7 @@ export class ServerSession {
   readonly #replica: SessionReplica;
   readonly #record: SessionRecord;
 
-  /** @param first the manifest of a new session, or what the store has */
+  /** @param first the manifest of a new session, or the stored revision of an existing one */
   constructor(first: Manifest | Revision, options: DriverOptions) {
     this.context = options.context;
     this.#driver = new SessionDriver(first, options);
@@ -68,26 +70,29 @@ export class ServerSession {
     return this.#replica.manifest;
   }
 
-  /** Whether it still takes calls. */
+  /** True while this copy is in memory and accepts calls. */
   get isResident(): boolean {
     const { residency } = this.#driver;
     return residency === "resident" || residency === "closing";
   }
 
-  /** Whether a timer of the roles has ended that this process can fire now. */
+  /** True if one of the roles' deadlines has passed, and this process may run them now. */
   get isOverdue(): boolean {
     const { manifest, context } = this;
     const mayRun = isHolder(manifest, context) || dueTime(manifest, context) <= this.#now();
     return mayRun && isOverdue(manifest, this.#now());
   }
 
-  /** The waits and attempts of roles that run here. The manifest has those of its last write. */
+  /**
+   * The current waits and running actions, if the roles run in this process. The manifest has them
+   * only as of its last write.
+   */
   get activity(): Pick<Manifest, "waits" | "running"> {
     const report = this.isResident ? this.#driver.roles?.report : undefined;
     return report && "activity" in report ? { waits: report.waits, running: report.running } : {};
   }
 
-  /** An estimate of the heap that it takes while its roles are in memory. */
+  /** An estimate of the session's heap usage while its roles are in memory. */
   get bytes(): number {
     return footprintOf(this.#replica);
   }
@@ -98,9 +103,9 @@ export class ServerSession {
   }
 
   /**
-   * Runs the work once the session is up to date, and keeps the session in memory meanwhile.
-   *
-   * @param isFresh whether it was just made or read, or the work itself confirms that it is up to date
+   * Runs `work` once the session is up to date, and keeps the session in memory meanwhile.
+   * @param isFresh true to skip the refresh, because the session was just created or read, or
+   * `work` checks that itself
    */
   async use<Result>(
     work: () => Result | Promise<Result>,
@@ -117,7 +122,10 @@ export class ServerSession {
     }
   }
 
-  /** What the store has, once the changes so far are in it. It is `undefined` if the session leaves memory first. */
+  /**
+   * Flushes pending changes and returns the session as stored, or `undefined` if it leaves memory
+   * first.
+   */
   async stored(): Promise<StoredSession | undefined> {
     const replica = this.#replica;
     if (!(await replica.flushed()) || !(await replica.refresh())) return undefined;
@@ -130,7 +138,7 @@ export class ServerSession {
     };
   }
 
-  /** Stores a new session. Resolves with false if another has its id or its room. */
+  /** Stores a new session. Resolves with false if another session has its id or its room. */
   create(sealingSecret: Uint8Array | undefined): Promise<boolean> {
     const { context } = this;
     const replica = this.#replica;
@@ -142,7 +150,7 @@ export class ServerSession {
     return replica.flushed();
   }
 
-  /** As `create`, for `service.start`. Without clients, the roles begin at once. */
+  /** Stores a new session for `service.start`. If it has no clients, its roles begin at once. */
   async start(sealingSecret: Uint8Array | undefined): Promise<boolean> {
     const { start, room } = this.manifest;
     const driver = this.#driver;
@@ -159,7 +167,10 @@ export class ServerSession {
     return this.#storedAndRested();
   }
 
-  /** Stores an answer. If no process has the session, its roles run first, so that the same write holds their next steps. */
+  /**
+   * Stores an answer. If no process holds the lease, the roles run first, so that one write stores
+   * both the answer and their next steps.
+   */
   async answer(reply: CheckedReply): Promise<"stored" | Objection | undefined> {
     const { context } = this;
     const { replica, lease, clients, residency } = this.#driver;
@@ -174,18 +185,19 @@ export class ServerSession {
     return (await this.#storedAndRested()) ? (objection() ?? "stored") : undefined;
   }
 
-  /** Whether an answer at this slot may stand for a side effect. */
+  /** Returns true if an answer at this slot may represent a side effect. */
   mayBeOnce(slot: Slot): Promise<boolean> {
     return this.#driver.notices.mayBeOnce(slot);
   }
 
-  /** Stores an answer whose prompt is over, so that it is undone or reported. */
+  /** Stores an answer whose prompt has closed, so that it is undone or reported. */
   async answerLate(slot: Slot, reply: CheckedReply): Promise<"stored" | Objection | undefined> {
     if (!this.isResident) return undefined;
     const isSent = this.#replica.events.some(
       ({ author, step }) => author === slot.party && step === labelOf(slot),
     );
-    // A session that version 0.3 has completed refuses a further answer as it did then, without an orphan.
+    // For a session completed by version 0.3, refuse a second answer as that version did, without
+    // reporting an orphan.
     if (wasCompletedBy03(this.manifest) && isSent && (reply.turn ?? 0) === 0) return "ended";
     const objection = this.#attempt<Objection>((manifest) =>
       answeredLate(manifest, slot, reply, this.context),
@@ -201,7 +213,7 @@ export class ServerSession {
     return driver.until((report) => isAtRest(report, nowOf(time)), secondAfter(time, REST_SECONDS));
   }
 
-  /** Runs the roles, so that they bring the stored prompts up to date. */
+  /** Runs the roles, so that they update the stored prompts. */
   async wake(): Promise<void> {
     this.#replica.update((manifest) => needingRoles(manifest, this.#now()));
     if (await this.#replica.flushed()) await this.rested();
@@ -211,7 +223,7 @@ export class ServerSession {
   async enter(entrant: Entrant): Promise<Refusal | "seated" | undefined> {
     const { context } = this;
     const gather = (manifest: Manifest): Manifest => gathered(manifest, context, this.#now());
-    // The room may have been due while no process could attend to it.
+    // Catch up first, since the room's deadline may have passed while no process had it loaded.
     this.#replica.update(gather);
     const refusal = this.#attempt<Refusal>((manifest) => {
       const next = entered(gather(manifest), entrant, this.#now());
@@ -220,14 +232,20 @@ export class ServerSession {
     return (await this.#replica.flushed()) ? (refusal() ?? "seated") : undefined;
   }
 
-  /** Returns a borrowed seat to its client. Resolves with whether the client has it. */
+  /**
+   * Returns a borrowed seat to its original client. Resolves with true if that client now has the
+   * seat.
+   */
   async reclaim(token: string): Promise<boolean | undefined> {
     this.#replica.update((manifest) => reclaimed(manifest, token));
     if (!(await this.#replica.flushed())) return undefined;
     return this.manifest.seats.some((seat) => seat.token === token);
   }
 
-  /** Records the hash of a seat's latest credential, which may work only once. */
+  /**
+   * Stores the hash of a seat's latest credential, so that the client can reconnect with it even if
+   * it is single-use.
+   */
   async keepCredential(seat: Seat, credential: string): Promise<boolean> {
     if (seat.credential === credential) return true;
     this.#replica.update(withSeat(seat.id, { credential }));
@@ -237,23 +255,33 @@ export class ServerSession {
   attach(socket: WebSocket, token: string, have: number, isResumed: boolean): void {
     if (this.isResident) this.#driver.clients.attach(socket, token, have, isResumed);
     else socket.close();
-    // A deployment may have removed the cause of a stall.
+    // Retry a stalled session when a client connects, since a deployment may have removed the
+    // cause.
     this.#replica.update(retriedBy(this.manifest.stall?.earliest ?? Infinity));
   }
 
-  /** Another process may have written this version, or deleted the session. */
+  /**
+   * Handles a notification that another process may have written this version, or deleted the
+   * session.
+   */
   hear(version = Infinity): void {
     if (version <= this.#replica.version && version !== DELETED) return;
     if (this.#driver.residency === "cached") this.drop();
     else void this.#replica.refresh();
   }
 
-  /** Reads whether a cached copy is still what the store has. Unlike `refreshed`, it rejects if the store fails. */
+  /**
+   * Checks that a cached copy still matches the store. Unlike `refreshed`, it rejects if the store
+   * fails.
+   */
   isCurrent(): Promise<boolean> {
     return this.#record.isCurrent();
   }
 
-  /** Returns how to check later that the copy is up to date now. A pending write shows that, and otherwise a read does. */
+  /**
+   * Proceeds as if the copy were up to date, and returns a function that verifies this later,
+   * through a pending write or else a read.
+   */
   assumeCurrent(): () => Promise<boolean> {
     const { newsCount } = this.#driver;
     return async () => {
@@ -263,7 +291,7 @@ export class ServerSession {
     };
   }
 
-  /** Takes a cached copy into use. */
+  /** Takes a cached copy back into use. */
   revive(): void {
     this.#driver.revive();
   }
@@ -278,18 +306,24 @@ export class ServerSession {
     return this.#replica.refresh();
   }
 
-  /** Resolves when a session that is leaving memory has done so. Another call may have revived it by then. */
+  /**
+   * Resolves when a session that is being unloaded has left memory. Another call may have revived
+   * it by then.
+   */
   gone(): Promise<void> {
     return this.#driver.until(({ residency }) => residency !== "leaving");
   }
 
-  /** Resolves when the work that is due has begun. */
+  /** Runs the driver, and resolves when any work that is due has begun. */
   async attend(): Promise<boolean> {
     await this.#driver.stepped();
     return this.#replica.flushed();
   }
 
-  /** Resolves with whether the session was stalled, or open while `save` was not running. */
+  /**
+   * Cancels the session. Resolves with true if it was stalled, or open while `save` was not
+   * running.
+   */
   async cancel(why: string): Promise<boolean | undefined> {
     const refusal = this.#attempt<"tooLate">((manifest) =>
       cancelled(manifest, why, this.context, this.#now()),
@@ -297,14 +331,18 @@ export class ServerSession {
     return (await this.#replica.flushed()) ? refusal() === undefined : undefined;
   }
 
-  /** Resolves with whether one of these members has left, now or earlier. */
+  /**
+   * Makes the given family members leave the session. Resolves with true if any of them has left,
+   * now or earlier.
+   */
   async cancelMembers(parties: readonly string[], why: string): Promise<boolean | undefined> {
     const at = this.#now();
     const added = parties.flatMap((party) =>
       this.#driver.events.hasEnded(party) ? [] : { party, why, at },
     );
     const users = this.manifest.start?.users ?? [];
-    // A reassignment that is stored first gives the member to a user who has not left.
+    // Skip a member that a concurrent reassignment has given to another user, who did not ask to
+    // leave.
     const isKept = (manifest: Manifest, party: string): boolean =>
       users.every(
         (user) => user.party !== party || assigneeAt(manifest, user)?.owner === user.owner,
@@ -321,20 +359,23 @@ export class ServerSession {
     return parties.some((party) => hasLeft(this.manifest, party));
   }
 
-  async reassign(users: Omit<Transfer, "at">): Promise<"stored" | Hindrance | undefined> {
+  async reassign(users: Omit<Transfer, "at">): Promise<"stored" | ReassignRefusal | undefined> {
     const transfer = { ...users, at: this.#now() };
-    const hindrance = this.#attempt<Hindrance>((manifest) => reassigned(manifest, transfer));
+    const hindrance = this.#attempt<ReassignRefusal>((manifest) => reassigned(manifest, transfer));
     return (await this.#storedAndRested()) ? (hindrance() ?? "stored") : undefined;
   }
 
-  /** Resolves with whether the session was stalled. */
+  /** Retries a stalled session. Resolves with true if it was stalled. */
   async retry(): Promise<boolean | undefined> {
     const { draft } = this.#replica;
     this.#replica.update((manifest) => retried(manifest, this.#now()));
     return (await this.attend()) ? storedStall(draft) !== undefined : undefined;
   }
 
-  /** Deletes the session, unless it owes something. Connected clients first get their last events. */
+  /**
+   * Deletes the session, unless it is open, stalled or has callbacks pending. Connected clients
+   * first get their last events.
+   */
   async forget(): Promise<"deleted" | Obstacle | undefined> {
     const { context } = this;
     const driver = this.#driver;
@@ -344,7 +385,8 @@ export class ServerSession {
       await driver.until((report) => {
         const obstacle = obstacleOf(report, context);
         if (obstacle === undefined) return !report.clients.isConnected;
-        // A retry or a cancellation may be about to end the stall.
+        // Keep waiting if the next attempt is due soon, since a retry or a cancellation may be
+        // about to end the stall.
         if (obstacle.kind === "stalled") return neededTime(report.stored, context) > deadline;
         return obstacle.kind === "open";
       }, deadline);
@@ -369,14 +411,15 @@ export class ServerSession {
   }
 
   /**
-   * For a shutdown. A durable session is handed over as soon as no side effect runs. Any other ends at once, unless it has
-   * had a side effect, of which the client should learn.
+   * Begins a shutdown. A stored session is handed over as soon as no side effect is running. An
+   * in-memory one ends at once, unless it has had a side effect whose outcome the client should
+   * learn.
    */
   close(): void {
     const driver = this.#driver;
     if (!this.context.store.isDurable) {
       if (driver.hasActed) return;
-      // The client of a completed session first gets its last events.
+      // Let the client of a completed session receive its last events first.
       if (driver.events.hasLeadCompleted) void this.attend().then(() => this.#end(SHUTDOWN));
       else this.#end(SHUTDOWN);
     } else if (driver.residency === "resident") {
@@ -386,7 +429,10 @@ export class ServerSession {
     }
   }
 
-  /** For a shutdown that has reached its deadline. A durable session is then dropped, and its lease lapses. */
+  /**
+   * Stops waiting for the session when a shutdown reaches its deadline. A stored session is then
+   * dropped, and its lease expires.
+   */
   abandon(): void {
     const { roles } = this.#driver;
     const why = "it shut down before the session had finished";
@@ -395,12 +441,15 @@ export class ServerSession {
     roles?.abandon(why);
   }
 
-  /** Leaves memory without another write. */
+  /** Unloads the session without another write. */
   drop(): void {
     this.#driver.drop();
   }
 
-  /** Makes a change that the manifest may refuse. A conflict repeats the change, so read the refusal after the write. */
+  /**
+   * Applies a change that may be refused, and returns a getter for the refusal. Read it only after
+   * the write, because a conflict applies the change again.
+   */
   #attempt<Refused>(change: (manifest: Manifest) => Manifest | Refused): () => Refused | undefined {
     let refused: Refused | undefined;
     this.#driver.request((manifest) => {
@@ -411,7 +460,10 @@ export class ServerSession {
     return () => refused;
   }
 
-  /** The page that follows a form then finds the next prompt. */
+  /**
+   * Waits for the write and then for the roles' next prompts, so that the page shown after a form
+   * submission finds them.
+   */
   async #storedAndRested(): Promise<boolean> {
     const isStored = await this.#replica.flushed();
     if (isStored && isHolder(this.manifest, this.context)) await this.rested();

@@ -1,4 +1,4 @@
-/** The clients of a session that are connected to this process. */
+/** Manages the connections of a session's clients to this process. */
 import type { WebSocket } from "ws";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { fromHex } from "../../../runtime/crypto/hash.ts";
@@ -23,7 +23,7 @@ import type { ClientsReport } from "../state/report.ts";
 interface SessionClientsOptions {
   readonly context: SessionContext;
   readonly replica: SessionReplica;
-  /** What a client is told of the session's ending, or else of its seat's. */
+  /** Returns the refusal to send a client, for the session's ending or else for its seat's. */
   readonly refusal: (seatEnding?: Ending) => Refusal | undefined;
   readonly onFrame: (seat: string, frame: Frame<"events">) => boolean;
   readonly onEnd: (seat: string, ending: Ending) => void;
@@ -38,7 +38,10 @@ const SET_BACK: Ending = {
 };
 
 export class SessionClients {
-  /** One for all clients, so that together they delay the role no longer than one can. */
+  /**
+   * Tracks unread client messages. All clients share it, so that together they cannot delay the
+   * roles longer than one can.
+   */
   readonly backlog: LinkBacklog;
   readonly #options: SessionClientsOptions;
   readonly #links = new Map<string, ClientLink>();
@@ -71,7 +74,8 @@ export class SessionClients {
     if (socket.readyState !== socket.OPEN) return this.#markAway(seat.id);
     const link = this.#links.get(seat.id) ?? this.#add(seat, isResumed);
     link.update(replica.events, this.#progress(manifest));
-    // Continuing would sign other events for the same steps.
+    // The client has more events than the store, which must have been rolled back. Continuing would
+    // equivocate by signing other events for the same steps.
     const isSetBack = context.store.isDurable && have > link.offered;
     if (isSetBack && manifest.room === undefined) replica.update(withEnding(SET_BACK));
     else if (isSetBack) replica.update(withSeat(seat.id, { ending: SET_BACK }));
@@ -80,7 +84,7 @@ export class SessionClients {
     link.update(replica.events, this.#progress(manifest));
   }
 
-  /** Tells each client what is stored, and records who is present. */
+  /** Sends each client the newly stored events, and records which clients are online. */
   update(): void {
     const { context, replica } = this.#options;
     const { manifest } = replica;
@@ -89,7 +93,7 @@ export class SessionClients {
     const needsAbort = needsAbortRecord(manifest, context);
     const isAborting = needsAbort && !manifest.isDone && manifest.stall === undefined;
     const sendsAll = needsAbort || context.store.isDurable;
-    // All seats are renewed by one write.
+    // If one seat's presence needs renewing, renew all of them in the same write.
     const isRenewalDue = replica.draft.seats.some(
       ({ id, awayAt = Infinity }) =>
         awayAt < now + RESUME_SECONDS / 2 && this.#links.get(id)?.isConnected === true,
@@ -110,7 +114,10 @@ export class SessionClients {
     if (manifest.ending !== undefined && this.backlog.isUnread()) this.backlog.clear();
   }
 
-  /** Call before the last write. A connected client counts as away unless it reaches another process in time. */
+  /**
+   * Marks connected clients as offline unless they reach another process in time. Call this before
+   * the last write.
+   */
   handOver(): void {
     const { context, replica } = this.#options;
     for (const { id, awayAt } of replica.draft.seats)
@@ -118,7 +125,7 @@ export class SessionClients {
         this.#markAway(id, context.time.epoch() + RESUME_SECONDS);
   }
 
-  /** The clients may connect again, to any process. */
+  /** Closes all connections. The clients may reconnect to any process. */
   disconnect(): void {
     for (const [id, link] of this.#links) if (link.isConnected) this.#disconnect(id, link);
     this.backlog.clear();
@@ -169,7 +176,10 @@ export class SessionClients {
     } else if (seat.awayAt !== undefined) replica.update(withSeat(id, { awayAt: undefined }));
   }
 
-  /** Only its clients know what a room waits for, unless the server's role is running. */
+  /**
+   * Records the wait that a client reports. Once the server's roles have ended, only the clients
+   * know what a room is waiting for.
+   */
   #noteWait(id: string, waiting: Frame<"events">["waiting"]): boolean {
     const { context, replica } = this.#options;
     const { room, isDone, overAt, seats } = replica.draft;
@@ -225,7 +235,10 @@ export class SessionClients {
   }
 }
 
-/** With commit points, clients learn only from the server's last records which of their steps a cancellation undoes. */
+/**
+ * Returns true if clients need the server's abort record after a cancellation. With commit points,
+ * only that record shows which of their steps to undo.
+ */
 function needsAbortRecord({ ending, isOpened }: Manifest, { protocol }: SessionContext): boolean {
   return (
     ending?.reason === "Cancelled" &&

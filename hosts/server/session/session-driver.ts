@@ -1,4 +1,7 @@
-/** Runs the state machine of one session in this process: gathers a report after each change, and carries out the transition's commands. */
+/**
+ * Runs one session's state machine in this process. After each change it builds a report, calls
+ * `transition`, and executes the resulting commands.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { EFFECT_OF_CANCEL, stalledError } from "../../../runtime/session/host/stall.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
@@ -36,9 +39,12 @@ export interface DriverOptions {
   readonly record: SessionRecord;
   readonly onWritten: (version: number, manifest: Manifest) => void;
   readonly onStoreError: (error: unknown) => void;
-  /** The session has left this process's memory. */
+  /** Called when the session has left this process's memory. */
   readonly onGone: () => void;
-  /** The session is idle, and its roles are suspended. It stays as it is until `revive` or `drop`. */
+  /**
+   * Called when the session is idle and its roles are suspended. It then stays unchanged until
+   * `revive` or `drop`.
+   */
   readonly onCached: () => void;
   /** Called after `onGone`, if an answer was stored while this process released the lease. */
   readonly onOvertaken: () => void;
@@ -51,22 +57,25 @@ export class SessionDriver implements SessionCopy {
   readonly events: SessionLedger;
   readonly clients: SessionClients;
   readonly notices: InboxNotices;
-  /** Set while this process runs the roles. */
+  /** The running roles. Set only while this process runs them. */
   roles: RoleRunner | undefined;
   readonly callerContext = new CallerContext();
   residency: Report["residency"] | "cached" | "gone" = "resident";
-  /** The calls in progress, which keep the session in memory. */
+  /** The number of calls in progress, which keep the session in memory. */
   calls = 0;
-  /** How many reads have shown that the copy was out of date. */
+  /** The number of reads that found this copy out of date. */
   newsCount = 0;
   readonly #options: DriverOptions;
   readonly #steps = new Notifier();
-  /** Roles that have stayed in memory without the lease. They are void as soon as another process writes. */
+  /**
+   * Roles that are kept in memory without the lease. They are discarded as soon as another process
+   * writes.
+   */
   #suspended: RoleRunner | undefined;
   #step: "none" | "scheduled" | "running" = "none";
   #timer: { readonly at: number; readonly cancel: () => void } | undefined;
 
-  /** @param first the manifest of a new session, or what the store has */
+  /** @param first the manifest of a new session, or the stored revision of an existing one */
   constructor(first: Manifest | Revision, options: DriverOptions) {
     const { context, record, onStoreError } = (this.#options = options);
     const { onChange } = this;
@@ -85,13 +94,15 @@ export class SessionDriver implements SessionCopy {
       onGone: () => this.drop(),
       onError: onStoreError,
     }));
-    // A timer of suspended roles makes the session due, so the store wakes it.
+    // Suspended roles need no write when their timer fires, because the session is then due and the
+    // store wakes it.
     this.lease = new SessionLease(context, () => void (this.#suspended ?? replica.touch()));
     this.events = new SessionLedger({
       context,
       replica,
       intake: () => this.roles?.intake,
-      // A client that this process waits for may be back, elsewhere.
+      // Stop waiting for a client's unread messages, since it may have reconnected to another
+      // process.
       onForwarded: () => this.clients.backlog.clear(),
       onEnd,
     });
@@ -108,7 +119,7 @@ export class SessionDriver implements SessionCopy {
     this.notices = new InboxNotices(this);
   }
 
-  /** Absent once the session has left memory. */
+  /** The current input for `transition`. Absent once the session is cached or has left memory. */
   get report(): Report | undefined {
     const { residency } = this;
     return residency === "gone" || residency === "cached" ? undefined : this.#report(residency);
@@ -118,22 +129,32 @@ export class SessionDriver implements SessionCopy {
     return hasActed(this.replica.draft, this.roles);
   }
 
-  /** Schedules a step in a task of its own, so that no chain of promises is half done when it writes. */
+  /**
+   * Schedules a step of the state machine in its own task, so that it never writes while a promise
+   * chain is half done.
+   */
   readonly onChange = (): void => {
     if (this.#step !== "none" || this.residency === "gone") return;
     this.#step = "scheduled";
     const take = (): void => this.callerContext.run(() => this.#takeStep());
-    // The roles do not act on a client's message until the sockets have been polled.
+    // Wait one more task while the sockets are being polled, since the roles act on a client's
+    // message only after that.
     soon(() => (this.clients.backlog.status === "polling" ? soon(take) : take()));
   };
 
-  /** Makes a change that may end the session. Running roles learn of that at once, so that no further action starts. */
+  /**
+   * Applies a change that may end the session. Running roles are cancelled at once, so that no
+   * further action starts.
+   */
   request(change: Change): void {
     this.replica.update(change);
     if (this.residency === "resident" && this.lease.isValid) this.#perform("cancelRoles");
   }
 
-  /** Resolves when the condition holds between two steps, the session has left memory, or the epoch has come. */
+  /**
+   * Resolves when the condition holds between two steps, the session leaves memory, or the given
+   * epoch is reached.
+   */
   async until(condition: (report: Report) => boolean, epoch = Infinity): Promise<void> {
     await waitUntil(
       () =>
@@ -144,7 +165,7 @@ export class SessionDriver implements SessionCopy {
     );
   }
 
-  /** Resolves after the next step. */
+  /** Resolves after the state machine's next step. */
   stepped(): Promise<void> {
     this.onChange();
     return new Promise((resolve) => {
@@ -153,13 +174,16 @@ export class SessionDriver implements SessionCopy {
     });
   }
 
-  /** Takes a cached copy into use again. It may be out of date. */
+  /** Takes a cached copy back into use. It may be out of date. */
   revive(): void {
     this.residency = "resident";
     this.callerContext.capture();
   }
 
-  /** As `SessionLease.follow`. Suspended roles continue as soon as the lease is valid. */
+  /**
+   * Updates the lease state from a manifest, and resumes suspended roles as soon as the lease is
+   * valid.
+   */
   followLease(manifest: Manifest, claim: "assumed" | "stored"): void {
     this.lease.follow(manifest, claim);
     if (this.#suspended === undefined || !this.lease.isValid) return;
@@ -169,7 +193,7 @@ export class SessionDriver implements SessionCopy {
     this.roles.unsuspend();
   }
 
-  /** Leaves memory without another write. */
+  /** Unloads the session without another write. */
   drop(): void {
     if (this.residency === "gone") return;
     this.residency = "gone";
@@ -192,7 +216,7 @@ export class SessionDriver implements SessionCopy {
       const now = nowOf(context.time);
       const { draft } = replica;
       const { manifest, commands, wakeAt } = transition(draft, report, context, now);
-      // If another write comes first, the transition is taken again from its manifest.
+      // After a write conflict, the transition is recomputed from the newer manifest.
       replica.update((latest) =>
         latest === draft ? manifest : transition(latest, report, context, now).manifest,
       );
@@ -202,13 +226,13 @@ export class SessionDriver implements SessionCopy {
       for (const command of commands) this.#perform(command, report);
       this.#steps.notify();
     } catch (error) {
-      // A fault in one session must not end the process.
+      // An error in one session must not crash the process.
       context.reporter.error(error);
       this.drop();
     }
   }
 
-  /** Gives the clients what is stored, and the roles their events, timers and answers. */
+  /** Sends stored events to the clients, and delivers events, timers and answers to the roles. */
   #exchange(): void {
     if (this.residency === "leaving") return;
     this.clients.update();
@@ -266,7 +290,8 @@ export class SessionDriver implements SessionCopy {
     const { version, draft } = replica;
     replica.update((latest) => {
       const manifest = released(latest, draft, context);
-      // A write that has come first may be for the roles.
+      // After a write conflict, mark the roles as due, since the other write may have brought them
+      // input.
       return replica.version === version ? manifest : needingRoles(manifest, context.time.epoch());
     });
   }
@@ -302,14 +327,14 @@ export class SessionDriver implements SessionCopy {
     this.#unload(this.#options.onCached);
   }
 
-  /** A cached copy is useless once it has lost its roles, or has a change, which it cannot write. */
+  /** Drops a cached copy that has lost its roles, or that has a change, which it cannot write. */
   #checkCached(): void {
     this.#step = "none";
     if (this.#suspended === undefined || this.replica.status === "dirty") this.drop();
     this.#steps.notify();
   }
 
-  /** The store wakes the session from now on. */
+  /** Hands the session's timer over to the store, which wakes the session when it is due. */
   #unload(tell: () => void): void {
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -320,7 +345,7 @@ export class SessionDriver implements SessionCopy {
 
   #wakeAt(at: number, now: number): void {
     if (at <= now) return this.onChange();
-    // An earlier timer only causes another step.
+    // Keep an existing earlier timer. At worst it causes one extra step.
     if (at >= (this.#timer?.at ?? Infinity)) return;
     this.#timer?.cancel();
     const fire = (): void => {
@@ -339,7 +364,7 @@ export class SessionDriver implements SessionCopy {
       this.#reportStall(manifest, this.roles?.thrownAt.get(failure.step), failure);
   }
 
-  /** A copy whose lease another process has taken is dropped. */
+  /** Handles a read from the store, and drops this copy if another process has taken its lease. */
   #onRead(manifest: Manifest, hasNews: boolean): void {
     const { context } = this;
     if (hasNews) {
@@ -383,7 +408,7 @@ export class SessionDriver implements SessionCopy {
     reporter.error(error, clientOf(this.context, manifest, this.events.ledger));
   }
 
-  /** What a client is told after the manifest's ending. */
+  /** Returns the refusal to send clients if the manifest has an ending. */
   #refusal({ ending }: Manifest): Refusal | undefined {
     return ending && { ...ended(ending, this.hasActed), hasFailed: this.#cannotComplete() };
   }
@@ -392,7 +417,8 @@ export class SessionDriver implements SessionCopy {
     const { draft } = this.replica;
     const { serverRoles, saved, isSaved, isDone, lease } = draft;
     if (serverRoles.length === 0 || saved !== undefined || isSaved === true) return false;
-    // Only `save` makes a role in another process look for an ending before it completes.
+    // Without `save`, a role in another process does not check for an ending before it completes,
+    // so it may still complete.
     const isElsewhere = !isDone && lease !== undefined && !isHolder(draft, this.context);
     if (isElsewhere && this.context.settings.save === undefined) return false;
     return !this.events.hasLeadCompleted;

@@ -1,4 +1,7 @@
-/** Passes an answer that no prompt takes to its step's `undo`, or to `onOrphan`. The roles need not run for that. */
+/**
+ * Passes an answer that no prompt took to its step's `undo`, or to `onOrphan`. This does not
+ * require running the roles.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { printable } from "../../../runtime/event/show.ts";
@@ -46,17 +49,18 @@ export class UnusedAnswers {
       : undefined;
   }
 
-  /** Whether the step is `once`, or that cannot be ruled out. */
+  /** Returns true if the step is `once`, or if that cannot be ruled out. */
   async mayBeOnce(slot: Slot, call: Call): Promise<boolean> {
     if (this.#isKnownOnce(slot)) return true;
     const step = await this.#stepAt(slot, call).catch(() => undefined);
     return step?.once ?? true;
   }
 
-  /** Rejects if it must be called again. */
+  /** Undoes or reports an unused answer. Rejects if that must be retried. */
   async settle(answer: StoredAnswer, call: Call): Promise<void> {
     const { context, replica } = this.#copy;
-    // Without the session's version, only a refused answer has been checked against the current one.
+    // Without the session's version, undo only a refused answer, since only that was validated
+    // against the current version.
     const fits = context.protocol !== undefined || isRefused(replica.manifest, answer.ticket);
     const isToUndo = fits && fateOfUnused(answer) === "undo";
     const step = await this.#stepAt(answer, call).catch((error: unknown) =>
@@ -66,7 +70,7 @@ export class UnusedAnswers {
     await call("onOrphan", () => this.#report(answer, step?.once ?? this.#isKnownOnce(answer)));
   }
 
-  /** The error for `onError`, if the answer's `undo` has thrown. */
+  /** Returns the error to pass to `onError` when the answer's `undo` has thrown. */
   undoError(answer: StoredAnswer, cause: unknown): ProtocolError {
     return new ProtocolError({
       code: "Aborted",
@@ -84,7 +88,7 @@ export class UnusedAnswers {
     return printable(key === undefined ? session : `${session} (key ${JSON.stringify(key)})`);
   }
 
-  /** Whether the contract or the step's last prompt shows it to be `once`. */
+  /** Returns true if the contract or the step's last prompt shows that the step is `once`. */
   #isKnownOnce(slot: Slot): boolean {
     const { context, replica } = this.#copy;
     const script = (context.protocol ?? context.served).scripts[slot.role];
@@ -92,7 +96,10 @@ export class UnusedAnswers {
     return script !== undefined && answeredStep(script, script, slot.step.split(".")).once;
   }
 
-  /** `undefined` if the actions are made for each session, and this one has never begun. */
+  /**
+   * Looks up the answered step with its actions. Returns `undefined` if actions are created per
+   * session and this session never began.
+   */
   async #stepAt(slot: Slot, call: Call): Promise<AnsweredStep | undefined> {
     const { context, replica } = this.#copy;
     const { served, settings, protocol: { scripts } = served } = context;
@@ -103,7 +110,8 @@ export class UnusedAnswers {
       const [bound] = bindRoles(scripts, [slot.role], actions);
       return script && bound && answeredStep(script, bound, slot.step.split("."));
     } catch (error) {
-      // An application without side effects may be unable to make the actions of a session that has ended.
+      // Tolerate the failure for a step without side effects, since an application may be unable to
+      // create the actions of an ended session.
       if (askedAt(replica.manifest, slot)?.once === false) return { once: false };
       throw error;
     }
@@ -115,7 +123,10 @@ export class UnusedAnswers {
     return call(name, () => Reflect.apply(option, undefined, [this.client]));
   }
 
-  /** Resolves with false if the step has no `undo` that can take the answer. */
+  /**
+   * Calls the step's `undo` with the answer. Resolves with false if there is no `undo` that can
+   * take it.
+   */
   async #undo(
     answer: StoredAnswer,
     { undo, isInline }: AnsweredStep,
@@ -141,7 +152,7 @@ export class UnusedAnswers {
     const { party: self, step, key: idempotencyKey, turn, value } = answer;
     const { session, params, participants } = this.client ?? {};
     return {
-      // A called choreography has params and participants of its own.
+      // Omit these inside a called choreography, which has its own params and participants.
       ...(step === labelOf(answer) && { params, participants, cast: participants }),
       ...present({ session, self, idempotencyKey, turn }),
       device: await this.#option("inputs", call),

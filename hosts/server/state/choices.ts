@@ -1,4 +1,4 @@
-/** How the answer to a branch's first message also answers the choice. */
+/** Lets an answer to a branch's first message also answer the choice that leads to it. */
 import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
 import type { Route, Slot, StoredAnswer, StoredPrompt } from "./manifest.ts";
@@ -7,42 +7,54 @@ type Choice = Slot & Pick<StoredPrompt, "routes">;
 
 const BAR = " | ";
 
-/** The steps of a choice's branches, with the labels of the calls around it. Empty for any other step. */
+/**
+ * Returns the first steps of a choice's branches, with their call path. Empty for a step that is
+ * not a choice.
+ */
 export function branchSteps(step: string): readonly string[] {
   return namesIn(step).map((name) => callsOf(step) + name);
 }
 
-/** `undefined` unless the prompt is a choice's. Until its role has run, a prompt of version 0.3 shows all branches. */
+/**
+ * Returns the open branches of a choice's prompt, or `undefined` for another prompt. A prompt
+ * stored by version 0.3 shows all branches until its role runs again.
+ */
 export function branchesOf({ step, routes }: StoredPrompt): readonly string[] | undefined {
   const names = routes?.flatMap(({ decisions: [first] }) => first?.branch ?? []) ?? namesIn(step);
   return names.length === 0 ? undefined : [...new Set(names)];
 }
 
-/** The prompt without the routes whose dates have passed. */
+/** Returns the prompt without the routes whose dates have passed. */
 export function openAt<Target extends Choice>(prompt: Target, now: number): Target {
   const routes = prompt.routes?.filter(({ until }) => isInTime(now, until));
   return routes?.length === prompt.routes?.length ? prompt : { ...prompt, routes };
 }
 
-/** Whether this is the prompt of a choice of which version 0.3 stored no routes. */
+/** Returns true for a choice's prompt that version 0.3 stored, which has no routes. */
 export function lacksRoutes({ step, routes }: StoredPrompt): boolean {
   return routes === undefined && step.includes(BAR);
 }
 
-/** Whether the slot's step begins a branch of the prompt's choice, be that branch open or not. */
+/**
+ * Returns true if the slot's step begins a branch of the prompt's choice, whether or not that
+ * branch is open.
+ */
 export function leadsTo(prompt: Choice, { party, role, step }: Slot): boolean {
   if (prompt.party !== party || prompt.role !== role) return false;
   return branchSteps(prompt.step).includes(step) || routeTo(prompt, step) !== undefined;
 }
 
-/** The shortest one, if inner choices lead to the step too. */
+/** Returns the shortest route from a choice to a step. Nested choices can give several. */
 export function routeTo({ step: choice, routes = [] }: Choice, step: string): Route | undefined {
   return routes
     .filter(({ decisions }) => callsOf(choice) + (decisions.at(-1)?.branch ?? "") === step)
     .toSorted((one, other) => one.decisions.length - other.decisions.length)[0];
 }
 
-/** The answers to the route's prompts, in order. The last one has the ticket and the key of `message`. */
+/**
+ * Builds the answers to all prompts along a route, in order. The last one gets the ticket and the
+ * key of `message`.
+ */
 export function answersAlong(
   prompt: StoredPrompt,
   route: Route,
@@ -69,7 +81,7 @@ function namesIn(step: string): readonly string[] {
   return step.includes(BAR) ? step.slice(callsOf(step).length).split(BAR) : [];
 }
 
-/** With the dot after each label. */
+/** Returns a step's call path, including the trailing dot. */
 function callsOf(step: string): string {
   return step.slice(0, step.lastIndexOf(".") + 1);
 }

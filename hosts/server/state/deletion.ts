@@ -1,4 +1,4 @@
-/** When `service.forget` may delete a session. */
+/** Decides when `service.forget` may delete a session. */
 import { lapseTime, reportTime } from "./due-times.ts";
 import { hasFinished, isOpen } from "./manifest.ts";
 import type { Manifest } from "./manifest.ts";
@@ -8,12 +8,15 @@ import type { Report } from "./report.ts";
 import { storedStall } from "./stall.ts";
 import type { Terms } from "./terms.ts";
 
-/** After its outcome, a session is `unsettled` until the application's last function has returned, and may wait for a `client`. */
+/**
+ * The reason why a session cannot be deleted yet. After its outcome, it is `unsettled` until the
+ * application's last callback has returned, and may then wait for a `client`.
+ */
 export type Obstacle =
   | { readonly kind: "open" | "stalled" | "unsettled" }
   | { readonly kind: "client"; readonly until: number };
 
-/** Other processes have read a write after this time, even if they only poll. */
+/** The time after which other processes have seen a write, even if they only poll. */
 const DELIVERY_SECONDS = 2;
 
 export function obstacleOf(report: Report, terms: Terms): Obstacle | undefined {
@@ -35,7 +38,9 @@ function awaitsClient({ isDone, ending, reportedAt, seats }: Manifest): boolean 
   return isDone && (ending ?? reportedAt) === undefined && !seats.every(hasFinished);
 }
 
-/** When the clients that are connected to other processes have been told of the session's end. */
+/**
+ * Returns the time by which clients connected to other processes have learnt of the session's end.
+ */
 export function deliveredTime({ seats, reportedAt }: Manifest, { store }: Terms): number {
   const mayHaveOthers = store.isShared && seats.length > 0 && reportedAt !== undefined;
   return mayHaveOthers ? reportedAt + DELIVERY_SECONDS : -Infinity;

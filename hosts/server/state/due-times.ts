@@ -1,4 +1,7 @@
-/** When a session's manifest next asks for something, in seconds. `Infinity` stands for never. */
+/**
+ * Computes from a manifest when its session next needs attention. Times are in seconds, and
+ * `Infinity` means never.
+ */
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
 import { hasFinished, isGathering, isOpen } from "./manifest.ts";
 import type { Manifest, Seat } from "./manifest.ts";
@@ -6,13 +9,19 @@ import { noticeTime } from "./inbox.ts";
 import { phaseOf } from "./phase.ts";
 import type { Terms } from "./terms.ts";
 
-/** How long a client may take to open its session, and to finish after the server has. */
+/**
+ * The time that a client has to open its session. `FINISH_SECONDS` is its time to finish after the
+ * server has.
+ */
 const OPEN_SECONDS = 30;
 const FINISH_SECONDS = 3600;
-/** How long the server's roles may take to end by themselves once every client has left. The last client still waits for that decision. */
+/**
+ * The time that the server's roles get to end on their own once every client has left. The last
+ * client waits this long for their decision.
+ */
 const ALONE_SECONDS = 3;
 
-/** From when the session needs the lease's holder. */
+/** Returns the time from which a lease holder has work to do for the session. */
 export function neededTime(manifest: Manifest, terms: Terms): number {
   return (
     manifest.stall?.retryAt ??
@@ -25,7 +34,10 @@ export function neededTime(manifest: Manifest, terms: Terms): number {
   );
 }
 
-/** When a session with a stream ends because a client that it requires is gone, or all its clients are. */
+/**
+ * Returns when a session with a stream ends because a required client, or every client, has been
+ * gone too long.
+ */
 export function desertedTime(manifest: Manifest, { seconds, store }: Terms): number {
   const { stream, seats, activeAt } = manifest;
   if (stream === undefined || !isOpen(manifest) || manifest.saved !== undefined) return Infinity;
@@ -34,7 +46,8 @@ export function desertedTime(manifest: Manifest, { seconds, store }: Terms): num
   const isRunning = store.isDurable && !manifest.isDone;
   const goneAt = ({ id, ending, isDurable, awayAt = activeAt }: Seat): number => {
     if (ending !== undefined) return Math.min(awayAt, activeAt) + RESUME_SECONDS;
-    // A step that needs the client has its own deadline. Only back-pressure has none, and then nothing wakes the role.
+    // A client with a folder can be waited for, since any step that needs it has its own deadline.
+    // Only back-pressure has none, and then `wake` is unset.
     const mayCatchUp = isDurable && stream.required.includes(id) && manifest.wake !== undefined;
     if (isRunning && (stream.isScheduled === true || mayCatchUp)) return Infinity;
     return awayAt + (isDurable ? Math.max(patience, seconds.retention) : patience);
@@ -50,16 +63,15 @@ export function desertedTime(manifest: Manifest, { seconds, store }: Terms): num
 }
 
 /**
- * When the session ends, unless a client speaks.
- *
- * @param heardAt when a client last did so in this process
+ * Returns when the session ends unless a client sends something.
+ * @param heardAt the time of the last client message in this process
  */
 export function lapseTime(manifest: Manifest, terms: Terms, heardAt: number): number {
   const { room, isOpened, since, overAt = Infinity, ending } = manifest;
   if (ending !== undefined) return Infinity;
   if (terms.store.isDurable) return isOpened === true ? Infinity : reportTime(manifest, terms);
   if (manifest.start !== undefined) {
-    // Its own deadlines bound it, with or without clients.
+    // A started session is bounded by its own deadlines, with or without clients.
     if (isGathering(manifest) || (isOpened === true && !manifest.isDone) || !room) return Infinity;
     return Math.min(Math.max(heardAt, manifest.activeAt) + RESUME_SECONDS, overAt + FINISH_SECONDS);
   }
@@ -67,20 +79,25 @@ export function lapseTime(manifest: Manifest, terms: Terms, heardAt: number): nu
   return Math.min(heardAt + RESUME_SECONDS, overAt + FINISH_SECONDS);
 }
 
-/** When the session stops waiting for its clients' last events, and is reported. */
+/**
+ * Returns when the session stops waiting for its clients' last events, and runs its final
+ * callbacks.
+ */
 export function reportTime(manifest: Manifest, { store, seconds }: Terms): number {
   const { room, activeAt, overAt } = manifest;
   const phase = phaseOf(manifest);
   if (phase === "gathering" || phase === "stalled" || phase === "ended") return Infinity;
   if (manifest.ending !== undefined) return 0;
-  // In memory, a report also ends the connections.
+  // An in-memory session with clients sets no such time, because concluding it would also close
+  // their connections.
   if (!store.isDurable && manifest.seats.length > 0) return Infinity;
   if (phase === "opening") return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);
   if (!manifest.isDone) return Infinity;
   const awaited = manifest.seats.filter((seat) => !hasFinished(seat));
   if (awaited.length === 0) return 0;
   if (overAt === undefined) {
-    // No role of the server bounds this room. A client without a folder does not come back after long.
+    // No server role limits this room's duration, so limit the clients' silence. A client without a
+    // folder cannot return after a long absence.
     const goneAt = awaited.map(({ isDurable, awayAt = Infinity }) =>
       isDurable ? Infinity : awayAt,
     );

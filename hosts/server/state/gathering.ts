@@ -1,4 +1,4 @@
-/** How a room fills, from its first client until its session begins. */
+/** The rules by which a room fills, from its first client until its session begins. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { fromHex, toHex } from "../../../runtime/crypto/hash.ts";
@@ -15,9 +15,12 @@ import { isAway, isGathering, ownParties, withEnding } from "./manifest.ts";
 import type { Ending, Manifest, Room, Seat } from "./manifest.ts";
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
 
-/** What a room's session follows from, beside its manifest. */
+/** The server's protocol and key, which together with the manifest determine a room's session. */
 export interface Venue {
-  /** Absent if this process lacks the room's version. It can then only end the room. */
+  /**
+   * The protocol version that the room runs. Absent if this process lacks it, in which case it can
+   * only end the room.
+   */
   readonly protocol: AnyProtocol | undefined;
   readonly serverKey: Uint8Array;
 }
@@ -25,9 +28,9 @@ export interface Venue {
 export interface Entrant {
   readonly seat: Seat;
   readonly digest: string;
-  /** In hex. */
+  /** The encoded params that the client passed, in hex. */
   readonly params: string | undefined;
-  /** Its user may enter no further session. */
+  /** True if the client's user has reached the limit on open sessions. */
   readonly isAtLimit?: boolean;
 }
 
@@ -39,7 +42,7 @@ const NO_PARAMS: Ending = {
   todo: "Pass params to connect in at least one client",
 };
 
-/** The room with the entrant, or why it cannot enter. */
+/** Seats a client in the room, or returns why it cannot enter. */
 export function entered(manifest: Manifest, entrant: Entrant, now: number): Manifest | Refusal {
   const { seat, digest, params } = entrant;
   const seated = manifest.seats.find(({ token }) => token === seat.token);
@@ -52,7 +55,8 @@ export function entered(manifest: Manifest, entrant: Entrant, now: number): Mani
   const fullRole = (seats: readonly Seat[]): string | undefined =>
     sizes.find(({ role, max }) => seat.roles.includes(role) && players(seats, role).length >= max)
       ?.role;
-  // A page without a folder comes back from a reload as a new client.
+  // Find an offline seat to replace, since a page without a folder returns from a reload as a new
+  // client.
   const earlier = manifest.seats.find((other) => isAway(other, now) && mayReplace(seat, other));
   const isReplaced = seat.owner !== undefined || fullRole(manifest.seats) !== undefined;
   const rest = without(manifest, (other) => isReplaced && other === earlier);
@@ -70,7 +74,10 @@ export function entered(manifest: Manifest, entrant: Entrant, now: number): Mani
   return { ...rest, room: { ...manifest.room, params: agreed }, seats };
 }
 
-/** A role for which `service.start` has named users is theirs alone. */
+/**
+ * Returns true if the client may take its roles. A role for which `service.start` named users is
+ * reserved for them.
+ */
 function isInvited({ start, room }: Manifest, { roles, owner }: Seat): boolean {
   if (start === undefined) return true;
   return roles.every((role) => {
@@ -80,7 +87,11 @@ function isInvited({ start, room }: Manifest, { roles, owner }: Seat): boolean {
   });
 }
 
-/** A user who comes back keeps the params, unless they pass others. A client without a folder then only borrows the seat of one with a folder. */
+/**
+ * Returns the seat of a client that replaces the same user's earlier one. The room keeps its params
+ * unless the client passes others. If it does keep them, a client without a folder only borrows the
+ * seat of one with a folder.
+ */
 function heirOf(earlier: Seat, seat: Seat, keepsParams: boolean): Seat {
   const { token, isDurable, formerTokens = [] } = earlier;
   const lender = isDurable ? earlier : earlier.displaced;
@@ -92,7 +103,9 @@ function heirOf(earlier: Seat, seat: Seat, keepsParams: boolean): Seat {
   };
 }
 
-/** The seat that has this token, or had it before another client of its user came. */
+/**
+ * Finds the seat that has this token, or had it before another client of the same user took over.
+ */
 export function seatOf(seats: readonly Seat[], token: string): Seat | undefined {
   const own = seats.find((seat) => seat.token === token);
   const heir = seats.find(({ formerTokens }) => formerTokens?.includes(token) === true);
@@ -112,14 +125,16 @@ export function reclaimed(manifest: Manifest, token: string): Manifest {
   );
 }
 
-/** Frees the seats of clients that will not come back, and begins or ends the session if it is time. */
+/**
+ * Frees the seats of clients that will not return, and begins or ends the session if it is time.
+ */
 export function gathered(given: Manifest, venue: Venue, now: number): Manifest {
   if (given.room === undefined || !isGathering(given)) return given;
   const manifest = vacated(given, (seat) => seat.ending !== undefined || lapseTime(seat) <= now);
   const { sizes, deadline } = given.room;
   if (manifest.seats.length === 0 && manifest.start === undefined)
     return withEnding({ reason: "Disconnected", why: "everyone left the room" })(manifest);
-  // A client without a folder may be gone for good.
+  // Do not begin with an offline client that has no folder, since it may be gone for good.
   const ready = vacated(manifest, (seat) => !seat.isDurable && isAway(seat, now));
   const lacking = (bound: "min" | "max"): readonly string[] =>
     sizes.filter((size) => players(ready.seats, size.role).length < size[bound]).map(roleOf);
@@ -134,12 +149,12 @@ export function gathered(given: Manifest, venue: Venue, now: number): Manifest {
   })(manifest);
 }
 
-/** When `gathered` may next change the manifest. */
+/** Returns the next time at which `gathered` may change the manifest. */
 export function gatheringTime({ room, seats }: Manifest): number {
   return Math.min(room?.deadline ?? Infinity, ...seats.map(lapseTime));
 }
 
-/** The roles that can take more clients. */
+/** Returns the roles that can take more clients. */
 export function vacancies({ room, seats }: Manifest): readonly string[] {
   const sizes = room?.sizes ?? [];
   return sizes.filter(({ role, max }) => players(seats, role).length < max).map(roleOf);
@@ -181,13 +196,17 @@ function begun(
     };
     return { ...manifest, room, seats, session: session.id, activeAt: now };
   } catch (error) {
-    // Each client's keys and params were checked when it entered.
+    // Each client's keys and params were validated when it entered, so this error can only mean
+    // that nobody passed the params.
     if (!(error instanceof ProtocolError)) throw error;
     return withEnding(NO_PARAMS)(manifest);
   }
 }
 
-/** Nothing if the params make a duration impossible, which the roles then report. */
+/**
+ * Returns the session's maximum duration, or `undefined` if it is unbounded or the params make it
+ * invalid, which the roles then report.
+ */
 function durationOf({ scripts }: AnyProtocol, session: Session): number | undefined {
   try {
     const seconds = sessionDuration({ scripts, session });
@@ -213,7 +232,10 @@ function without(manifest: Manifest, isGone: (seat: Seat) => boolean): Manifest 
   );
 }
 
-/** The params go with the last client that passed them. */
+/**
+ * Replaces a room's seats. The room's params are cleared when the last client that passed them
+ * leaves.
+ */
 function withSeats(manifest: Manifest, seats: readonly Seat[]): Manifest {
   if (manifest.room === undefined || manifest.seats.every((seat, at) => seat === seats[at]))
     return manifest;

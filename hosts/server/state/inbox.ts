@@ -1,6 +1,6 @@
 /**
- * A session's open prompts, and the answers that its roles have not taken yet. Any process can add an answer. Only the
- * lease's holder opens and closes prompts.
+ * The rules for a session's inbox: its open prompts, and the answers that its roles have not taken
+ * yet. Any process can add an answer, but only the lease holder opens and closes prompts.
  */
 import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { fateOfUnused } from "../../../runtime/session/undo/unused-answer.ts";
@@ -18,11 +18,14 @@ import type {
 import { keptTickets } from "./tickets.ts";
 import { hasTurn, withTurn, withoutTurn } from "./turn-set.ts";
 
-/** A call of `service.answer`, by a user who may answer at these slots. */
+/** A call of `service.answer`, with the slots at which its user may answer. */
 export interface Reply {
   readonly step: string;
   readonly slots: readonly Slot[];
-  /** Empty for a user who is nobody, as in a request without a login. */
+  /**
+   * The owner hash of the answering user. Empty for a user without an identity, as in a request
+   * without a login.
+   */
   readonly owner: string | undefined;
   readonly ticket: string;
   readonly key: string | undefined;
@@ -30,10 +33,13 @@ export interface Reply {
   readonly turn: number | undefined;
 }
 
-/** A reply whose value fits its step. */
+/** A reply whose value has passed its step's schema. */
 export type CheckedReply = Reply & Pick<StoredAnswer, "value" | "reading" | "at">;
 
-/** Why a reply is not taken. An `unnamed` one could be meant for another prompt of its step. A `late` one has a key, and its prompt is over. */
+/**
+ * The reason why a reply is refused. An `unnamed` reply is ambiguous between prompts of its step. A
+ * `late` reply has a key, and its prompt has closed.
+ */
 export type Objection = "reassigned" | "ended" | "left" | "closed" | "late" | "unnamed" | "full";
 
 export const EMPTY_INBOX: Inbox = {
@@ -46,11 +52,14 @@ export const EMPTY_INBOX: Inbox = {
 };
 
 export const MAX_EARLY_ANSWERS = 100;
-/** Each write of the session repeats them. */
+/** The limit on the total size of early answers, which every write of the manifest includes. */
 const MAX_EARLY_LENGTH = 4 * 1024 * 1024;
 const MAX_MISSED = 32;
 
-/** A prompt's deadline is only an estimate, so it closes the prompt only if a wait for that prompt is overdue too. */
+/**
+ * Returns the prompts that can still be answered at `now`. A prompt's deadline is only an estimate,
+ * so it closes the prompt only if a wait for that prompt is also overdue.
+ */
 export function openPrompts(manifest: Manifest, now = -Infinity): readonly StoredPrompt[] {
   const { inbox = EMPTY_INBOX } = manifest;
   if (!takesAnswers(manifest)) return [];
@@ -60,7 +69,8 @@ export function openPrompts(manifest: Manifest, now = -Infinity): readonly Store
   if (!isOverdue(manifest, now)) return open;
   const overdue = (manifest.waits ?? []).filter(({ deadline }) => deadline < now);
   const asked = new Set([...inbox.prompts, ...pendingAnswers(manifest)].map(labelOf));
-  // The wait for a `local` step's prompt has the label of the message after it.
+  // Match by party if no prompt has the wait's label, because the wait for a `local` step's prompt
+  // is labelled with the next message.
   const hasTimedOut = (prompt: StoredPrompt): boolean =>
     overdue.some(({ step, from }) =>
       asked.has(step) ? step === labelOf(prompt) : from.includes(prompt.party),
@@ -68,12 +78,18 @@ export function openPrompts(manifest: Manifest, now = -Infinity): readonly Store
   return open.filter((prompt) => (prompt.deadline ?? now) >= now || !hasTimedOut(prompt));
 }
 
-/** Whether the session waits for the server's own work, and not only for people, clients and timers. */
+/**
+ * Returns true if the session is waiting for the server's own work, not just for people, clients
+ * and timers.
+ */
 function isBehind({ stall, isPaused, wake = Infinity }: Manifest, now: number): boolean {
   return stall !== undefined || isPaused === true || wake <= now;
 }
 
-/** While the roles are behind, the other block of a race has yet to reach its `wait`. That must not give an answer more time. */
+/**
+ * Returns the earlier of a prompt's own date and its race rival's. The rival's date applies even if
+ * the server has not yet reached that `wait`, so that lag gives an answer no extra time.
+ */
 function earliestDate({ until = Infinity, rivalDate = Infinity }: Amendment): number {
   return Math.min(until, rivalDate);
 }
@@ -82,7 +98,7 @@ export function takesAnswers(manifest: Manifest): boolean {
   return isOpen(manifest) && !manifest.isDone;
 }
 
-/** The answers that are on their way from a prompt to its role. */
+/** Returns the answers that have been matched to a prompt but not yet taken by its role. */
 export function pendingAnswers({ inbox = EMPTY_INBOX }: Manifest): readonly StoredAnswer[] {
   return inbox.answers.filter(isPending);
 }
@@ -91,17 +107,23 @@ export function isPending({ call, follows, notice }: StoredAnswer): boolean {
   return (call ?? follows) !== undefined && notice === undefined;
 }
 
-/** Whether the answer waits for a prompt. */
+/** Returns true if the answer arrived before its prompt, and is waiting for it. */
 export function isEarly({ call, follows, notice }: StoredAnswer): boolean {
   return (call ?? follows ?? notice) === undefined;
 }
 
-/** Whether the answer came with that of a choice, and its own prompt is still to open. */
+/**
+ * Returns true if the answer came together with a choice's answer, and its own prompt has yet to
+ * open.
+ */
 export function isFollowing(answer: StoredAnswer): boolean {
   return isPending(answer) && answer.call === undefined;
 }
 
-/** Whether a reply may answer the choice before its step. A key alone keeps it early, whenever it arrives. */
+/**
+ * Returns true if a reply may also answer the choice before its step. A reply with only a key is
+ * kept as an early answer instead, whenever it arrives.
+ */
 export function mayChoose({ key, promptId }: Pick<Reply, "key" | "promptId">): boolean {
   return key === undefined || promptId !== undefined;
 }
@@ -114,13 +136,16 @@ export function askedAt({ inbox }: Pick<Manifest, "inbox">, slot: Slot): AskedSl
   return inbox?.asked.find(isAt(slot));
 }
 
-/** When `onPrompt` or the settlement of an unused answer is next due. */
+/** Returns when `onPrompt`, or the undo or report of an unused answer, is next due. */
 export function noticeTime(manifest: Manifest): number {
   const items = [...openPrompts(manifest), ...(manifest.inbox?.answers ?? [])];
   return Math.min(...items.map(({ notice }) => notice?.at ?? Infinity));
 }
 
-/** How `service.list` shows an unused answer whose `undo` or report keeps failing. */
+/**
+ * Returns the stall that `service.list` shows for an unused answer whose `undo` or report keeps
+ * failing.
+ */
 export function failedReport({ inbox = EMPTY_INBOX }: Manifest): Stall | undefined {
   const { notice } = inbox.answers.find((answer) => (answer.notice?.failures ?? 0) > 0) ?? {};
   const cause = notice?.cause ?? "onOrphan has failed for an answer that no prompt took";
@@ -136,17 +161,20 @@ export function withReportsDue(manifest: Manifest): Manifest {
   return { ...manifest, inbox: { ...manifest.inbox, answers } };
 }
 
-/** Later versions store `missed` when a session ends. */
+/**
+ * Returns true if version 0.3 completed the session. Later versions store `missed` when a session
+ * ends.
+ */
 export function wasCompletedBy03({ isCompleted, isDone, inbox }: Manifest): boolean {
   return isCompleted === true && isDone && inbox !== undefined && inbox.missed === undefined;
 }
 
-/** Whether a late answer has yet to be undone. */
+/** Returns true if a late answer has yet to be undone. */
 export function owesUndo({ inbox = EMPTY_INBOX }: Manifest): boolean {
   return inbox.answers.some((answer) => fateOfUnused(answer) === "undo");
 }
 
-/** A late answer whose `undo` has failed is reported instead. */
+/** Marks a late answer whose `undo` has failed, so that it is reported as an orphan instead. */
 export function abandoned(answer: StoredAnswer): StoredAnswer {
   const { notice } = answer;
   if (fateOfUnused(answer) !== "undo" || notice === undefined || notice.failures === 0)
@@ -154,7 +182,10 @@ export function abandoned(answer: StoredAnswer): StoredAnswer {
   return { ...answer, unused: "abandoned", notice: { ...notice, at: 0 } };
 }
 
-/** The prompt that a reply answers, which may be that of the choice before its step, or the slot at which it waits for one. */
+/**
+ * Finds the prompt that a reply answers, which may be the choice before its step. For an early
+ * reply, it returns the slot at which the reply waits.
+ */
 export function targetOf(
   manifest: Manifest,
   { slots, owner, ticket, key, promptId, turn }: Reply,
@@ -205,7 +236,7 @@ export function withAnswer(inbox: Inbox, answer: StoredAnswer): Inbox {
   return { ...next, tickets: keptTickets(next) };
 }
 
-/** Keeps the answer of a call that is refused as too late, until it is undone or reported. */
+/** Stores an answer that is refused as too late, so that it can be undone or reported. */
 export function withRefused(
   inbox: Inbox,
   answer: StoredAnswer,
@@ -218,14 +249,14 @@ export function withRefused(
   return refusing(withAnswer(inbox, asUnused(answer, isFurther)), [answer.ticket]);
 }
 
-/** A repeat of these answers is refused as too late. */
+/** Records tickets as refused, so that a repeat of those answers is also refused as too late. */
 export function refusing(inbox: Inbox, added: readonly string[]): Inbox {
   const tickets = new Set(inbox.tickets);
   const refused = [...(inbox.refused ?? []), ...added].filter((each) => tickets.has(each));
   return { ...inbox, refused };
 }
 
-/** A role has taken the answer, in this iteration. */
+/** Records that a role has taken the answer in the given iteration. */
 export function withTaken(inbox: Inbox, answer: StoredAnswer, turn = 0): Inbox {
   const asked = inbox.asked.map((slot) =>
     isAt(answer)(slot) ? { ...slot, taken: withTurn(slot.taken, turn) } : slot,
@@ -238,9 +269,9 @@ export function withoutAnswer(inbox: Inbox, ticket: string): Inbox {
 }
 
 /**
- * The answer that came with the choice before it, or else the oldest early one that came by its date, takes the prompt, which then never opens.
- *
- * @param fields of the context, as snapshots
+ * Opens a prompt, unless an answer is already waiting for it: the one that came with the preceding
+ * choice, or else the oldest early one that arrived in time.
+ * @param fields the prompt's context, as serialized values
  */
 export function withPrompt(
   inbox: Inbox,
@@ -249,7 +280,7 @@ export function withPrompt(
 ): Inbox {
   const { party, role, step, turn, call } = prompt;
   const isRepeated = inbox.asked.some(isAt(prompt));
-  // An inner loop counts from 0 again.
+  // Clear this iteration, because an inner loop counts from 0 again each time it is entered.
   const taken = withoutTurn(askedAt({ inbox }, prompt)?.taken ?? [], turn ?? 0);
   const asked = [
     ...inbox.asked.filter((slot) => !isAt(prompt)(slot)),
@@ -281,13 +312,16 @@ export function withPrompt(
 /** The fields of a stored prompt that its running role can correct. */
 export type Amendment = Pick<StoredPrompt, "deadline" | "until" | "rivalDate" | "routes">;
 
-/** @param amendments by the prompts' calls */
+/**
+ * Updates the stored prompts with their roles' corrections.
+ * @param amendments keyed by each prompt's `call`
+ */
 export function withAmendments(inbox: Inbox, amendments: ReadonlyMap<string, Amendment>): Inbox {
   const prompts = inbox.prompts.map((prompt) => ({ ...prompt, ...amendments.get(prompt.call) }));
   return { ...inbox, prompts };
 }
 
-/** Takes back prompts that nobody has seen, so that they can open again. */
+/** Removes prompts that were never stored, and so never seen, so that they can open again. */
 export function withoutUnseen(inbox: Inbox, unseen: readonly StoredPrompt[]): Inbox {
   const asked = inbox.asked.flatMap((slot) => {
     const prompt = unseen.find(isAt(slot));
@@ -297,7 +331,7 @@ export function withoutUnseen(inbox: Inbox, unseen: readonly StoredPrompt[]): In
   return { ...withoutPrompts(inbox, (prompt) => unseen.includes(prompt)), asked };
 }
 
-/** The values that only these prompts have go with them. */
+/** Removes the closed prompts, and the context values that only they used. */
 function withoutPrompts(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolean): Inbox {
   const kept = inbox.prompts.filter((prompt) => !isClosed(prompt));
   const used = [...new Set(kept.flatMap(({ context }) => context.map(([, at]) => at)))];
@@ -317,7 +351,10 @@ function withMissed(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolean): 
   return { ...withoutPrompts(inbox, isClosed), missed };
 }
 
-/** These answers are to be undone or reported, because no role will take them. A choice's is replaced by the one that follows it. */
+/**
+ * Marks answers that no role will take, to be undone or reported. A choice's answer is dropped in
+ * favour of the answer that follows it.
+ */
 export function withUnused(inbox: Inbox, isLost: (answer: StoredAnswer) => boolean): Inbox {
   const isUnused = (answer: StoredAnswer): boolean =>
     isLost(answer) ||
@@ -335,7 +372,10 @@ function asUnused(answer: StoredAnswer, isFurther: boolean): StoredAnswer {
   return { ...answer, unused: isFurther ? "further" : "late", notice: { at: 0, failures: 0 } };
 }
 
-/** Whether the step has an answer in the slot's iteration, or else at its latest prompt. */
+/**
+ * Returns true if the step has an answer in the slot's iteration, which defaults to that of its
+ * latest prompt.
+ */
 function hasAnswer(inbox: Inbox, slot: Slot): boolean {
   const { turn: latest, taken = [] } = askedAt({ inbox }, slot) ?? {};
   const turn = latest === undefined ? 0 : (slot.turn ?? latest);
@@ -343,14 +383,20 @@ function hasAnswer(inbox: Inbox, slot: Slot): boolean {
   return isTaking || hasTurn(taken, turn);
 }
 
-/** The same for a prompt's id. One that is forgotten may be that of any iteration. */
+/**
+ * Returns true if the prompt with this id may have been answered. An id that is not remembered
+ * could belong to any iteration.
+ */
 function mayHaveAnswer(inbox: Inbox, slot: Slot, promptId: string): boolean {
   const { missed = [], prompts } = inbox;
   if (missed.includes(promptId) || prompts.some(({ id }) => id === promptId)) return false;
   return hasAnswer(inbox, slot) || (askedAt({ inbox }, slot)?.taken.length ?? 0) > 0;
 }
 
-/** Closes the prompts of these calls. Their answers are unused, unless they may wait for the next prompt. */
+/**
+ * Closes the prompts of the given action calls. Their answers become unused, unless they may wait
+ * for the next prompt.
+ */
 export function withClosedCalls(inbox: Inbox, calls: readonly string[]): Inbox {
   const isClosed = ({ call = "" }: Pick<StoredAnswer, "call">): boolean => calls.includes(call);
   const answers = inbox.answers.map((answer) =>
@@ -361,7 +407,10 @@ export function withClosedCalls(inbox: Inbox, calls: readonly string[]): Inbox {
   return withUnused(withMissed({ ...inbox, answers }, isClosed), isClosed);
 }
 
-/** For a session whose roles have ended, or will never begin. */
+/**
+ * Closes all prompts and marks all answers as unused, for a session whose roles have ended or will
+ * never begin.
+ */
 export function withClosedInbox(manifest: Manifest): Manifest {
   const { inbox } = manifest;
   if (inbox === undefined) return manifest;
@@ -374,7 +423,10 @@ export function withClosedInbox(manifest: Manifest): Manifest {
   };
 }
 
-/** A change by the lease's holder, on top of `draft`. It is not repeated after a write that only seemed to fail. */
+/**
+ * Wraps a lease holder's change to the inbox with a serial number, so that it is not applied twice
+ * after a write that only seemed to fail.
+ */
 export function holderChange(
   draft: Manifest,
   change: (inbox: Inbox) => Inbox,
@@ -386,17 +438,20 @@ export function holderChange(
   };
 }
 
-/** An application drops repeats of `onPrompt` by this id, so each user of a prompt gets another. */
+/**
+ * Returns a prompt's public `promptId`. It changes with each reassignment, because applications use
+ * it to deduplicate `onPrompt` calls.
+ */
 export function promptIdOf({ id, moves }: StoredPrompt): string {
   return moves === undefined ? id : `${id}~${moves}`;
 }
 
-/** The stored `id` of the prompt that has, or had, this `promptId`. */
+/** Converts a public `promptId` back to the prompt's stored `id`. */
 export function storedIdOf(promptId: string): string {
   return promptId.replace(/~\d+$/, "");
 }
 
-/** A step without the calls that it is in, as a wait names it. */
+/** Returns a step's label without its call path, as waits name it. */
 export function labelOf({ step }: Slot): string {
   return step.slice(step.lastIndexOf(".") + 1);
 }

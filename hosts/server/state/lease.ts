@@ -1,6 +1,7 @@
 /**
- * The lease is the right to run a session's roles. A write succeeds only if it has seen all earlier ones, and none is made
- * once another holder is seen. So the lease's time decides who may try, and never whose write counts.
+ * The rules for a session's lease, which is the right to run its roles.
+ * Safety does not depend on clocks: a write succeeds only if it has seen all earlier writes, and a
+ * process stops writing once it sees another holder. The lease's expiry only decides who may try.
  */
 import { neededTime } from "./due-times.ts";
 import { gatheringTime } from "./gathering.ts";
@@ -14,7 +15,7 @@ export function isHolder({ lease }: Manifest, { holder }: Terms): boolean {
   return lease?.holder === holder;
 }
 
-/** When a process that lacks the lease must look at the session. */
+/** Returns when a process without the lease must look at the session. */
 export function dueTime(manifest: Manifest, terms: Terms): number {
   if (isGathering(manifest)) return gatheringTime(manifest);
   const { lease } = manifest;
@@ -24,7 +25,10 @@ export function dueTime(manifest: Manifest, terms: Terms): number {
   return Math.max(lease.until, needed + HOLDER_SECONDS);
 }
 
-/** Takes or renews the lease. It never lapses if no other copy could resume the roles. */
+/**
+ * Takes or renews the lease. In the memory store it never expires, since no other copy could resume
+ * the roles.
+ */
 export function withLease(
   manifest: Manifest,
   { holder, store, seconds }: Terms,
@@ -46,18 +50,25 @@ export function claimed(manifest: Manifest, terms: Terms, now: number): Manifest
   );
 }
 
-/** Whether the session has ended, and has nothing left to undo or report. */
+/** Returns true if the session has ended, and has nothing left to undo or report. */
 export function isSettled(manifest: Manifest, terms: Terms): boolean {
   return phaseOf(manifest) === "ended" && neededTime(manifest, terms) === Infinity;
 }
 
-/** The last holder of a settled session leaves without releasing its lease, for which a late answer must not wait. */
+/**
+ * Clears the lease that the last holder of a settled session left behind, so that a late answer
+ * need not wait for it to expire.
+ */
 export function withoutSpentLease(manifest: Manifest, terms: Terms): Manifest {
   const isSpent = isSettled(manifest, terms) && !isHolder(manifest, terms);
   return isSpent ? { ...manifest, lease: undefined, isWorking: false } : manifest;
 }
 
-/** @param last the holder's last draft, whose account of the roles outlasts a conflict */
+/**
+ * Releases the lease.
+ * @param last the holder's last draft, whose record of the roles' state is kept even after a write
+ * conflict
+ */
 export function released(manifest: Manifest, last: Manifest, terms: Terms): Manifest {
   if (!isHolder(manifest, terms)) return manifest;
   const { wake, dueSince, outages, waits, running, hasActed, crashes } = last;

@@ -1,22 +1,28 @@
-/** The lists in which a session and its prompts are found. An index key is a list's name, followed by a place that sorts by age. */
+/**
+ * Computes the index keys under which a session and its prompts are listed. A key is a list's name
+ * followed by a *place*, which sorts by age.
+ */
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { assigneeAt, isOpen } from "./manifest.ts";
 import type { Manifest } from "./manifest.ts";
 import { openPrompts } from "./inbox.ts";
 
-/** Returns the time in microseconds, and never the same twice. */
+/** Returns a clock that gives strictly increasing times in microseconds. */
 export function orderClock(time: TimeSource): () => number {
   let last = 0;
   return () => (last = Math.max(last + 1, Math.floor(nowOf(time) * 1e6)));
 }
 
-/** @param name tells items of the same moment apart */
+/**
+ * Builds a sort key from a time in microseconds.
+ * @param name distinguishes items with the same time
+ */
 export function placeAt(order: number, name: string): string {
   return `${order.toString(16).padStart(14, "0")}-${name.slice(-12)}`;
 }
 
-/** The second in which a place was made. */
+/** Extracts the creation time in seconds from a sort key. */
 export function secondOf(place: string): number {
   return Math.floor(Number.parseInt(place, 16) / 1e6);
 }

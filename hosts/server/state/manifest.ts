@@ -1,4 +1,8 @@
-/** The state of a served session beside its events. It changes only through pure functions, which a store can apply again after a conflict. */
+/**
+ * Defines the manifest: all stored state of a served session except its log of events and secrets.
+ * It changes only through pure functions, so that a change can be applied again after a write
+ * conflict.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { StepCount } from "../../../runtime/session/history/step-counts.ts";
 import type { UnusedAnswer } from "../../../runtime/session/undo/unused-answer.ts";
@@ -12,130 +16,178 @@ import type { TurnSet } from "./turn-set.ts";
 
 export type { Ending };
 
-/** Times are in seconds. Keys are in hex. */
+/** The stored state of a served session. Times are Unix seconds, and keys are in hex. */
 export interface Manifest {
   readonly digest: string;
   readonly since: number;
-  /** As `orderClock`, at the beginning. Version 0.2 stored none. */
+  /**
+   * The session's creation time in microseconds, from `orderClock`, which sorts it in lists.
+   * Version 0.2 did not store it.
+   */
   readonly order?: number | undefined;
-  /** Those of the party `"server"`. */
+  /** The roles played by the party `"server"`. */
   readonly serverRoles: readonly string[];
   readonly start?: Start | undefined;
   readonly inbox?: Inbox | undefined;
-  /** The oldest first. */
+  /** The session's reassignments, oldest first. */
   readonly reassignments?: readonly Reassignment[] | undefined;
   readonly departures?: readonly Departure[] | undefined;
-  /** Which messages the server's roles have counted. Absent if an earlier release wrote the manifest. */
+  /**
+   * A tally of the messages that the server's roles have counted. Absent if an earlier release
+   * wrote the manifest.
+   */
   readonly stepCounts?: readonly StepCount[] | undefined;
-  /** A snapshot of what the server's roles have returned, if it is kept. */
+  /** The serialized result of the server's roles, if it is kept. */
   readonly result?: string | undefined;
   readonly isCompleted?: boolean | undefined;
   readonly error?: StoredError | undefined;
-  /** The message of the application's error behind the failure. Only the operator may read it. */
+  /** The message of the application error that failed the session. Only the operator may see it. */
   readonly cause?: string | undefined;
   readonly sealingKey?: string | undefined;
   readonly seats: readonly Seat[];
   readonly room?: Room | undefined;
-  /** The id on the ledger. In a room it is known once the room is complete, and otherwise with the opening event. */
+  /**
+   * The session's id on the ledger. It is set when a room is complete, or otherwise with the
+   * opening event.
+   */
   readonly session?: string | undefined;
   readonly isOpened?: boolean | undefined;
   readonly isAborted?: boolean | undefined;
-  /** The time of the opening, or of the last event from a client. */
+  /** The time of the opening event, or of the latest event from a client. */
   readonly activeAt: number;
-  /** The server's role has accepted the opening, so the session gets a receipt. */
+  /**
+   * True once the server's role has accepted the opening, which means that the session gets a
+   * receipt.
+   */
   readonly wasJoined?: boolean | undefined;
   /**
-   * Set from the beginning of `save` until a role completes: how many events of each party the role had. It completes, whatever
-   * arrives later, and in whichever process.
+   * The number of events per party that the role had when `save` began. Set until a role completes,
+   * so that any process completes it from exactly those events, whatever arrives later.
    */
   readonly saved?: Readonly<Record<string, number>> | undefined;
-  /** The version whose write last replaced the log, without old segments of streams, and how many events of each party are gone. */
+  /**
+   * Records the latest log compaction, which removed old stream segments: the version that wrote
+   * it, and the number of events removed per party.
+   */
   readonly dropped?:
     | { readonly version: number; readonly counts: Readonly<Record<string, number>> }
     | undefined;
-  /** `save` has returned. The server's other roles may still run. */
+  /** True once `save` has returned. The server's other roles may still be running. */
   readonly isSaved?: boolean | undefined;
-  /** The server will write no more events. */
+  /** True once the server will write no more events. */
   readonly isDone: boolean;
-  /** An end of which the ledger may have no record. Clients get it as a refusal. */
+  /**
+   * Why the session ended, for an end that the ledger may not record. Clients receive it as a
+   * refusal.
+   */
   readonly ending?: Ending | undefined;
-  /** When the session stopped being open. */
+  /** The time at which the session stopped being open. */
   readonly overAt?: number | undefined;
-  /** The role's secrets are gone from the store. */
+  /** True once the roles' secrets have been erased from the store. */
   readonly isErased?: boolean | undefined;
-  /** When the last callback had returned. */
+  /** The time at which the session's last callback returned. */
   readonly reportedAt?: number | undefined;
   readonly lease?: Lease | undefined;
-  /** When the server's role needs a process: 0 for now, or its next deadline. */
+  /**
+   * The time at which the server's roles next need to run: 0 for now, or else their next deadline.
+   */
   readonly wake?: number | undefined;
-  /** While `wake` is 0: from when the roles could have acted. Version 0.3 stored neither this nor `outages`. */
+  /**
+   * While `wake` is 0: the time since which the roles have been runnable. Version 0.3 stored
+   * neither this nor `outages`.
+   */
   readonly dueSince?: number | undefined;
-  /** The periods in which the roles could have acted, but were not run. */
+  /** The periods in which the roles were runnable, but no process ran them. */
   readonly outages?: readonly Outage[] | undefined;
-  /** The role was working at its last write, so it may have begun a side effect since. */
+  /**
+   * True if the roles were working at the last write, so they may have begun a side effect since.
+   */
   readonly isBusy?: boolean | undefined;
   readonly hasActed?: boolean | undefined;
   readonly waits?: readonly Wait[] | undefined;
   readonly running?: readonly Attempt[] | undefined;
-  /** Set at the opening, if the protocol has a stream. */
+  /**
+   * The conditions for keeping a stream alive. Set at the opening, if the protocol has a stream.
+   */
   readonly stream?: StreamTerms | undefined;
-  /** The lease's holder was running the application's code at its last write, or was about to. */
+  /**
+   * True if the lease holder was running the application's code at its last write, or was about to.
+   * The next holder uses it to detect a crash.
+   */
   readonly isWorking?: boolean | undefined;
-  /** How many holders in a row have stopped at such a time, without a new event of the server. */
+  /**
+   * The number of consecutive lease holders that stopped while `isWorking`, with no new server
+   * event in between.
+   */
   readonly crashes?: number | undefined;
   readonly stall?: Stall | undefined;
-  /** The steps that wait for `service.retry`. Unlike with `stall`, the roles can run, but they need no timer. */
+  /**
+   * The failed steps that wait for `service.retry`. Unlike with `stall`, the roles can run, but
+   * they need no timer.
+   */
   readonly failures?: readonly StepFailure[] | undefined;
-  /** How often `service.retry` has released such steps. */
+  /** The number of times that `service.retry` has released failed steps. */
   readonly retries?: number | undefined;
-  /** The session's time stands still. Unlike `failures`, this outlasts a retry until the roles have moved their deadlines. */
+  /**
+   * True while the session's timers are paused by a failed step. Unlike `failures`, it stays set
+   * after a retry until the roles have extended their deadlines.
+   */
   readonly isPaused?: true | undefined;
-  /** As `Stalls.periods`. */
+  /** The periods during which failed steps stalled the session. They extend its deadlines. */
   readonly stallPeriods?: readonly StallPeriod[] | undefined;
-  /** A stalled session was cancelled. Its steps are undone if its actions can be had now, or they are only reported. */
+  /**
+   * Set when a stalled session is cancelled. With `undo`, one last attempt is made to undo its
+   * steps. With `report`, they are only reported as orphans.
+   */
   readonly lastTry?: "undo" | "report" | undefined;
 }
 
-/** What `service.start` was given. */
+/** The arguments of the `service.start` call that created the session. */
 export interface Start {
   readonly id: string;
-  /** Encoded, with their defaults. */
+  /** The encoded params, with their defaults applied. */
   readonly params: string;
-  /** A hash of the params as they were passed. */
+  /** A hash of the params as they were passed, before defaults. */
   readonly fingerprint: string;
-  /** With the reassignments applied. */
+  /** The current user of each role, with reassignments applied. */
   readonly users: readonly Assignee[];
 }
 
 export interface Assignee {
   readonly role: string;
-  /** The role is a family. */
+  /** True if the role is a family, of which the user is one member. */
   readonly isMember: boolean;
-  /** These two are as in `Seat`. */
+  /** A hash of the user's id. The next field, `user`, is the serialized user. */
   readonly owner: string;
   readonly user: string;
-  /** The server's party that plays for this user. Absent if a client does. */
+  /** The server party that plays the role for this user. Absent if a client plays it. */
   readonly party?: string | undefined;
-  /** Of a party other than `"server"`. */
+  /** The party's public key, unless the party is `"server"`. */
   readonly key?: string | undefined;
 }
 
-/** A role, or one member of a family. */
+/** Identifies a single role, or one member of a family. */
 export type Seating = Pick<Assignee, "party" | "role">;
 
-/** The end of a user's tenure of one role on the server. `owner` and `user` are that former user's. */
+/**
+ * A record that a role on the server was moved to another user. `owner` and `user` describe the
+ * former user.
+ */
 export interface Reassignment extends Pick<Assignee, "role" | "owner" | "user"> {
   readonly party: string;
-  /** The owner of the next user. */
+  /** The owner hash of the new user. */
   readonly to: string;
   readonly at: number;
-  /** Of the role's answers that were in the inbox then. */
+  /** The tickets of the former user's answers that were in the inbox at the time. */
   readonly tickets: readonly string[];
-  /** How many events each party had once the role had sent those answers. Absent until then. */
+  /**
+   * The number of events per party once the role had sent the former user's answers. Absent until
+   * then.
+   */
   readonly counts?: Readonly<Record<string, number>> | undefined;
 }
 
-/** A member on the server whose user has called `service.leave`. */
+/** Records that the user of a family member on the server has called `service.leave`. */
 export interface Departure {
   readonly party: string;
   readonly why: string;
@@ -143,26 +195,34 @@ export interface Departure {
 }
 
 export interface Inbox {
-  /** How many changes the holders of the lease have made. */
+  /**
+   * The number of changes that lease holders have made to the inbox. It keeps a retried write from
+   * applying a change twice.
+   */
   readonly serial: number;
   readonly prompts: readonly StoredPrompt[];
-  /** The snapshots in the prompts' contexts. The members of a family share most of theirs. */
+  /**
+   * The serialized values in the prompts' contexts. They are pooled here, because a family's
+   * members share most of them.
+   */
   readonly values: readonly string[];
   readonly answers: readonly StoredAnswer[];
-  /** Of the latest answers, also of those that are taken. */
+  /**
+   * The tickets of the most recent answers, including those already taken, for detecting repeats.
+   */
   readonly tickets: readonly string[];
-  /** Where there has been a prompt, with the latest turn. */
+  /** Every slot that has had a prompt, with its latest iteration. */
   readonly asked: readonly AskedSlot[];
-  /** The `tickets` whose calls were refused as too late. */
+  /** The `tickets` of the answers that were refused as too late. */
   readonly refused?: readonly string[] | undefined;
-  /** The ids of the latest prompts that have closed without an answer. */
+  /** The ids of the most recent prompts that closed without an answer. */
   readonly missed?: readonly string[] | undefined;
 }
 
 export interface AskedSlot extends Slot {
   /** The iterations in which the step has taken an answer. Outside a loop there is only 0. */
   readonly taken: TurnSet;
-  /** Whether the step was `once` at its latest prompt. Version 0.3 did not store this. */
+  /** True if the step was `once` at its latest prompt. Version 0.3 did not store this. */
   readonly once?: boolean | undefined;
 }
 
@@ -170,66 +230,87 @@ export interface Slot {
   readonly party: string;
   readonly role: string;
   readonly step: string;
-  /** The iteration of its loop. An answer has one if it is meant for no other. */
+  /** The loop iteration. An answer has it only if it is meant for that specific iteration. */
   readonly turn?: number | undefined;
 }
 
 export interface StoredPrompt extends Slot {
-  /** Its place in the lists, and its `promptId` until it moves. */
+  /** The prompt's sort key in lists. It is also the `promptId`, until the prompt is reassigned. */
   readonly id: string;
-  /** How often it has been reassigned. */
+  /** The number of times that the prompt has been reassigned. */
   readonly moves?: number | undefined;
-  /** Its idempotency key, which is the same in every replay. */
+  /**
+   * The idempotency key of the action call behind the prompt, which is the same in every replay.
+   */
   readonly call: string;
-  /** Which of the steps with this label it is. */
+  /** The index of the prompt's step among the script's steps that have the same label. */
   readonly form: number;
-  /** Of a choice: the ways into its open branches. Version 0.3 did not store them. */
+  /** For a choice: the paths into its open branches. Version 0.3 did not store them. */
   readonly routes?: readonly Route[] | undefined;
   readonly isRepeated: boolean;
   readonly deadline?: number | undefined;
-  /** The date after which it takes no answer, whether or not its role can run. */
+  /** The date after which the prompt takes no answer, even if its role cannot run then. */
   readonly until?: number | undefined;
-  /** The date of the `wait` that ends another block of its race, also before that has begun. */
+  /**
+   * In a race: the date of the `wait` that ends a competing block, even if that wait has not begun.
+   */
   readonly rivalDate?: number | undefined;
-  /** Each field's name, and its position in `values`. */
+  /** The prompt's context, as pairs of a field name and an index into `Inbox.values`. */
   readonly context: readonly (readonly [string, number])[];
-  /** Set until `onPrompt` has returned. */
+  /** The pending `onPrompt` call. Set until that call has returned. */
   readonly notice?: Notice | undefined;
 }
 
-/** From a choice to the first message of a branch. */
+/** A path from a choice to the first message of one of its branches. */
 export interface Route {
-  /** The choice's own, and those of the choices with which the branch begins. The last `branch` labels the message. */
+  /**
+   * The decisions along the path: the choice's own, then those of nested choices. The last `branch`
+   * is the message's label.
+   */
   readonly decisions: readonly { readonly choice: string; readonly branch: string }[];
-  /** Whether the message has a prompt, has no value, or gets it from a function. An abort is `empty`. */
+  /** The source of the message's value: a prompt, nothing, or a function. An abort is `empty`. */
   readonly payload: "asked" | "empty" | "computed";
-  /** The message's date, at which the route closes. */
+  /** The message's `until` date, at which the route closes. */
   readonly until?: number | undefined;
 }
 
 export interface StoredAnswer extends Slot, UnusedAnswer {
-  /** A hash of its user, step and key. Without a key it is random, and tells a call whether its own write took effect. */
+  /**
+   * Identifies the answer: a hash of its user, step and key. Without a key it is random, and only
+   * lets a call find out whether its own write took effect.
+   */
   readonly ticket: string;
-  /** The `call` of the prompt that it answers. Absent while the answer is early. */
+  /**
+   * The `call` of the answered prompt. Absent while the answer is early, meaning that its prompt
+   * has not opened.
+   */
   readonly call?: string | undefined;
-  /** The ticket of a choice's answer that came in the same call. This answer is only for the prompt that follows that one. */
+  /**
+   * The ticket of the choice's answer that came in the same call. This answer is valid only for the
+   * prompt that follows that choice.
+   */
   readonly follows?: string | undefined;
-  /** A snapshot. */
+  /** The serialized value of the answer. */
   readonly value: string;
-  /** The schema's reading of the value, if it may judge differently after a wake. */
+  /**
+   * The schema's output for the value, kept if validating it again later might give another result.
+   */
   readonly reading?: string | undefined;
   readonly at: number;
-  /** The answer came while a timer was overdue. If that timer closes its prompt, the answer is early for the next one. */
+  /**
+   * True if the answer arrived while a timer was overdue. If that timer closes its prompt, the
+   * answer is kept as an early one for the next prompt.
+   */
   readonly mayWait?: boolean | undefined;
-  /** Set once no role can take it, until it is undone or reported. */
+  /** The pending `undo` or orphan report. Set once no role can take the answer. */
   readonly notice?: Notice | undefined;
 }
 
-/** A callback that is due. */
+/** A pending callback, with its due time and the number of failed attempts. */
 export interface Notice {
   readonly at: number;
   readonly failures: number;
-  /** Of the last failure to settle an answer. */
+  /** The cause of the last failed attempt to undo or report an answer. */
   readonly cause?: string | undefined;
 }
 
@@ -245,62 +326,80 @@ export interface Stall {
   readonly step?: string | undefined;
   readonly cause: string;
   readonly attempts: number;
-  /** Absent while an attempt runs. */
+  /** The time of the next attempt. Absent while an attempt is running. */
   readonly retryAt?: number | undefined;
-  /** From when a client that returns may cause an attempt. Absent after a crash. */
+  /**
+   * The earliest time at which a reconnecting client may trigger another attempt. Absent after a
+   * crash.
+   */
   readonly earliest?: number | undefined;
 }
 
 export interface StreamTerms {
-  /** Ids of the parties without which a stream cannot continue. */
+  /** The ids of the parties without which the stream cannot continue. */
   readonly required: readonly string[];
-  /** The protocol's longest bounded wait, for which a client may be away. */
+  /** How long a client may be offline, in seconds. It is the protocol's longest bounded wait. */
   readonly patience: number;
-  /** The server runs it on a schedule, so a store keeps it going without any client. */
+  /**
+   * True if the server runs the stream on a schedule, so that a stored session continues without
+   * any client.
+   */
   readonly isScheduled?: boolean | undefined;
 }
 
 export interface Seat {
   readonly id: string;
-  /** A hash of the resumption token. */
+  /** A hash of the client's resumption token. */
   readonly token: string;
   readonly roles: readonly string[];
   readonly key: string;
   readonly sealingKey?: string | undefined;
-  /** A hash of the user, unless that is anonymous. */
+  /** A hash of the user's id. Absent for an anonymous user. */
   readonly owner?: string | undefined;
-  /** As `credentialHash`, of the latest credential that was authenticated. Version 0.2 stored none. */
+  /**
+   * The `credentialHash` of the latest credential that was authenticated. Version 0.2 did not store
+   * it.
+   */
   readonly credential?: string | undefined;
-  /** While the room fills: its user's seat with a folder, which this client without one has only borrowed. */
+  /**
+   * While the room fills: the seat of the same user's client with a folder, which this client
+   * without a folder has only borrowed.
+   */
   readonly displaced?: Omit<Seat, "displaced"> | undefined;
-  /** The tokens of the latest clients with a folder that had this seat before. They are told who has it. */
+  /**
+   * The tokens of the latest clients with a folder that held this seat before, so that they can be
+   * told that it was taken over.
+   */
   readonly formerTokens?: readonly string[] | undefined;
-  /** A snapshot of the user, if the server has a store. */
+  /** The serialized user, if the server has a store. */
   readonly user?: string | undefined;
-  /** The client has a folder. */
+  /** True if the client has a folder, and so can resume. */
   readonly isDurable: boolean;
-  /** As in the client's greeting. */
+  /** The steps for which the client passes an `undo`, as stated in its greeting. */
   readonly passedUndos?: readonly string[] | undefined;
-  /** The client passed the room's params. */
+  /** True if this client passed the room's params. */
   readonly hasParams?: boolean | undefined;
-  /** From when it counts as offline. While a room fills or a stream runs, a connection keeps this ahead, in case its process dies. */
+  /**
+   * The time from which the client counts as offline. While a room fills or a stream runs, a live
+   * connection keeps pushing it into the future, in case its process dies.
+   */
   readonly awayAt?: number | undefined;
   readonly isDone?: boolean | undefined;
-  /** When the last of its roles aborted, if all have. */
+  /** The time at which the client's last role aborted, if all of them have. */
   readonly abortedAt?: number | undefined;
-  /** The client has left its room, or was expelled. */
+  /** Why the client left its room, or was expelled. */
   readonly ending?: Ending | undefined;
-  /** What the client says that it waits for. */
+  /** The wait that the client has reported. */
   readonly wait?: Wait | undefined;
 }
 
 export interface Room {
   readonly name: string;
-  /** The least and the most clients of each role that the server does not play. */
+  /** The minimum and maximum number of clients for each role that the server does not play. */
   readonly sizes: readonly RoleSize[];
   readonly deadline: number;
   readonly params?: string | undefined;
-  /** How long its session lasts if every wait reaches its deadline. */
+  /** The session's maximum duration in seconds, if every wait reaches its deadline. */
   readonly duration?: number | undefined;
 }
 
@@ -311,34 +410,40 @@ export interface RoleSize {
 }
 
 interface Lease {
-  /** The fencing token: new each time that a process loads the session. */
+  /** The fencing token, which is new each time that a process loads the session. */
   readonly holder: string;
   readonly until: number;
-  /** As `SessionTables.opening`. */
+  /** The `SessionTables.opening` under which the lease was taken. */
   readonly opening: string;
 }
 
 export interface Wait {
   readonly step: string;
-  /** Ids of parties. */
+  /** The ids of the awaited parties. */
   readonly from: readonly string[];
-  /** `NEVER` if it has none. */
+  /** The wait's deadline, or `NEVER` if it has none. */
   readonly deadline: number;
 }
 
-/** The latest time that a `Date` can hold. Unlike `Infinity`, it survives JSON. */
+/** The latest time that a `Date` can hold, in seconds. Unlike `Infinity`, it survives JSON. */
 export const NEVER = 8.64e12;
 
 export type Change = (manifest: Manifest) => Manifest;
 
-/** The manifest start of a process that has the role in memory, over one that would have to replay it. */
+/**
+ * How long other processes wait for the lease holder to react. The holder has the roles in memory,
+ * while they would have to replay them.
+ */
 export const HOLDER_SECONDS = 2;
 
 export function isGathering({ room, session, ending }: Manifest): boolean {
   return room !== undefined && session === undefined && ending === undefined;
 }
 
-/** An open session is counted and listed, and occupies its room. */
+/**
+ * Returns true while the session is open: it counts against limits, is listed as open, and occupies
+ * its room.
+ */
 export function isOpen(manifest: Manifest): boolean {
   const { room, seats, isDone, isAborted, ending, overAt } = manifest;
   if ((overAt ?? ending) !== undefined) return false;
@@ -346,12 +451,17 @@ export function isOpen(manifest: Manifest): boolean {
   return room !== undefined && isAborted !== true && !seats.every(hasFinished);
 }
 
-/** Whether the application drives the session: it has started it, or answers its prompts. */
+/**
+ * Returns true if the application drives the session, by starting it or by answering its prompts.
+ */
 export function isWorkflow({ start, inbox }: Manifest): boolean {
   return (start ?? inbox) !== undefined;
 }
 
-/** The party `"server"`, and the members of families for which the server signs with another `key`. */
+/**
+ * Lists the server's parties: `"server"`, and the family members that it plays, each with its own
+ * `key`.
+ */
 export function ownParties({
   serverRoles,
   start,
@@ -366,18 +476,21 @@ export function isOwnParty(manifest: Manifest, party: string): boolean {
   return ownParties(manifest).some(({ id }) => id === party);
 }
 
-/** From when the roles could have acted, if they must now. `wake` is the second after that of their first timer. */
+/**
+ * Returns the time since which the roles have been runnable, for a session that is due. `wake` is
+ * one second after their first timer.
+ */
 export function dueSince(manifest: Manifest, now: number): number {
   const { wake = Infinity, dueSince: since = manifest.activeAt } = manifest;
   return Math.min(wake === 0 ? since : wake - 1, now);
 }
 
-/** Marks the roles as needing a process now. */
+/** Marks the roles as needing to run now. */
 export function madeDue(manifest: Manifest, now: number): Manifest {
   return { ...manifest, wake: 0, dueSince: dueSince(manifest, now) };
 }
 
-/** Whether a timer of the roles has ended since they last ran. */
+/** Returns true if one of the roles' deadlines has passed since they last ran. */
 export function isOverdue({ waits = [], isPaused }: Manifest, now: number): boolean {
   return isPaused !== true && waits.some(({ deadline }) => deadline < now);
 }
@@ -394,13 +507,19 @@ export function hasFinished({ isDone, ending }: Seat): boolean {
   return isDone === true || ending !== undefined;
 }
 
-/** The user against whose limit an open session's seat counts. A room goes on without those who have finished or left. */
+/**
+ * Returns the owner against whose session limit a seat counts. A seat stops counting after an
+ * abort, or in a room once its client has finished or left.
+ */
 export function countedOwner({ room, isAborted }: Manifest, seat: Seat): string | undefined {
   const isOver = isAborted === true || (room !== undefined && hasFinished(seat));
   return isOver ? undefined : seat.owner;
 }
 
-/** The tokens by which clients find the session, each with the user that it counts against. */
+/**
+ * Lists the tokens by which clients can find the session, each with the owner that it counts
+ * against.
+ */
 export function tokensOf(
   manifest: Manifest,
 ): readonly { token: string; owner: string | undefined }[] {
@@ -421,7 +540,7 @@ export function withSeat(id: string, fields: Partial<Seat>): Change {
   });
 }
 
-/** The first ending counts. */
+/** Sets the session's ending, unless it already has one. */
 export function withEnding(ending: Ending): Change {
   return (manifest) => (manifest.ending === undefined ? { ...manifest, ending } : manifest);
 }

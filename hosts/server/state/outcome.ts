@@ -12,7 +12,10 @@ import type { Change, Ending, Manifest, StoredError } from "./manifest.ts";
 import { openPrompts } from "./inbox.ts";
 import { isStalled } from "./stall.ts";
 
-/** Neither, if the session has completed and the server has no result. */
+/**
+ * A session's result or error. Both are absent if the session completed without a result on the
+ * server.
+ */
 export interface SessionOutcome {
   readonly result?: unknown;
   readonly error?: ProtocolError;
@@ -31,7 +34,10 @@ export function withError(error: ProtocolError): Change {
   return (manifest) => ({ ...manifest, error: storedError(error) });
 }
 
-/** A server without a role has no error of its own, so it keeps that of the client that ended the session. */
+/**
+ * Stores a client's abort as the session's error. This is for a server that plays no role, and so
+ * has no error of its own.
+ */
 export function withClientsAbort({ reason, detail }: AbortCause): Change {
   const why =
     detail === undefined
@@ -42,7 +48,7 @@ export function withClientsAbort({ reason, detail }: AbortCause): Change {
     (manifest.error ?? manifest.ending) === undefined ? { ...manifest, error } : manifest;
 }
 
-/** The first cause counts. */
+/** Stores the cause of a failure, unless one is already stored. */
 export function withCause(cause: string | undefined): Change {
   return (manifest) =>
     cause === undefined || manifest.cause !== undefined ? manifest : { ...manifest, cause };
@@ -52,7 +58,10 @@ export function failureCause(manifest: Manifest): string | undefined {
   return isOpen(manifest) || manifest.isCompleted === true ? undefined : manifest.cause;
 }
 
-/** A history shows it to all of the session's users, so it has nothing of what an action threw. */
+/**
+ * Converts an error for storage. All of the session's users can see it in the history, so anything
+ * that an action threw is removed.
+ */
 function storedError(error: ProtocolError): StoredError {
   const isLimit = error.code === "Infeasible" && error.reason === undefined;
   const shown = isLimit ? error : concealed(error);
@@ -63,14 +72,15 @@ function storedError(error: ProtocolError): StoredError {
   return { code, reason, detail, what, todo, blamed, missing, step, role };
 }
 
-/** A role's timeout names devices and epochs. That of a prompt names who did not answer. */
+/** Rewords a workflow's timeout to name the unanswered prompt, instead of devices and epochs. */
 export function withPromptNamed(error: ProtocolError, manifest: Manifest): ProtocolError {
   const { code, reason, where, missing, blamed, cause } = error;
   const open = openPrompts(manifest).filter(({ party }) => missing.includes(party));
   const [prompt] = open.toSorted(
     ({ deadline: one = NEVER }, { deadline: other = NEVER }) => one - other,
   );
-  // The cause of a race's timeout is that of a block, whose prompts have closed.
+  // A race's timeout has a block's timeout as its cause. That block's prompts have already closed,
+  // so name its step instead.
   const inner =
     cause instanceof ProtocolError && cause.code === code ? cause.where.step : undefined;
   const isOwn = ownParties(manifest).some(({ id }) => missing.includes(id));
@@ -91,7 +101,10 @@ export function withPromptNamed(error: ProtocolError, manifest: Manifest): Proto
   });
 }
 
-/** @param end of the server's roles on the ledger */
+/**
+ * Marks the session as completed, or stores the error that best explains its failure.
+ * @param end how the server's roles ended, according to the ledger
+ */
 export function withOutcome(
   manifest: Manifest,
   end: "completed" | ProtocolError | undefined,
@@ -109,7 +122,10 @@ function endingError({ code = "Aborted", reason, why }: Ending): StoredError {
   return { code, reason, detail, what, todo: checkBeforeRepeat, blamed: [], missing: [] };
 }
 
-/** A cancellation can come too late for a role that runs in another process. */
+/**
+ * Returns true once the outcome cannot change. An ending alone is not enough, because a
+ * cancellation can come too late for a role that runs in another process.
+ */
 export function isDecided(manifest: Manifest): boolean {
   if (manifest.isCompleted === true && !manifest.isDone) return true;
   return (
@@ -117,7 +133,7 @@ export function isDecided(manifest: Manifest): boolean {
   );
 }
 
-/** For a session that is decided, or not open. */
+/** Reads the result or error of a session that is decided or not open. */
 export function outcomeOf(
   manifest: Manifest,
   protocol: string,
@@ -133,7 +149,7 @@ export function outcomeOf(
   };
 }
 
-/** Of a session that no role of this release has ended. */
+/** Derives an error for a session whose roles stored none, as in earlier releases. */
 function unrecordedError(manifest: Manifest): StoredError | undefined {
   const { ending, isAborted, isDone, isOpened, seats } = manifest;
   if (isAborted === true) return endingError(ending ?? UNRECORDED);

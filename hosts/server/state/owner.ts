@@ -1,4 +1,6 @@
-/** How the server tells users apart. A seat's *owner* is a hash of its user's id. */
+/**
+ * Identifies users. The server compares them by their *owner*, which is a hash of the user's id.
+ */
 import { isBytes, isDate, isObject } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
@@ -9,21 +11,27 @@ import { restore, snapshotOf } from "../../../runtime/value/snapshot.ts";
 import { jsonFieldsOf, textFormOf } from "./text-form.ts";
 
 export interface Ownership {
-  /** Absent if the user could be anybody. */
+  /** The hash of the user's id. Absent if the value identifies nobody in particular. */
   readonly owner: string | undefined;
-  /** Otherwise the whole value is compared, which may change, or be another user's too. */
+  /**
+   * True if the owner comes from an id. Otherwise it comes from the whole value, which may change
+   * or be shared with another user.
+   */
   readonly hasId: boolean;
 }
 
 const IDS = ["id", "sub", "_id", "userId", "user_id", "uid"];
-/** An id may be unique only within these. For `iss`, see OpenID Connect Core 1.0, section 5.7. */
+/**
+ * The fields that scope an id, which may be unique only within them. For `iss`, see OpenID Connect
+ * Core 1.0, section 5.7.
+ */
 const SCOPES = ["iss", "tenant", "tenantId", "tenant_id"];
-/** The levels of a compound id, or of tenants, in which instances are read. */
+/** The nesting depth up to which class instances are read in a compound id or a tenant. */
 const MAX_ID_DEPTH = 4;
 const MAX_USER_LENGTH = 32 * 1024;
 const ANYBODY: Ownership = { owner: undefined, hasId: false };
 
-/** The advice for a user who has no owner. */
+/** The advice in errors about a user who cannot be identified. */
 export const COMPARABLE_USER =
   "a string, or an object whose id is a string, a number or a Buffer that is unique and never changes";
 
@@ -32,7 +40,8 @@ type TextOf = (instance: object) => string | undefined;
 export function ownershipOf(user: unknown): Ownership {
   try {
     const ownership = plainOwnership(withTextIds(user, textUnlessDate));
-    // Dates come last, because version 0.3 stored owners for which it skipped them.
+    // Use Dates only as a last resort, because version 0.3 skipped them and its stored owners must
+    // still match.
     return ownership.owner === undefined
       ? plainOwnership(withTextIds(user, (instance) => textFormOf(instance).text))
       : ownership;
@@ -41,7 +50,7 @@ export function ownershipOf(user: unknown): Ownership {
   }
 }
 
-/** Why a user has no owner, if an instance in its id is the cause. */
+/** Explains why a user has no owner, if the cause is a class instance in its id. */
 export function idFault(user: unknown): string | undefined {
   if (ownershipOf(user).owner !== undefined) return undefined;
   let fault: string | undefined;
@@ -57,7 +66,10 @@ export function idFault(user: unknown): string | undefined {
   return fault === undefined ? undefined : `is identified by an instance whose ${fault}`;
 }
 
-/** Whether version 0.3, which read no text forms, gave this user's seats no owner. */
+/**
+ * Returns true if version 0.3, which could not read ids that are class instances, gave this user no
+ * owner.
+ */
 export function hadNoOwner(user: unknown): boolean {
   return plainOwnership(user).owner === undefined;
 }
@@ -66,7 +78,9 @@ function textUnlessDate(instance: object): string | undefined {
   return isDate(instance) ? undefined : textFormOf(instance).text;
 }
 
-/** The fields that name a user or a tenant, with text in place of instances. */
+/**
+ * Extracts the fields that identify a user or a tenant, replacing class instances with their text.
+ */
 function withTextIds(user: unknown, textOf: TextOf, depth = 0): unknown {
   if (!isRecord(user) || depth > MAX_ID_DEPTH) return textId(user, textOf);
   const record = hasIdField(user) ? user : jsonFieldsOf(user);
@@ -92,7 +106,10 @@ function textId(id: unknown, textOf: TextOf, depth = 0): unknown {
   return Object.fromEntries(Object.entries(id).map(([key, part]) => [key, inner(part)]));
 }
 
-/** The `sub` of a Long or a Decimal subtracts. */
+/**
+ * Returns true if the record has an id field. Methods do not count, because a Long or a Decimal has
+ * a `sub` that subtracts.
+ */
 function hasIdField(record: object): boolean {
   return IDS.some((field) => field in record && typeof fieldOf(record, field) !== "function");
 }
@@ -114,7 +131,10 @@ function plainOwnership(user: unknown): Ownership {
   }
 }
 
-/** The user as a store keeps it, with the same owner: an id that is an instance becomes its text. */
+/**
+ * Converts a user for storage by replacing ids that are class instances with their text. The owner
+ * stays the same.
+ */
 export function storableUser(user: unknown): unknown {
   if (!isObject(user) || isPlainData(user) || ownershipOf(user).owner === undefined) return user;
   return withStorableIds(user, withTextIds(user, textUnlessDate));
@@ -122,7 +142,8 @@ export function storableUser(user: unknown): unknown {
 
 function withStorableIds(value: unknown, ids: unknown): unknown {
   if (!isObject(value) || !isPlainObject(ids) || value === ids) return ids;
-  // An instance that is more than an id would silently lose its getters and methods.
+  // Leave other class instances unconverted, since a copy would silently lose their getters and
+  // methods.
   if (!isPlainObject(value) && textFormOf(value).text === undefined) return value;
   const fields = Object.keys(ids).map((key) => [
     key,
@@ -135,7 +156,11 @@ export function isPlainData(user: unknown): boolean {
   return typeof snapshotOf(user) === "string";
 }
 
-/** @throws ProtocolError `InvalidInput` unless the user is a little plain data, apart from its ids */
+/**
+ * Serializes a user for storage.
+ * @throws ProtocolError `InvalidInput` unless the user is a small amount of plain data, apart from
+ * its ids
+ */
 export function storedUser(user: unknown, name: string): string {
   const snapshot = snapshotOf(storableUser(user));
   if (typeof snapshot === "string" && snapshot.length <= MAX_USER_LENGTH) return snapshot;
@@ -148,7 +173,10 @@ export function storedUser(user: unknown, name: string): string {
   });
 }
 
-/** The id of a user or a tenant. A record without one is named by its whole value. */
+/**
+ * Returns the id of a user or a tenant. A record without an id field is identified by its whole
+ * value.
+ */
 function nameOf(value: unknown): { readonly name: unknown; readonly isId: boolean } {
   if (!isRecord(value)) return { name: idOf(value), isId: true };
   const ids = IDS.filter((field) => field in value).map((field) => idOf(fieldOf(value, field)));
@@ -162,24 +190,30 @@ function isRecord(value: unknown): value is object {
   return typeof value === "object" && value !== null && !isId;
 }
 
-/** What a client keeps of its seat's owner. With it, a server that has forgotten the session still knows whom to tell so. */
+/**
+ * Returns the tag of a seat's owner that the client stores. With it, a server can check the user
+ * even after it has forgotten the session.
+ */
 export function ownerTag(token: string, owner = ""): string {
   return toHex(labelled("aura/web/owner/v1", token, owner));
 }
 
-/** A copy, in which getters have become values. Nothing unless the value is plain data. */
+/** Returns a copy of plain data with its getters evaluated, or `undefined` for anything else. */
 function dataOf(value: unknown): unknown {
   const snapshot = snapshotOf(value);
   return typeof snapshot === "string" ? restore(snapshot) : undefined;
 }
 
-/** Plain data, or the digits of BSON's ObjectId and UUID. */
+/** Returns an id as plain data, converting BSON's ObjectId and UUID to hex. */
 function idOf(value: unknown): unknown {
   const toHexString = fieldOf(value, "toHexString");
   return dataOf(typeof toHexString === "function" ? Reflect.apply(toHexString, value, []) : value);
 }
 
-/** Values such as `true`, `NaN`, `{}` and `{ ok: true }` name nobody. */
+/**
+ * Returns true if the value can identify a user. Values such as `true`, `NaN`, `{}` and
+ * `{ ok: true }` cannot.
+ */
 function isName(value: unknown): boolean {
   if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
   if (typeof value === "string") return value !== "";

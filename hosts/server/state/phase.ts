@@ -1,4 +1,7 @@
-/** The phase of a session. It follows from the stored fields, so that the manifests of earlier releases have one too. */
+/**
+ * Derives a session's phase from its manifest. The phase is not stored, so the manifests of earlier
+ * releases have one too.
+ */
 import { isGathering, isOpen } from "./manifest.ts";
 import type { Manifest } from "./manifest.ts";
 import { isStalled } from "./stall.ts";
@@ -28,7 +31,10 @@ export function phaseOf(manifest: Manifest): Phase {
   return manifest.isOpened === true ? "running" : "opening";
 }
 
-/** Whether `save` has begun, and no role has completed since. A stall changes that only if `save` has thrown. */
+/**
+ * Returns true if `save` has begun and no role has completed since. That includes a stalled
+ * session, unless `save` itself threw.
+ */
 export function isSaving({ saved, isDone, failures }: Manifest): boolean {
   return saved !== undefined && !isDone && failures === undefined;
 }

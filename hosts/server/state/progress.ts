@@ -1,4 +1,7 @@
-/** The changes that record how far a session's events and roles have come. `phase.ts` says which of them begin a phase. */
+/**
+ * The manifest changes that record the progress of a session's events and roles. `phase.ts` says
+ * which of them begin a phase.
+ */
 import { isOpen, NEVER, withEnding } from "./manifest.ts";
 import type { Change, Manifest } from "./manifest.ts";
 import { noticeTime, withClosedInbox } from "./inbox.ts";
@@ -7,7 +10,10 @@ import { withOutcome } from "./outcome.ts";
 import type { PlayingRoles, RolesEnd, RolesReport } from "./report.ts";
 import { debtRetryTime, withoutStall } from "./stall.ts";
 
-/** The ledger has admitted new events. `stream` counts only with the first. */
+/**
+ * Records that the ledger has admitted new events. `session` and `stream` are stored only the first
+ * time.
+ */
 export function withEvents(
   { session, stream, isAborted }: Pick<Manifest, "session" | "stream" | "isAborted">,
   now: number,
@@ -28,13 +34,13 @@ export function withJoined(manifest: Manifest): Manifest {
   return manifest.wasJoined === true ? manifest : { ...manifest, wasJoined: true };
 }
 
-/** `save` does not begin in a session that has an ending. */
+/** Records that `save` begins, unless the session already has an ending. */
 export function withSaveBegun(saved: Manifest["saved"]): Change {
   return (manifest) =>
     (manifest.ending ?? manifest.saved) === undefined ? { ...manifest, saved } : manifest;
 }
 
-/** `save` has thrown and has stalled the session, which can be cancelled again. */
+/** Records that `save` has thrown and stalled the session, which makes it cancellable again. */
 export function withSaveFailed(manifest: Manifest): Manifest {
   return { ...manifest, saved: undefined, hasActed: true };
 }
@@ -43,7 +49,7 @@ export function withSaveDone(manifest: Manifest): Manifest {
   return manifest.saved === undefined ? manifest : { ...manifest, saved: undefined, isSaved: true };
 }
 
-/** The server's roles have stopped for good. */
+/** Records that the server's roles have stopped for good. */
 export function withRolesEnd(given: Manifest, end: RolesEnd, now: number): Manifest {
   if (given.isDone) return given;
   const { ending, recorded, isAborted, areStepsOver, mayHaveSaved } = end;
@@ -52,7 +58,7 @@ export function withRolesEnd(given: Manifest, end: RolesEnd, now: number): Manif
     isDone: true,
     failures: undefined,
     isAborted: isAborted || given.isAborted,
-    // If the only call of `save` has failed, later reports can be trusted.
+    // Clear `saved` if the only call of `save` has failed, since nothing can have been saved then.
     saved: ending === undefined || mayHaveSaved ? given.saved : undefined,
   };
   const manifest = withClosedInbox(withOutcome(done, recorded));
@@ -63,13 +69,15 @@ export function withOver(manifest: Manifest, now: number): Manifest {
   return manifest.overAt === undefined ? { ...manifest, overAt: now } : manifest;
 }
 
-/** The last callback has returned. */
+/** Records that the session's last callback has returned. */
 export function withReported(manifest: Manifest, now: number): Manifest {
   if (manifest.reportedAt !== undefined) return manifest;
   return withClosedInbox({ ...withOver(manifest, now), reportedAt: now });
 }
 
-/** Records what the roles wait for, so that any process can tell when they need to run. */
+/**
+ * Records the roles' waits and running actions, so that any process can tell when they need to run.
+ */
 export function withActivity(manifest: Manifest, roles: RolesReport, now: number): Manifest {
   const wake = wakeOf(manifest, roles, now);
   const isWorking = wake === 0 || noticeTime(manifest) <= now;
@@ -88,7 +96,10 @@ export function withActivity(manifest: Manifest, roles: RolesReport, now: number
   };
 }
 
-/** When the roles next need a process: 0 while they work, and `undefined` if only a message can wake them. */
+/**
+ * Returns when the roles next need to run: 0 while they are working, and `undefined` if only a
+ * message can wake them.
+ */
 export function wakeOf(
   manifest: Manifest,
   roles: RolesReport | undefined,
@@ -100,7 +111,10 @@ export function wakeOf(
   return roles.debt && debtRetryTime(manifest, roles.debt.since);
 }
 
-/** As `wakeOf`, without the roles' `undo` functions and callbacks. */
+/**
+ * Returns when the roles can take their next step. Unlike `wakeOf`, it ignores `undo` functions and
+ * callbacks.
+ */
 export function nextStepTime(
   manifest: Manifest,
   roles: PlayingRoles,
@@ -114,7 +128,7 @@ export function nextStepTime(
   return first > now ? first : 0;
 }
 
-/** Whether a side effect of the server may have begun. */
+/** Returns true if a side effect may have begun on the server. */
 export function hasActed(
   manifest: Manifest,
   roles: Pick<RolesReport, "hasActed"> | undefined,

@@ -1,30 +1,36 @@
-/** Moves a user's roles to another user, and tells who had a role before. `start.users` always has the current users. */
+/**
+ * Moves a user's roles to another user, and looks up a role's former users. `start.users` always
+ * has the current users.
+ */
 import { assigneeAt, hasLeft } from "./manifest.ts";
 import type { Assignee, Manifest, Inbox, Reassignment, Seating, StoredAnswer } from "./manifest.ts";
 import { EMPTY_INBOX, isEarly, pendingAnswers, takesAnswers } from "./inbox.ts";
 import { needingRoles } from "./lease.ts";
 
-/** A call of `service.reassign`. */
+/** The arguments of a `service.reassign` call. */
 export interface Transfer {
-  /** An owner. */
+  /** The owner hash of the user who loses the roles. */
   readonly from: string;
   readonly to: Pick<Assignee, "owner" | "user">;
-  /** By default, all of the owner's roles. */
+  /** The role to move. By default, all of the user's roles move. */
   readonly role?: string | undefined;
   readonly at: number;
 }
 
-/** Why no role moves. A `stranger` has none on the server, and a `member` is or was another member of one of the families. */
-export type Hindrance = "stranger" | "ended" | "left" | "member" | "full";
+/**
+ * Why a reassignment is refused. `stranger` means that the old user has no role on the server, and
+ * `member` that the new user is or was another member of the same family.
+ */
+export type ReassignRefusal = "stranger" | "ended" | "left" | "member" | "full";
 
-/** Each write of the session repeats them. */
+/** The limit on a session's reassignments, which every write of the manifest includes. */
 export const MAX_REASSIGNMENTS = 1000;
 
-/** A repeat changes nothing. */
+/** Applies a reassignment, or returns why it is refused. Repeating it changes nothing. */
 export function reassigned(
   manifest: Manifest,
   { from, to, role: only, at }: Transfer,
-): Manifest | Hindrance {
+): Manifest | ReassignRefusal {
   const isMeant = ({ owner, role }: Pick<Assignee, "owner" | "role">): boolean =>
     owner === from && role === (only ?? role);
   const { start, inbox = EMPTY_INBOX, reassignments = [], isOpened } = manifest;
@@ -38,7 +44,8 @@ export function reassigned(
   if (!takesAnswers(manifest)) return "ended";
   if (moved.length === 0) return "left";
   if (from === to.owner) return manifest;
-  // A former member's contributions still count.
+  // A user may not be two members of one family. Former memberships count, because their messages
+  // still do.
   const isOtherMember = (user: Seating & Pick<Assignee, "owner">): boolean =>
     user.owner === to.owner &&
     moved.some(({ role, party }) => role === user.role && party !== user.party);
@@ -70,7 +77,7 @@ export function reassigned(
   return needingRoles(next, at);
 }
 
-/** `onPrompt` tells the next user of the open prompts. */
+/** Schedules `onPrompt` again for the moved prompts, so that their new user is notified. */
 function forNextUser(inbox: Inbox, isMoved: (seating: Seating) => boolean): Inbox {
   const prompts = inbox.prompts.map((prompt) =>
     isMoved(prompt)
@@ -80,7 +87,10 @@ function forNextUser(inbox: Inbox, isMoved: (seating: Seating) => boolean): Inbo
   return { ...inbox, prompts };
 }
 
-/** The tickets of former users' early answers. Only the lease's holder may give them up, since its role may be taking one. */
+/**
+ * Returns the tickets of former users' early answers. Only the lease holder may discard those,
+ * since its role may be taking one.
+ */
 export function leftBehind({
   inbox = EMPTY_INBOX,
   reassignments = [],
@@ -89,20 +99,20 @@ export function leftBehind({
   return inbox.answers.filter(isEarly).flatMap(({ ticket }) => (former.has(ticket) ? ticket : []));
 }
 
-/** Whether a role has yet to send the messages of a former user. */
+/** Returns true if a reassigned role has yet to send a former user's answers. */
 export function hasOpenTenure({ reassignments = [] }: Manifest): boolean {
   return reassignments.some(({ counts }) => counts === undefined);
 }
 
-/** Whether the answer must wait until its role has sent the messages of a former user. */
+/** Returns true if the answer must wait until its role has sent a former user's answers. */
 export function awaitsHandOver(manifest: Manifest, answer: StoredAnswer): boolean {
   const next = reassignmentsAt(manifest, answer).find(({ counts }) => counts === undefined);
   return next?.tickets.includes(answer.ticket) === false;
 }
 
 /**
- * For the lease's holder, while no role is sending: ends the tenures whose answers the roles have all taken.
- *
+ * Completes each reassignment whose former user's answers have all been taken, by recording the
+ * event counts. Only the lease holder calls this, while no role is sending.
  * @param draft the manifest that the roles have seen
  */
 export function handedOver(
@@ -122,7 +132,7 @@ export function handedOver(
   };
 }
 
-/** The role's former users, the earliest first. */
+/** Returns the reassignments of a role or member, earliest first. */
 export function reassignmentsAt(
   { reassignments = [] }: Manifest,
   seating: Seating,
@@ -130,7 +140,7 @@ export function reassignmentsAt(
   return reassignments.filter(isSeatedAt(seating));
 }
 
-/** The owner whom `service.start` has named for this role. */
+/** Returns the owner to whom `service.start` originally assigned this role. */
 export function firstOwnerAt(
   manifest: Manifest,
   seating: Seating & Pick<Assignee, "owner">,
@@ -138,7 +148,7 @@ export function firstOwnerAt(
   return (reassignmentsAt(manifest, seating)[0] ?? seating).owner;
 }
 
-/** A snapshot of the user who has given the answer. */
+/** Returns the serialized user who gave the answer. */
 export function senderOf(manifest: Manifest, answer: StoredAnswer): string | undefined {
   const former = reassignmentsAt(manifest, answer).find(({ tickets }) =>
     tickets.includes(answer.ticket),

@@ -1,4 +1,7 @@
-/** What a server tells a client that it refuses. None of it quotes the application or the client. */
+/**
+ * The refusals that a server sends to clients. None of them quotes text from the application or the
+ * client.
+ */
 import type { WebSocket } from "ws";
 import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";
 import { CHECK_FIRST, CONNECT_AGAIN } from "../../wire/advice.ts";
@@ -7,7 +10,10 @@ import type { Frame } from "../../wire/web-frames.ts";
 
 export type Refusal = Omit<Frame<"refusal">, "type"> & { readonly reason: ProtocolErrorReason };
 
-/** An end of a session, or of a client's part in it, of which the ledger may have no record. */
+/**
+ * The reason why a session, or a client's part in it, ended in a way that the ledger may not
+ * record.
+ */
 export interface Ending extends Partial<Pick<Refusal, "code" | "todo">> {
   readonly reason: ProtocolErrorReason;
   readonly why: string;
@@ -51,7 +57,10 @@ export const USER_WITHOUT_ID: Refusal = {
   todo: "See the server's onError for the cause",
 };
 
-/** The client keeps its session, for a connection that the server accepts. */
+/**
+ * Marks a refusal as a denied login. The client keeps its stored session for a later connection
+ * that the server accepts.
+ */
 export function denied(refusal: Refusal): Refusal {
   return { ...refusal, isTemporary: true, isDenied: true };
 }
@@ -241,7 +250,10 @@ export function versionGone(protocol: string): Refusal {
   };
 }
 
-/** @param hasActed whether a `once` action or `save` has begun on the server */
+/**
+ * Returns the refusal that tells a client why the server ended its session.
+ * @param hasActed true if a `once` action or `save` has begun on the server
+ */
 export function ended({ code = "Aborted", reason, why, todo }: Ending, hasActed: boolean): Refusal {
   return {
     code,

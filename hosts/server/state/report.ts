@@ -1,4 +1,7 @@
-/** The plain data that a process reports about its copy of a session. The transition reads nothing else. */
+/**
+ * The input of `transition`: plain data in which a process describes its in-memory copy of a
+ * session.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";
 import type { Activity } from "../../../runtime/session/observe/activity.ts";
@@ -8,55 +11,75 @@ import type { StallPeriod } from "../../../runtime/wait/stall-periods.ts";
 import type { Ending, Manifest, Wait } from "./manifest.ts";
 
 export interface Report {
-  /** Absent while this process does not run the roles. */
+  /** The state of the roles. Absent while this process does not run them. */
   readonly roles: RolesReport | undefined;
-  /** `closing` during a shutdown, and `leaving` until the last write is stored. */
+  /**
+   * `resident` normally, `closing` during a shutdown, and `leaving` while the session is unloaded
+   * after its last write.
+   */
   readonly residency: "resident" | "closing" | "leaving";
-  /** The manifest without the changes that are still to be written. */
+  /** The manifest as stored, without the pending changes. */
   readonly stored: Manifest;
-  /** `dirty` with changes to write, and `busy` during a read or a write. */
+  /**
+   * The replica's state: `dirty` if it has changes to write, and `busy` during a read or a write.
+   */
   readonly replica: "clean" | "dirty" | "busy";
-  /** When this copy's lease lapses. Absent until its claim is stored or assumed. */
+  /** The time at which this copy's lease expires. Absent until its claim is stored or assumed. */
   readonly leaseEnd: number | undefined;
   readonly clients: ClientsReport;
-  /** Whether a call of the service or a client's greeting is using the session. */
+  /** True while a service call or a client's greeting is using the session. */
   readonly isInUse: boolean;
-  /** Whether `onPrompt` or the report of an unused answer is running. */
+  /** True while `onPrompt` or the report of an unused answer is running. */
   readonly isNotifying: boolean;
 }
 
 export interface ClientsReport {
   readonly isConnected: boolean;
-  /** `polling` while only the sockets' buffers are left to read. */
+  /**
+   * The state of the clients' incoming messages. `polling` means that only the sockets' buffers are
+   * left to read.
+   */
   readonly backlog: "read" | "polling" | "unread";
-  /** When a client last sent a message. */
+  /** The time of the latest message from a client. */
   readonly heardAt: number;
-  /** When the next silent connection is closed. */
+  /** The time at which the next silent connection is closed. */
   readonly silenceTime: number;
 }
 
 export type RolesReport = PlayingRoles | FailedRoles | FinishedRoles;
 
 interface Effects {
-  /** Whether stopping now would cut off a side effect or a callback. */
+  /** True if stopping now would interrupt a side effect or a callback. */
   readonly isActing: boolean;
-  /** Whether a `once` action or `save` has begun. */
+  /** True if a `once` action or `save` has begun. */
   readonly hasActed: boolean;
 }
 
 export interface PlayingRoles extends Effects {
-  /** `saving` while a stored session's `save` keeps a cancellation waiting. */
+  /**
+   * The stage of running roles. It is `saving` while a stored session's `save` holds a cancellation
+   * back.
+   */
   readonly stage: "playing" | "saving" | "cancelled";
-  /** `held` also while the manifest or the log has input that the roles have yet to take. */
+  /**
+   * The roles' activity. It is also `held` while the manifest or the log has input that they have
+   * yet to take.
+   */
   readonly activity: Activity;
   readonly waits: readonly Wait[];
   readonly running: readonly Attempt[];
   readonly outages: readonly Outage[];
-  /** Whether `inputs` or `actions` has returned a promise, and so may load data that changes between calls. */
+  /**
+   * True if the `inputs` or `actions` option returned a promise, and so may load data that changes
+   * between calls.
+   */
   readonly hasAsyncOption?: boolean;
   /** Why the replay cannot continue, if one of the application's functions hangs. */
   readonly hang: string | undefined;
-  /** The stalled steps, and the count of retries that the roles have seen. Absent until they have replayed and paused. */
+  /**
+   * The stalled steps, and the number of retries that the roles have seen. Absent until the roles
+   * have replayed and paused.
+   */
   readonly stalls?:
     | {
         readonly failures: readonly StepFailure[];
@@ -65,35 +88,41 @@ export interface PlayingRoles extends Effects {
       }
     | undefined;
   readonly stallPeriods?: readonly StallPeriod[];
-  /** The lead has completed, and only members of a family still run. */
+  /** True if the server's lead role has completed, and only members of a family still run. */
   readonly hasLeadCompleted: boolean;
 }
 
-/** The roles could not be resumed. */
+/** The report of roles that could not be resumed. */
 export interface FailedRoles extends Effects {
   readonly stage: "failed";
   readonly cause: string;
-  /** The manifest at the beginning of the attempt. */
+  /** The manifest as it was before the failed attempt. */
   readonly before: Manifest;
 }
 
 export interface FinishedRoles extends Effects {
-  /** `concluding` while the receipt and the last callbacks are under way. */
+  /**
+   * The stage of finished roles. It is `concluding` while the receipt and the last callbacks are in
+   * progress.
+   */
   readonly stage: "finished" | "concluding" | "concluded";
-  /** Absent once the manifest records it. */
+  /** How the roles ended. Absent once the manifest records it. */
   readonly end: RolesEnd | undefined;
-  /** Set while a journal has steps that are neither undone nor reported. `cause` is that of a failed attempt. */
+  /**
+   * Set while a journal has side effects that are neither undone nor reported. `cause` describes
+   * the last failed attempt.
+   */
   readonly debt: { readonly since: number; readonly cause: string | undefined } | undefined;
 }
 
 export interface RolesEnd {
-  /** How the ledger shows the server's roles to have ended. */
+  /** How the server's roles ended, according to the ledger. */
   readonly recorded: "completed" | ProtocolError | undefined;
-  /** An end of which the ledger may have no record. */
+  /** The reason for an end that the ledger may not record. */
   readonly ending: Ending | undefined;
   readonly isAborted: boolean;
-  /** In a room: whether no client has a step left. */
+  /** In a room: true if no client has a step left. */
   readonly areStepsOver: boolean;
-  /** Whether an earlier run began `save`, and was cut off. */
+  /** True if an earlier run began `save` and was interrupted. */
   readonly mayHaveSaved: boolean;
 }

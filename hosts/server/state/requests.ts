@@ -1,4 +1,7 @@
-/** The changes that the application and the clients ask for. Any process may make them. */
+/**
+ * The manifest changes that the application and the clients request. Any process may make them,
+ * even without the lease.
+ */
 import { answersAlong, routeTo } from "./choices.ts";
 import { gathered } from "./gathering.ts";
 import { hasLeft, HOLDER_SECONDS, isOpen, isOverdue, withEnding, withSeat } from "./manifest.ts";
@@ -17,7 +20,7 @@ import type { CheckedReply, Objection } from "./inbox.ts";
 import { needingRoles, withoutSpentLease } from "./lease.ts";
 import { withCause } from "./outcome.ts";
 import { isSaving } from "./phase.ts";
-import { givenUp, isSpreadOut, isStalled, needsVersion, retriedBy } from "./stall.ts";
+import { withLastTry, isSpreadOut, isStalled, needsVersion, retriedBy } from "./stall.ts";
 import type { Terms } from "./terms.ts";
 
 export function endedBy(manifest: Manifest, ending: Ending, now: number): Manifest {
@@ -28,7 +31,10 @@ export function endedBy(manifest: Manifest, ending: Ending, now: number): Manife
   return needingRoles(withCause(cause)(withEnding(ending)(manifest)), now);
 }
 
-/** For `service.answer`. A repeat changes nothing, and an early answer wakes the roles, which know whether its step is over. */
+/**
+ * Applies `service.answer`. A repeat changes nothing. An early answer also wakes the roles, because
+ * only they know whether its step is already past.
+ */
 export function answered(manifest: Manifest, reply: CheckedReply): Manifest | Objection {
   const { ticket, key, promptId, turn, value, reading, at } = reply;
   const target = targetOf(manifest, reply, at);
@@ -43,7 +49,7 @@ export function answered(manifest: Manifest, reply: CheckedReply): Manifest | Ob
   return needingRoles(next, at);
 }
 
-/** For a reply to the first message of one of the prompt's branches. */
+/** Applies an answer to the first message of a branch, which also answers the choice's prompt. */
 function chosen(
   manifest: Manifest,
   prompt: StoredPrompt,
@@ -59,7 +65,7 @@ function chosen(
   );
 }
 
-/** For a `late` reply to a `once` step. */
+/** Applies a late answer to a `once` step by storing it to be undone or reported. */
 export function answeredLate(
   manifest: Manifest,
   slot: Slot,
@@ -75,11 +81,15 @@ export function answeredLate(
     ...withoutSpentLease(manifest, terms),
     inbox: withRefused(inbox, answer, promptId),
   };
-  // A stalled session makes no callback between its attempts, which can be a day apart.
+  // Bring a stalled session's next attempt forward. It runs no callbacks between attempts, which
+  // can be a day apart.
   return manifest.crashes === undefined ? retriedBy(manifest.stall?.earliest ?? at)(next) : next;
 }
 
-/** For `service.cancel`. It is too late once the session has ended or while `save` runs, unless the session is stuck. */
+/**
+ * Applies `service.cancel`. It is too late once the session has ended or while `save` runs, unless
+ * the session is stuck.
+ */
 export function cancelled(
   manifest: Manifest,
   why: string,
@@ -108,14 +118,18 @@ function withRolesCancelled(
   const isStuck = given.stall !== undefined || (lacksVersion && needsVersion(given));
   const isSaveRunning = isSaving(given) && !(isStuck && (isStalled(given) || lacksVersion));
   if (isSaveRunning || !(isStuck || isOpen(given))) return "tooLate";
-  // Nothing is known to be wrong with such a session, so its `undo` functions keep all of their attempts.
+  // A session that is only waiting out the jitter after a crash has no known fault, so its `undo`
+  // functions keep all their attempts.
   const isSound = isSpreadOut(given) && !isSaving(given) && !lacksVersion;
-  const givesUp = isStuck && !isSound && given.isOpened === true;
-  const manifest = givesUp ? givenUp(given, now) : retriedBy(now)(given);
+  const isLastTry = isStuck && !isSound && given.isOpened === true;
+  const manifest = isLastTry ? withLastTry(given, now) : retriedBy(now)(given);
   return isOpen(manifest) ? endedBy(manifest, { reason: "Cancelled", why }, now) : manifest;
 }
 
-/** For `service.retry`. The holder of the lease gets no manifest start. */
+/**
+ * Applies `service.retry`. The attempt is due at once in any process, without the usual wait for
+ * the lease holder.
+ */
 export function retried(given: Manifest, now: number): Manifest {
   const { failures, retries = 0 } = given;
   const isWaiting = failures !== undefined && isOpen(given);
@@ -125,7 +139,7 @@ export function retried(given: Manifest, now: number): Manifest {
   return retriedBy(now - HOLDER_SECONDS)(withReportsDue(manifest));
 }
 
-/** For `service.leave`. */
+/** Applies `service.leave`. */
 export function withDepartures(
   manifest: Manifest,
   given: readonly Departure[],
@@ -136,7 +150,10 @@ export function withDepartures(
   return needingRoles({ ...manifest, departures: [...(manifest.departures ?? []), ...added] }, now);
 }
 
-/** A client has left, or is expelled. A room continues without it. */
+/**
+ * Records that a client has left or was expelled. A room continues without it, while any other
+ * session ends.
+ */
 export function withSeatEnded(
   given: Manifest,
   id: string,
@@ -148,7 +165,8 @@ export function withSeatEnded(
   const { isDurable } = terms.store;
   const seat = seats.find((each) => each.id === id);
   if (seat === undefined || seat.ending !== undefined) return given;
-  // The client can fetch its result again.
+  // Keep the seat of a finished client that has disconnected, so that it can fetch its result
+  // again.
   if (isDurable && isDone && seat.isDone === true && ending.reason === "Disconnected") return given;
   if (room === undefined) return endedBy(given, ending, now);
   const manifest = gathered(withSeat(id, { ending })(given), terms, now);

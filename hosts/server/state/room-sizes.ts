@@ -1,11 +1,11 @@
-/** How many clients each role of a room takes. */
+/** Validates the number of clients that each role of a room takes. */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { fieldOf } from "../../../runtime/session/host/passed-actions.ts";
 import type { RoleSize } from "./manifest.ts";
 
-/** With the server, if it has a role. */
+/** The most parties in a room, counting the server if it has a role. */
 export const MAX_PARTIES = 64;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
@@ -18,7 +18,8 @@ const size = v.union([
 ]);
 
 /**
- * @param families the option of `serve`, or what it returned
+ * Returns the minimum and maximum number of clients for each role.
+ * @param families the `families` option of `serve`, or its return value if it is a function
  * @throws ProtocolError `InvalidInput` unless it has a valid size for each family among the roles
  */
 export function sizesOf(

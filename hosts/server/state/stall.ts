@@ -1,4 +1,7 @@
-/** A stored session that the server cannot run is stalled: it stays as it is, and is tried again. A failed step waits for the operator instead. */
+/**
+ * The rules for stalled sessions. A stored session that the server cannot run is kept unchanged and
+ * retried with backoff. A failed step instead waits for the operator to call `service.retry`.
+ */
 import {
   CRASH_LOOP_THRESHOLD,
   crashPause,
@@ -15,19 +18,28 @@ import type { Change, Manifest, Stall } from "./manifest.ts";
 import { failedReport, takesAnswers } from "./inbox.ts";
 import type { FailedRoles, PlayingRoles } from "./report.ts";
 
-/** One crash is routine. After two, the sessions that were running spread out, so that only the culprit has a third. */
+/**
+ * The number of consecutive crashes after which a session is suspect. Suspects resume at staggered
+ * times, so that only the one that causes the crashes gets a third.
+ */
 const SUSPECT = CRASH_LOOP_THRESHOLD - 1;
 const SPREAD = { first: 10, max: 10 };
 const RETURN_SECONDS = 5;
-/** An `undo` or `onOrphan` that threw is called again after the time since the session's end, within these bounds. */
+/**
+ * The bounds on the delay before a failed `undo` or `onOrphan` is retried. Within them, the delay
+ * equals the time since the session ended.
+ */
 const DEBT_SECONDS = { min: 60, max: 24 * 60 * 60 };
 
-/** Whether the session waits for its next attempt. */
+/** Returns true if the session is stalled and waiting for its next attempt. */
 export function isStalled({ stall }: Manifest): boolean {
   return stall?.retryAt !== undefined;
 }
 
-/** The stall that `service.list` shows, also for a version that this process lacks. */
+/**
+ * Returns the stall that `service.list` shows. A session whose version this process lacks also
+ * counts as stalled.
+ */
 export function stallOf(manifest: Manifest, served: AnyProtocol): Stall | undefined {
   const isStranded =
     versionFor(served, manifest.digest) === undefined &&
@@ -36,7 +48,10 @@ export function stallOf(manifest: Manifest, served: AnyProtocol): Stall | undefi
   return isStranded ? { cause, attempts: 0 } : storedStall(manifest);
 }
 
-/** Why the roles cannot run, or else the first step that waits for `service.retry`, or an unused answer that cannot be settled. */
+/**
+ * Returns the session's most important stall: roles that cannot run, then a step that waits for
+ * `service.retry`, then an unused answer that cannot be settled.
+ */
 export function storedStall(manifest: Manifest): Stall | undefined {
   return (
     manifest.stall ??
@@ -45,15 +60,18 @@ export function storedStall(manifest: Manifest): Stall | undefined {
   );
 }
 
-/** What the clients' deadlines depend on. */
+/** The stall information that clients need to extend their deadlines. */
 export interface StallStatus {
-  /** `now`, or the second at which the session's last stall ended. */
+  /** `now` during a stall, or else the time at which the last one ended. */
   readonly last?: "now" | number | undefined;
   readonly isPaused: boolean;
   readonly periods: readonly StallPeriod[];
 }
 
-/** An action that hangs stalls only when a deadline passes, so one that runs or is due counts as `now` too. */
+/**
+ * Returns the stall status for clients. An action that is running or due also counts as `now`,
+ * because a hanging one is detected only when a deadline passes.
+ */
 export function stallStatusOf(manifest: Manifest, stallsOnFailure: boolean): StallStatus {
   const { failures, stall, wake, running = [], stallPeriods = [] } = manifest;
   const mayStall = stallsOnFailure && (stall !== undefined || running.length > 0 || wake === 0);
@@ -65,7 +83,9 @@ export function stallStatusOf(manifest: Manifest, stallsOnFailure: boolean): Sta
   };
 }
 
-/** Records the roles' stalled steps, unless a retry or a cancellation has outdated their report. */
+/**
+ * Records the roles' stalled steps, unless a retry or a cancellation has made their report stale.
+ */
 export function withFailures(
   given: Manifest,
   { stalls, stallPeriods = [] }: PlayingRoles,
@@ -81,7 +101,7 @@ export function withFailures(
   return { ...manifest, isPaused, failures: failures.length === 0 ? undefined : failures };
 }
 
-/** The steps that this write has stalled. */
+/** Returns the failed steps that are in this manifest but not in the previous one. */
 export function newFailures(
   { failures = [] }: Manifest,
   before: Manifest | undefined,
@@ -91,7 +111,10 @@ export function newFailures(
   );
 }
 
-/** The roles could not be resumed, so they still wait as they did before the attempt. */
+/**
+ * Stalls a session whose roles could not be resumed. Its waits stay as they were before the
+ * attempt.
+ */
 export function stalledByFailure(
   manifest: Manifest,
   { before, cause }: FailedRoles,
@@ -103,7 +126,10 @@ export function stalledByFailure(
   return withStall({ ...manifest, waits: before.waits }, stall, now);
 }
 
-/** An `undo` or `onOrphan` has failed. After the last attempt at the `undo` functions, what is left goes to `onOrphan`. */
+/**
+ * Stalls a session whose `undo` or `onOrphan` has failed. After the last attempt to undo, the
+ * remaining side effects go to `onOrphan`.
+ */
 export function stalledByDebt(
   manifest: Manifest,
   before: Manifest,
@@ -116,7 +142,10 @@ export function stalledByDebt(
     : withStall(manifest, { cause, attempts, retryAt: debtRetryTime(manifest, now) }, now);
 }
 
-/** Shows why a running attempt is stuck, or that it no longer is. The session stays in its phase. */
+/**
+ * Sets or clears the reason why a running attempt is stuck, for display. The session's phase does
+ * not change.
+ */
 export function withHang(manifest: Manifest, cause: string | undefined): Manifest {
   if (cause === undefined)
     return manifest.stall?.attempts === 0 && !manifest.isDone ? withoutStall(manifest) : manifest;
@@ -131,7 +160,10 @@ function withStall(manifest: Manifest, stall: Stall, now: number): Manifest {
   return { ...madeDue(manifest, now), stall, running: undefined, isWorking: false, isBusy: false };
 }
 
-/** An event of the server shows that its roles get further. */
+/**
+ * Resets the crash count. Call this when the server writes an event, which proves that its roles
+ * make progress.
+ */
 export function withoutCrashes(manifest: Manifest): Manifest {
   return manifest.crashes === undefined ? manifest : { ...manifest, crashes: undefined };
 }
@@ -140,7 +172,10 @@ export function withoutStall(manifest: Manifest): Manifest {
   return manifest.stall === undefined ? manifest : { ...manifest, stall: undefined };
 }
 
-/** This is stored before the application's code runs, so that the next process can tell that it never returned. */
+/**
+ * Marks an attempt as begun. This is stored before the application's code runs, so that the next
+ * process can detect a crash in it.
+ */
 export function attempted(manifest: Manifest): Manifest {
   return {
     ...manifest,
@@ -149,7 +184,10 @@ export function attempted(manifest: Manifest): Manifest {
   };
 }
 
-/** For a process that has just taken the lease. */
+/**
+ * Updates the manifest for a process that has just taken the lease. If the previous holder stopped
+ * while working, it counts a crash, and stalls the session after repeated ones.
+ */
 export function takenOver(manifest: Manifest, now: number): Manifest {
   if (manifest.isWorking !== true || manifest.isOpened !== true) return attempted(manifest);
   const { session = "", lastTry, running = [] } = manifest;
@@ -170,14 +208,20 @@ export function takenOver(manifest: Manifest, now: number): Manifest {
   );
 }
 
-/** Whether the stall is only the few seconds by which the sessions spread out after a second crash. */
+/**
+ * Returns true if the stall is only the few seconds of jitter that stagger the sessions after a
+ * second crash.
+ */
 export function isSpreadOut({ stall, crashes, isDone }: Manifest): boolean {
   return (
     crashes === SUSPECT && stall?.attempts === SUSPECT && stall.earliest === undefined && !isDone
   );
 }
 
-/** Whether this write has stalled a session that seems to end its processes. */
+/**
+ * Returns true if this write has stalled a session that appears to crash every process that runs
+ * it.
+ */
 export function isNewCulprit(manifest: Manifest, before: Manifest | undefined): boolean {
   return (
     isStalled(manifest) &&
@@ -186,7 +230,7 @@ export function isNewCulprit(manifest: Manifest, before: Manifest | undefined): 
   );
 }
 
-/** Brings the next attempt forward. */
+/** Brings a stalled session's next attempt forward to `time`. */
 export function retriedBy(time: number): Change {
   return (manifest) => {
     const { stall } = manifest;
@@ -196,8 +240,12 @@ export function retriedBy(time: number): Change {
   };
 }
 
-/** A `save` that was cut off must not complete a cancelled session, and an `undo` that ends its process must not run again. */
-export function givenUp(manifest: Manifest, now: number): Manifest {
+/**
+ * Schedules the last attempt for a stalled session that is cancelled. It only reports the side
+ * effects if resuming is unsafe: an interrupted `save` could complete the session, or an `undo`
+ * could crash the process again.
+ */
+export function withLastTry(manifest: Manifest, now: number): Manifest {
   const isUnsafe =
     manifest.saved !== undefined ||
     ((manifest.crashes ?? 0) >= CRASH_LOOP_THRESHOLD && manifest.isDone);
@@ -207,19 +255,22 @@ export function givenUp(manifest: Manifest, now: number): Manifest {
   });
 }
 
-/** Whether the session is to be ended even without its version or its actions. */
+/** Returns true if the session may be ended even without its protocol version or its actions. */
 export function isExpendable(manifest: Manifest): boolean {
   const isOver = manifest.ending !== undefined || manifest.isAborted === true;
   return manifest.lastTry !== undefined || (isOver && !mayHaveActed(manifest));
 }
 
-/** Whether a process that lacks the session's version must leave it to another. */
+/** Returns true if a process that lacks the session's version must leave it for another process. */
 export function needsVersion(manifest: Manifest): boolean {
   const isSettled = manifest.isDone && (manifest.isErased === true || !mayHaveActed(manifest));
   return !isSettled && !isExpendable(manifest);
 }
 
-/** For a process that lacks the session's version: whether this client is to come back after the next deployment. */
+/**
+ * For a process that lacks the session's version: returns true if this client should keep its
+ * session and retry after the next deployment.
+ */
 export function awaitsVersion(
   manifest: Manifest,
   frame: Frame<"hello" | "resume">,
@@ -230,7 +281,8 @@ export function awaitsVersion(
   if (frame.type === "hello") return true;
   if (frame.isLeaving === true) return false;
   if (frame.isOutdated !== true) return true;
-  // The version may have been dropped for good, and the client can start no other session until this one has ended.
+  // Both sides lack the version, which may be gone for good. Wait only if something is at stake,
+  // since the client can start no other session until this one ends.
   const isOverdue =
     wake !== 0 && waits.some(({ from, deadline }) => from.length > 0 && deadline < now);
   return isAborted !== true && !isOverdue && (room !== undefined || mayHaveActed(manifest));

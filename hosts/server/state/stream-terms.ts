@@ -1,4 +1,7 @@
-/** A session with a stream has no last deadline. These terms end it when its clients are gone. */
+/**
+ * Computes the conditions for ending a session with a stream when its clients are gone. Such a
+ * session has no final deadline.
+ */
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import type { ScriptSession } from "../../../runtime/interpreter/instruction.ts";
@@ -12,7 +15,7 @@ import { isScheduled } from "../../../runtime/session/role/scheduled.ts";
 import { SERVER } from "../../wire/roles.ts";
 import type { StreamTerms } from "./manifest.ts";
 
-/** Nothing for a protocol without a stream. */
+/** Returns the session's stream terms, or `undefined` if the protocol has no stream. */
 export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): StreamTerms | undefined {
   const scripts = Object.values(protocol.scripts);
   if (!scripts.some(hasStream)) return undefined;
@@ -28,12 +31,12 @@ export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): Strea
     const served = scripts.filter(({ role }) => opened.participants[role] === SERVER);
     return { required, patience: Math.ceil(longest), isScheduled: isScheduled(served) };
   } catch {
-    // The roles report params that make a deadline impossible.
+    // The params make a deadline impossible to compute. The roles will report that.
     return { required, patience: 0 };
   }
 }
 
-/** How long each step and block can take, in seconds. */
+/** Returns the maximum duration of each step and block, in seconds. */
 function spansOf(script: Script, session: ScriptSession): readonly number[] {
   const { dates: _, ...undated } = script;
   const spanOf = (node: ScriptNode): number =>

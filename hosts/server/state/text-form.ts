@@ -3,14 +3,23 @@ import { isDate, isError, isObject } from "../../../dsl/support/built-ins.ts";
 import { isPlainObject } from "../../../runtime/value/plain.ts";
 import { fieldOf } from "../../../runtime/value/schema-node.ts";
 
-/** A `fault` completes "an instance whose", and contains no value. */
+/**
+ * An instance's text, or the reason why it has none. A `fault` continues the phrase "an instance
+ * whose", and never includes a value.
+ */
 type TextForm = { readonly text?: string; readonly fault?: string };
 
 const METHODS = ["toJSON", "toString", Symbol.toPrimitive] as const;
 const NO_TEXT: TextForm = { fault: "toString and toJSON return no id" };
-/** Trimming or changing the case keeps this text. Masking or shortening does not. */
+/**
+ * A probe value for testing whether a method keeps a whole field. It survives trimming and case
+ * changes, but not masking or truncation.
+ */
 const SAMPLE = "0123456789abcdef0123456789abcdef@example.org";
-/** The texts of missing values. */
+/**
+ * Matches the text that a missing or unprintable value produces, such as `undefined` or
+ * `[object Object]`.
+ */
 const PLACEHOLDER = /\[object |^(?:|undefined|null|NaN|Invalid Date)$/;
 
 export function textFormOf(instance: object): TextForm {
@@ -25,12 +34,12 @@ export function textFormOf(instance: object): TextForm {
     .map(([, field]) => scalarText(field));
   if (hidden.length > 1 || hidden.includes(undefined))
     return { fault: "toJSON shows private fields that its text may omit" };
-  // Any one of the texts may omit private state, so all of them count.
+  // Combine all the texts, because any one of them may omit private state.
   const all = [...new Set([...texts, ...hidden])];
   return { text: all.length === 1 ? all.join("") : JSON.stringify(all) };
 }
 
-/** For a Date and BSON's ids, whose `toString` may lose information. */
+/** Returns the exact text of a Date or a BSON id, whose `toString` may lose information. */
 function exactText(instance: object): unknown {
   if (isDate(instance)) return resultOf(instance, "toJSON");
   const hex = resultOf(instance, "toHexString");
@@ -39,25 +48,30 @@ function exactText(instance: object): unknown {
   return base64 === "" ? undefined : `${scalarText(fieldOf(instance, "sub_type"))}:${base64}`;
 }
 
-/** The fields that an instance's `toJSON` returns. They may be private otherwise. */
+/** Returns the fields of an instance's `toJSON` result, which may expose private state. */
 export function jsonFieldsOf(instance: object): Record<string, unknown> {
   const json = resultOf(instance, "toJSON");
   return isPlainObject(json) ? json : {};
 }
 
-/** A method must use every public field. Strings are tested with a sample, so that no value passes by coincidence. */
+/**
+ * Returns a method's text if it reflects every public field of the instance. String fields are
+ * tested with `SAMPLE`, so that none passes by coincidence.
+ */
 function formBy(instance: object, method: PropertyKey): TextForm {
   const text = scalarText(resultOf(instance, method));
   if (text === undefined || PLACEHOLDER.test(text)) return NO_TEXT;
   const watched = watchedCall(instance, method);
-  // A constant reads nothing, whereas a method that reads private fields throws on a proxy.
+  // Reject a method that returns a constant. One that reads private fields also records no reads,
+  // but it throws on the proxy.
   if (watched.text === text && watched.read.size === 0) return NO_TEXT;
   const isUsed = (key: string, field: unknown): boolean => {
-    // An arrow function bypasses the proxy.
+    // An arrow function bypasses the proxy, so compare its text with the field directly.
     if (Object.hasOwn(instance, method) && scalarText(field) === text) return true;
     if (typeof field !== "string") return watched.read.has(key);
     const sampled = watchedCall(instance, method, key).text ?? "";
-    // A mask may apply only to values of another format than the sample.
+    // Check the real value too, since a mask may apply only to values in another format than the
+    // sample.
     return folded(sampled).includes(SAMPLE) && folded(text).includes(folded(field));
   };
   const omitted = Object.entries(instance).find(
@@ -68,7 +82,10 @@ function formBy(instance: object, method: PropertyKey): TextForm {
     : { fault: `text may omit all or part of its field ${JSON.stringify(omitted[0])}` };
 }
 
-/** Calls the method on a proxy that drops writes, and has `SAMPLE` in the field `replaced`. */
+/**
+ * Calls the method on a proxy that records reads, ignores writes, and returns `SAMPLE` for the
+ * field `replaced`.
+ */
 function watchedCall(
   instance: object,
   method: PropertyKey,
@@ -92,18 +109,23 @@ function isData(field: unknown): boolean {
   return isObject(field) || ["string", "number", "bigint"].includes(typeof field);
 }
 
-/** Without what an id class may normalize: case, spaces, hyphens and Unicode forms. */
+/**
+ * Removes the differences that an id class may normalize: case, spaces, hyphens and Unicode forms.
+ */
 function folded(text: string): string {
   return text.normalize("NFKC").toUpperCase().toLowerCase().replaceAll(/[\s-]/g, "");
 }
 
-/** A larger number may have been rounded. */
+/**
+ * Returns a string, bigint or number as text. A number beyond the safe range is rejected, since it
+ * may have been rounded.
+ */
 function scalarText(value: unknown): string | undefined {
   if (typeof value === "number" && Math.abs(value) <= Number.MAX_SAFE_INTEGER) return `${value}`;
   return typeof value === "string" || typeof value === "bigint" ? `${value}` : undefined;
 }
 
-/** Nothing if the method is missing or throws. */
+/** Calls a method of the instance, and returns `undefined` if it is missing or throws. */
 function resultOf(instance: object, name: PropertyKey): unknown {
   try {
     const method: unknown = Reflect.get(instance, name);

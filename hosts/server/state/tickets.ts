@@ -1,14 +1,20 @@
-/** Which tickets of answers a manifest keeps. Each write of the session repeats them, and a stream has no last answer. */
+/**
+ * Bounds the answer tickets that a manifest keeps for detecting repeats. Every write includes them,
+ * and a stream can have unlimited answers.
+ */
 import type { Inbox } from "./manifest.ts";
 
-/** The length tells the two kinds apart. Earlier releases made all tickets as long as a keyed one. */
+/**
+ * The lengths of keyed and random tickets, by which the two are told apart. Earlier releases gave
+ * all tickets the keyed length.
+ */
 export const TICKET_BYTES = { keyed: 12, random: 8 } as const;
 
-/** How many answers with a key are recognised as repeats. */
+/** The number of most recent keyed answers whose repeats are recognised. */
 const MAX_KEYED = 1000;
 /**
- * A random ticket only tells a call in progress whether its own write took effect. Meanwhile every slot may get an
- * answer, and this many more may come.
+ * The number of random tickets to keep beyond one per slot. A random ticket is needed only until
+ * its call has learnt whether its write took effect.
  */
 const SPARE_RANDOM = 128;
 

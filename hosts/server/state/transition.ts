@@ -1,6 +1,7 @@
 /**
- * The state machine of a served session. From the manifest, a process's report and the time, it gives the next manifest, the
- * commands for that process, and when to ask again. It is pure. `phase.ts` lists the phases.
+ * The pure state machine of a served session. From the manifest, a process's report and the time,
+ * it computes the next manifest, the commands for that process, and when to run again. `phase.ts`
+ * lists the phases.
  */
 import { JITTER } from "../../../runtime/wait/lateness.ts";
 import { desertedTime, lapseTime, neededTime, reportTime } from "./due-times.ts";
@@ -30,11 +31,11 @@ import type { Terms } from "./terms.ts";
 export type Command =
   /** Start the roles, or resume them from their journals. */
   | "startRoles"
-  /** Give the roles the manifest's ending. */
+  /** Cancel the roles with the manifest's ending. */
   | "cancelRoles"
   /** Deliver the receipt, and wait for the last callbacks. */
   | "concludeRoles"
-  /** Drop the roles without a record, so that a later attempt resumes them. */
+  /** Discard the roles without recording an end, so that a later attempt resumes them. */
   | "stopRoles"
   | "reportStall"
   /** Call `onPrompt`, and undo or report unused answers. */
@@ -43,7 +44,7 @@ export type Command =
   | "commit"
   /** Release the lease with the next write. */
   | "release"
-  /** Leave memory once everything is written. */
+  /** Unload the session once everything is written. */
   | "leave";
 
 interface Step {
@@ -52,7 +53,7 @@ interface Step {
 }
 
 export interface Transition extends Step {
-  /** When to take the next transition if nothing else happens. `Infinity` stands for never. */
+  /** The time of the next transition if nothing else happens. `Infinity` means never. */
   readonly wakeAt: number;
 }
 
@@ -75,7 +76,7 @@ export function transition(given: Manifest, report: Report, terms: Terms, now: n
   const followed = followRoles(followTime(given, report, terms, now), report, Math.floor(now));
   const { manifest, commands } =
     followed.commands.length === 0 ? directRoles(followed.manifest, report, terms, now) : followed;
-  // A command to the roles outdates their report, so the write waits for their next one.
+  // A command to the roles makes their report stale, so postpone the write until their next report.
   if (commands.length > 0) return { manifest, commands, wakeAt: now };
   const replica = report.replica === "clean" && manifest !== given ? "dirty" : report.replica;
   const kept = persist(manifest, { ...report, replica }, terms, now);
@@ -87,7 +88,10 @@ export function transition(given: Manifest, report: Report, terms: Terms, now: n
   };
 }
 
-/** Whether the roles have reached their next prompts, waits or actions, here or in another process, and that is stored. */
+/**
+ * Returns true if the roles have reached their next prompts, waits or actions, here or in another
+ * process, and that state is stored.
+ */
 export function isAtRest({ stored: manifest, roles, replica }: Report, now: number): boolean {
   if (!takesAnswers(manifest) || isStalled(manifest)) return true;
   if (replica !== "clean" || pendingAnswers(manifest).length > 0) return false;
@@ -98,8 +102,9 @@ export function isAtRest({ stored: manifest, roles, replica }: Report, now: numb
 }
 
 /**
- * Whether the roles of a copy that leaves may be suspended for the cache, and later continue as replayed ones would. Those
- * of a session with clients follow its connections.
+ * Returns true if an unloading session's roles may be suspended in the cache, because they would
+ * later behave exactly as replayed ones. Roles of a session with clients never are, since they
+ * depend on its connections.
  */
 export function maySuspend(
   manifest: Manifest,
@@ -112,12 +117,15 @@ export function maySuspend(
   return roles.activity === "idle" && !isAtFault && roles.hasAsyncOption !== true;
 }
 
-/** Whether this process may run the application's code for the session. */
+/** Returns true if this process may run the application's code for the session. */
 function mayRun({ residency, leaseEnd = 0 }: Report, now: number): boolean {
   return residency === "resident" && now < leaseEnd;
 }
 
-/** A prompt whose write has been delayed would show too early a deadline. The roles open it again, with its full time. */
+/**
+ * Removes new prompts whose write was delayed, since their deadlines would be too early. The roles
+ * open them again with their full time.
+ */
 function withoutDelayedPrompts(
   manifest: Manifest,
   { stored, replica }: Report,
@@ -141,7 +149,7 @@ function followTime(manifest: Manifest, { clients }: Report, terms: Terms, now: 
   );
 }
 
-/** Records the stage that the roles have reached. */
+/** Records in the manifest the stage that the roles have reached. */
 function followRoles(manifest: Manifest, { roles, stored }: Report, now: number): Step {
   switch (roles?.stage) {
     case undefined:
@@ -149,7 +157,8 @@ function followRoles(manifest: Manifest, { roles, stored }: Report, now: number)
     case "playing":
     case "saving":
     case "cancelled": {
-      // The result does not wait for members whom the lead has done without.
+      // Record completion once the lead role has completed, without waiting for family members that
+      // it did not need.
       const isNews = roles.hasLeadCompleted && manifest.isCompleted !== true;
       const next = withFailures(withHang(manifest, roles.hang), roles);
       return step(isNews && roles.activity === "idle" ? withOutcome(next, "completed") : next);
@@ -170,21 +179,27 @@ function followRoles(manifest: Manifest, { roles, stored }: Report, now: number)
   }
 }
 
-/** A session is stalled while its `undo` or `onOrphan` fails. Its receipt does not wait for that. */
+/**
+ * Stalls a session while its `undo` or `onOrphan` keeps failing. Its receipt is delivered
+ * regardless.
+ */
 function followDebt(manifest: Manifest, stored: Manifest, roles: FinishedRoles, now: number): Step {
   const cause = roles.debt?.cause;
   if (cause === undefined) return step(roles.isActing ? manifest : withoutStall(manifest));
   if (!roles.isActing && phaseOf(manifest) === "ended")
     return step(stalledByDebt(manifest, stored, cause, now), "stopRoles");
-  // Slow attempts can take half an hour, so the cause is shown meanwhile.
+  // Show the cause while the attempts are still running, since slow ones can take half an hour.
   return step(withHang(manifest, cause));
 }
 
-/** Claims the lease if the session is due. Its holder starts, cancels and concludes the roles. */
+/**
+ * Claims the lease if the session is due. With the lease, it decides whether to start, cancel or
+ * conclude the roles.
+ */
 function directRoles(manifest: Manifest, report: Report, terms: Terms, now: number): Step {
   const { roles, stored, residency } = report;
   if (residency === "closing") {
-    // A shutdown starts nothing, but sees a cancellation through to its receipt.
+    // During a shutdown, start nothing new, but finish a cancellation up to its receipt.
     const isCancelled = roles?.stage === "finished" && manifest.ending !== undefined;
     return isCancelled && phaseOf(manifest) === "ending"
       ? step(manifest, "concludeRoles")
@@ -205,7 +220,7 @@ function directRoles(manifest: Manifest, report: Report, terms: Terms, now: numb
     case "ended":
       if (manifest.isOpened !== true)
         return step(isReportDue ? withReported(manifest, Math.floor(now)) : manifest);
-      // An attempt is stored before the application's code runs.
+      // Wait until the attempt is stored before running the application's code.
       if (isStalled(stored)) return step(manifest);
       return step(manifest, ...commandsToRoles(manifest, roles, { isDue, isReportDue }));
   }
@@ -234,7 +249,9 @@ function commandsToRoles(
   }
 }
 
-/** Writes the changes once no role is advancing, and leaves memory if nothing is left to do. */
+/**
+ * Commits the changes once no role is advancing, and unloads the session if nothing is left to do.
+ */
 function persist(manifest: Manifest, report: Report, terms: Terms, now: number): Step {
   const { roles, replica, clients } = report;
   const activity = roles !== undefined && "activity" in roles ? roles.activity : undefined;
@@ -246,14 +263,15 @@ function persist(manifest: Manifest, report: Report, terms: Terms, now: number):
     !isWorking && roles !== undefined && wakeOf(manifest, roles, now) !== manifest.wake;
   const isDirty = replica !== "clean" || isStale;
   if (mayLeave(manifest, report, terms, now)) {
-    // The lease of a session that never runs again is not worth a write.
+    // Skip the write that releases the lease if the session will never run again.
     if (!isDirty && (isSettled(manifest, terms) || !isHolder(manifest, terms)))
       return step(manifest, "leave");
     return step(forWrite(manifest, report, terms, now), "release", "leave");
   }
   const isRenewed = isWorking || isActing(report);
   if (replica === "busy") {
-    // A change keeps further reads from delaying the renewal.
+    // Renew the lease in the draft now, because a pending change keeps further reads from delaying
+    // the write.
     const isDue =
       isRenewed && isHolder(manifest, terms) && renewalTime(manifest.lease?.until, terms) <= now;
     return step(isDue ? withLease(manifest, terms, now) : manifest);
@@ -262,7 +280,10 @@ function persist(manifest: Manifest, report: Report, terms: Terms, now: number):
   return mustWrite ? step(forWrite(manifest, report, terms, now), "commit") : step(manifest);
 }
 
-/** Each write of the holder renews the lease, and says when the roles need a process. */
+/**
+ * Prepares a manifest for writing. Each write by the lease holder renews the lease and records when
+ * the roles next need to run.
+ */
 function forWrite(given: Manifest, { roles }: Report, terms: Terms, now: number): Manifest {
   const manifest = isOpen(given) ? given : withOver(given, Math.floor(now));
   if (!isHolder(manifest, terms)) return manifest;
@@ -286,7 +307,8 @@ function mayLeave(manifest: Manifest, report: Report, terms: Terms, now: number)
   if (isActing(report)) return false;
   if (isInUse || clients.isConnected || hasWork(manifest, report, terms, now)) return false;
   if (roles?.stage === "playing" && clients.backlog !== "read") return false;
-  // The write that holds a workflow's steps also releases its lease.
+  // A workflow can leave with unwritten changes, so that one write stores its steps and releases
+  // its lease.
   return replica === "clean" || (isWorkflow(manifest) && roles !== undefined);
 }
 
@@ -301,7 +323,10 @@ function hasWork(
   );
 }
 
-/** When the lease's holder must run the roles, report the session, and call `onPrompt` or `onOrphan`. */
+/**
+ * Returns the times at which the lease holder must run the roles, conclude the session, and call
+ * `onPrompt` or `onOrphan`.
+ */
 function workTimes(
   manifest: Manifest,
   roles: Report["roles"],

@@ -1,6 +1,6 @@
-/** A set of a loop's iterations whose size is bounded, also in a stream. */
+/** A set of loop iterations, stored as ranges so that its size stays bounded even in a stream. */
 
-/** Sorted ranges that include both ends. */
+/** A set of iterations, as sorted inclusive ranges. */
 export type TurnSet = readonly (readonly [first: number, last: number])[];
 
 const MAX_RANGES = 100;
@@ -9,7 +9,10 @@ export function hasTurn(set: TurnSet, turn: number): boolean {
   return set.some(([first, last]) => first <= turn && turn <= last);
 }
 
-/** A set that is full also gains the iterations of its oldest gap. */
+/**
+ * Adds an iteration. If that makes too many ranges, the two oldest are merged, which also adds the
+ * iterations between them.
+ */
 export function withTurn(set: TurnSet, turn: number): TurnSet {
   const before = set.filter(([, last]) => last < turn - 1);
   const after = set.filter(([first]) => first > turn + 1);

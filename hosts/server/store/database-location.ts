@@ -1,4 +1,7 @@
-/** The option `store`: its tables, which open in the background and again after a failure, and the server's keys. */
+/**
+ * Resolves the `store` option of `serve` to the server's keys and its session tables. The tables
+ * open in the background, and again after a failure.
+ */
 import { resolve } from "node:path";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isPostgresUrl } from "../../database/connection.ts";
@@ -13,7 +16,10 @@ import type { SessionTables, TablesListener } from "./session-tables.ts";
 import { publicKeyIn } from "./session-row.ts";
 
 export class DatabaseLocation {
-  /** The first signs new sessions. The others finish the sessions that they began. */
+  /**
+   * The server's keys. The first is used for new sessions, and the others only for sessions that
+   * began under them.
+   */
   readonly keys: ServerKey[];
   readonly #location: string;
   readonly #service: string;
@@ -21,14 +27,17 @@ export class DatabaseLocation {
   #tables: Promise<SessionTables> | undefined;
   #isClosed = false;
 
-  /** @throws ProtocolError `InvalidInput` for neither a folder nor a URL; `Storage` for a folder that cannot be used */
+  /**
+   * @throws ProtocolError `InvalidInput` if `location` is neither a folder nor a URL; `Storage` if
+   * the folder cannot be used
+   */
   constructor(
     location: unknown,
     service: string,
     { secretKey, previousKeys }: Pick<Settings, "secretKey" | "previousKeys">,
   ) {
     const isUrl = typeof location === "string" && isPostgresUrl(location);
-    // A URL is not repeated, because it may hold a password.
+    // The error does not quote the value, because it may contain a password.
     if (
       typeof location !== "string" ||
       location.trim() === "" ||
@@ -41,7 +50,8 @@ export class DatabaseLocation {
       });
     this.#location = isUrl ? location : resolve(location);
     this.#service = service;
-    // A standalone server of Next.js changes into that folder, so a relative path ends up there.
+    // Warn about a store inside `.next`. A standalone Next.js server changes into that folder, so a
+    // relative path ends up there.
     if (!isUrl && /[\\/]\.next[\\/]/.test(this.#location))
       process.emitWarning(
         `The store ${this.#location} is inside .next, and the next build will delete its sessions. Move it, and pass an absolute path.`,
@@ -66,7 +76,7 @@ export class DatabaseLocation {
     return this.keys.find(({ publicKey }) => publicKey === publicKeyIn(kind));
   }
 
-  /** The key that lies in the store now, whether or not this process uses it. */
+  /** Returns the key that is kept in the store itself, whether or not this process uses it. */
   async storedKey(tables: SessionTables): Promise<ServerKey | undefined> {
     return tables.isShared ? sharedKey(tables, false) : folderKey(this.#location, false);
   }

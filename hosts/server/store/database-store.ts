@@ -1,4 +1,7 @@
-/** Sessions in SQLite or PostgreSQL, encrypted under the server's keys. The store wakes them when they are due. */
+/**
+ * The `SessionStore` for SQLite and PostgreSQL. It encrypts sessions under the server's keys, and
+ * wakes them when they are due.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
@@ -22,16 +25,21 @@ import type { KeyRange, SessionTables, StoredManifest, TablesListener } from "./
 import { Sweeper } from "./sweeper.ts";
 
 export interface StoreListener extends Required<Omit<TablesListener, "onWarning">> {
-  /** Resolves when the work of a session that is due has begun. */
+  /** Called for a session that is due. Resolves when its work has begun. */
   readonly onDue: (id: string) => Promise<unknown>;
   readonly onError: (error: unknown) => void;
 }
 
 type OpenedRow = ManifestRow & Pick<StoredManifest, "kind">;
 
-/** The highest version that the tables can hold. */
+/**
+ * The highest version that the tables can hold. Reading the log after it returns only the manifest.
+ */
 const NO_ENTRIES = 2 ** 31 - 1;
-/** A session of a missing version that is this overdue has no other process either. */
+/**
+ * How long a session of an unserved version must be overdue before concluding that no other process
+ * serves it either.
+ */
 const STRANDED_SECONDS = 60;
 const NAMED_SESSIONS = 5;
 
@@ -45,7 +53,7 @@ export class DatabaseStore implements SessionStore {
   readonly #period: RetentionPeriod;
   readonly #sweeper: Sweeper;
   readonly #missingKeys: MissingKeys;
-  /** The kinds of sessions that have been reported as overdue. */
+  /** The kinds (version and key) of stranded sessions that have already been reported. */
   readonly #stranded = new Set<string>();
   #countedAt = -Infinity;
   #indexing: Promise<void> | undefined;
@@ -151,7 +159,7 @@ export class DatabaseStore implements SessionStore {
     yield* this.#active(tables, "unsettled");
   }
 
-  /** The tables keep an ended session whole. */
+  /** Returns nothing, because the tables keep the whole ended session, including its ending. */
   endingOf(): undefined {
     return undefined;
   }
@@ -211,10 +219,9 @@ export class DatabaseStore implements SessionStore {
   }
 
   /**
-   * Counts the sessions, and reports those that this process cannot run. They stay as they are, so that a corrected
-   * deployment can finish them.
-   *
-   * @param dueBy leaves out those that are due later
+   * Counts the sessions, and reports those that this process cannot run. They stay unchanged, so
+   * that a corrected deployment can finish them.
+   * @param dueBy report only sessions that were due by this time
    */
   async #reportStranded(tables: SessionTables, dueBy = Infinity): Promise<void> {
     const { name } = this.#context.served;
@@ -248,14 +255,20 @@ export class DatabaseStore implements SessionStore {
       }
   }
 
-  /** @throws ProtocolError `Storage` for a session under another key */
+  /**
+   * Returns the accessor for a stored session, with the key that it is encrypted under.
+   * @throws ProtocolError `Storage` if this process lacks that key
+   */
   #rowOf(tables: SessionTables, { id, kind }: StoredManifest): SessionRow {
     const key = this.#location.keyOf(kind);
     if (key === undefined) throw this.#missingKeys.errorFor(kind);
     return new SessionRow(tables, id, key);
   }
 
-  /** Reports a session that this process cannot read, so that no list omits it silently. */
+  /**
+   * Decrypts a row's manifest. A session that cannot be read is reported to `onError`, so that no
+   * list omits it silently.
+   */
   #opened(tables: SessionTables, row: StoredManifest): OpenedRow | undefined {
     try {
       return { ...row, manifest: this.#rowOf(tables, row).manifestOf(row) };

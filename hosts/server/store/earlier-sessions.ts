@@ -1,11 +1,17 @@
-/** Adds the sessions of releases without an index to the lists. It changes no session, and can be repeated or interrupted. */
+/**
+ * Backfills the list index for sessions stored by releases that had none. It changes no session,
+ * and can be repeated or interrupted.
+ */
 import { indexKeys } from "../state/lists.ts";
 import { pagesOf } from "./manifest-pages.ts";
 import type { ServerKey } from "./server-keys.ts";
 import type { ManifestRow } from "./session-row.ts";
 import type { SessionTables, StoredManifest } from "./session-tables.ts";
 
-/** @param keys those under which `open` can read a row */
+/**
+ * Indexes all earlier sessions, unless that is already done for each key.
+ * @param keys the keys with which `open` can decrypt a row
+ */
 export async function indexEarlierSessions(
   tables: SessionTables,
   keys: readonly ServerKey[],

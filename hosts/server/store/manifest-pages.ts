@@ -1,21 +1,26 @@
 /** Reads the manifests of many sessions in pages. A manifest may have megabytes, so a page is bounded in rows and in bytes. */
 import type { KeyRange, KeyedManifest, SessionTables, StoredManifest } from "./session-tables.ts";
 
-/** Each query is short, so that it holds up no checkpoint or vacuum. */
+/**
+ * The row limit of a page. It keeps each query short, so that none holds up a checkpoint or a
+ * vacuum.
+ */
 const PAGE_ROWS = 500;
-/** A page ends with the manifest that reaches this size. */
+/** The size limit of a page, which ends with the manifest that reaches it. */
 const PAGE_BYTES = 4 * 1024 * 1024;
-/** For a caller that wanted fewer keys, but has skipped some. */
+/**
+ * The minimum size of later pages, which a caller needs when it asked for few keys but skipped
+ * some.
+ */
 const MIN_FURTHER_ROWS = 32;
 
 /**
- * A query that adds `version`, `kind` and `head` to the first rows of another, until the page is full. Both databases
- * know the length of a manifest without reading it.
- *
- * @param rows selects the `id` of sessions of the service `$1`, with a limit
+ * Extends a query with each session's `version`, `kind` and manifest (the column `head`), stopping
+ * when the page is full. Both databases know a manifest's length without reading it.
+ * @param rows a query with a limit that selects the `id` of sessions of the service `$1`
  */
 export function withManifests(rows: string, order: string): string {
-  // Subqueries, because with stale statistics a join may read all of the service's sessions.
+  // Use subqueries, because with stale statistics a join may read all of the service's sessions.
   const own = (column: string): string =>
     `(SELECT ${column} FROM aura_sessions WHERE service = $1 AND id = page.id)`;
   return `
@@ -37,7 +42,7 @@ export async function* pagesOf(
   }
 }
 
-/** All keys of the range. Its `limit` only sizes the pages. */
+/** Yields all index keys in a range, in pages. The range's `limit` only sets the page size. */
 export async function* indexPagesOf(
   tables: SessionTables,
   range: KeyRange,

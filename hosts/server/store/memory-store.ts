@@ -1,6 +1,7 @@
 /**
- * The store of a service without the option `store`. It keeps no secrets, so it resumes no roles. An ended workflow stays
- * for its retention, and any other session only until it is unloaded.
+ * The in-memory `SessionStore`, used without the `store` option. It keeps no secrets, so it cannot
+ * resume roles. An ended workflow is kept for the retention period, and any other session only
+ * until it is unloaded.
  */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { ServiceContext } from "../options/context.ts";
@@ -30,10 +31,10 @@ export class MemoryStore implements SessionStore {
   count = 0;
   readonly #context: ServiceContext;
   readonly #live = new Map<string, Row>();
-  /** The workflows that have been unloaded, oldest first. */
+  /** The ended workflows that have been unloaded, oldest first. */
   readonly #ended = new Map<string, Row>();
   readonly #ids = { room: new Map<string, string>(), token: new Map<string, string>() };
-  /** By token, for clients that were offline at the end. */
+  /** The refusals of ended sessions, by client token, for clients that were offline at the end. */
   readonly #endings = new Map<string, Refusal>();
 
   constructor(context: ServiceContext, key: ServerKey) {
@@ -65,7 +66,10 @@ export class MemoryStore implements SessionStore {
     return this.#all().find(({ manifest }) => manifest.session === value)?.id;
   }
 
-  /** Only the lists of ended sessions are read in reverse. */
+  /**
+   * Yields the index entries in a range. Only the lists of ended sessions are read in reverse, so
+   * only those scans include unloaded rows.
+   */
   async *indexed({ above, below, isReversed }: KeyRange): AsyncIterable<IndexEntry> {
     yield* (isReversed ? this.#all() : [...this.#live.values()])
       .flatMap((row) => indexKeys(row.id, row.manifest).map((key) => ({ key, row })))
@@ -87,7 +91,8 @@ export class MemoryStore implements SessionStore {
     return 0;
   }
 
-  // Memory has no connection, no other writer and no earlier release.
+  // These methods do nothing, because memory has no connection, no other writer and no data from
+  // earlier releases.
   async open(): Promise<void> {}
   async recount(): Promise<void> {}
   async indexEarlier(): Promise<void> {}
@@ -126,7 +131,8 @@ export class MemoryStore implements SessionStore {
     for (const event of added) events.push(event);
     rows.set(id, { id, version, manifest, events, users });
     this.#index(id, before, manifest);
-    // A client that has left gets the same answer as after a restart.
+    // Keep no refusal for a client that disconnected. It gets the same answer as after a server
+    // restart.
     if (before?.ending === undefined && manifest.ending?.reason !== "Disconnected")
       this.#keepEnding(manifest, refusal(manifest));
     return true;
@@ -148,7 +154,10 @@ export class MemoryStore implements SessionStore {
       this.#unexpired().set(id, row);
   }
 
-  /** Outside a room, a session's id is its client's token. */
+  /**
+   * Updates the session count and the room and token indexes. A session without a room needs no
+   * entry, because its id is its client's token.
+   */
   #index(id: string, before: Manifest | undefined, manifest: Manifest | undefined): void {
     this.count += Number(hasClients(manifest)) - Number(hasClients(before));
     const { room: rooms, token: tokens } = this.#ids;
@@ -189,7 +198,10 @@ export class MemoryStore implements SessionStore {
   }
 }
 
-/** A session counts until its clients have left, because it takes memory until then. */
+/**
+ * Returns true while a session counts against the limit, which is until its clients have left,
+ * because it takes memory until then.
+ */
 function hasClients(manifest: Manifest | undefined): boolean {
   return manifest !== undefined && (manifest.ending ?? manifest.reportedAt) === undefined;
 }

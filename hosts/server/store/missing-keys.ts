@@ -7,7 +7,10 @@ import { publicKeyIn } from "./session-row.ts";
 import { stampOf } from "./session-tables.ts";
 import type { SessionTables } from "./session-tables.ts";
 
-/** The text is the same for all sessions of a key, so that repeated reports can be suppressed. */
+/**
+ * Returns the error for a missing key. Its text is the same for all sessions of that key, so that
+ * repeated reports can be suppressed.
+ */
 function missingKey(publicKey: string): ProtocolError {
   return new ProtocolError({
     code: "Storage",
@@ -20,7 +23,9 @@ function missingKey(publicKey: string): ProtocolError {
 export class MissingKeys {
   readonly #location: DatabaseLocation;
   readonly #onError: (error: unknown) => void;
-  /** By public key, because a list can meet thousands of such sessions. */
+  /**
+   * The errors, cached by public key, because one list can hit thousands of unreadable sessions.
+   */
   readonly #errors = new Map<string, ProtocolError>();
   /** The public keys that were missing at the last check. */
   #reported: ReadonlySet<string> = new Set();
@@ -35,14 +40,17 @@ export class MissingKeys {
     return getOrMake(this.#errors, key, () => missingKey(key));
   }
 
-  /** Reports each missing key of these kinds, unless the previous check has found it too. */
+  /** Reports each missing key among these session kinds, unless the previous check already did. */
   check(kinds: readonly string[]): void {
     const missing = new Set(kinds.filter((kind) => !this.#location.keyOf(kind)).map(publicKeyIn));
     for (const key of missing) if (!this.#reported.has(key)) this.#onError(missingKey(key));
     this.#reported = missing;
   }
 
-  /** @throws ProtocolError `InvalidState` if the store holds the key */
+  /**
+   * Deletes all sessions that are encrypted under a lost key, and returns their number.
+   * @throws ProtocolError `InvalidState` if the store holds the key
+   */
   async deleteSessions(tables: SessionTables, publicKey: string): Promise<number> {
     if ((await this.#location.storedKey(tables))?.publicKey === publicKey)
       throw new ProtocolError({

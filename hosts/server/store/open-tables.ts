@@ -19,16 +19,17 @@ import type { SessionTables, TablesListener } from "./session-tables.ts";
 interface OpenStore {
   readonly opening: string;
   readonly database: Promise<SessionDatabase>;
-  /** A user has no listener until its tables are open. */
+  /** The services that use the store, each with its listener once its tables are open. */
   readonly users: Map<Writer, TablesListener | undefined>;
 }
 
-/** By URL or real path. */
+/** The stores that are open in this process, by URL or real path. */
 const stores = acrossCopies("stores.1", new Map<string, OpenStore>());
 
 /**
+ * Opens a service's tables in a store.
+ * @param clock a clock in milliseconds, for the deadlines of database calls
  * @param store an existing folder, or a PostgreSQL URL
- * @param clock counts milliseconds, for the deadlines of database calls
  */
 export async function openSessionTables(
   store: string,
@@ -38,7 +39,7 @@ export async function openSessionTables(
 ): Promise<SessionTables> {
   const place = isPostgresUrl(store) ? store : realFolder(store);
   const { opening, users, database: opened } = getOrMake(stores, place, () => open(place, clock));
-  // A hash, because an index takes neither long texts nor every character.
+  // Hash the service's name, because an index cannot take long text or every character.
   const writer = { service: sha256Hex(utf8ToBytes(service)).slice(0, 16), name: randomName() };
   const leave = (): boolean => users.delete(writer) && users.size === 0 && stores.delete(place);
   users.set(writer, undefined);

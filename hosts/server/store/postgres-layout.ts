@@ -1,4 +1,6 @@
-/** The session store's objects in PostgreSQL. */
+/**
+ * The PostgreSQL tables, function and trigger of the session store, and the checks for lost data.
+ */
 import { functionPart } from "../../database/postgres-parts.ts";
 import type { StoreLayout } from "../../database/postgres-setup.ts";
 import {
@@ -46,7 +48,10 @@ const OLD_WRITE = `(
   END $$`;
 const DETAILS = ["aura_session_log", "aura_session_seats"];
 
-/** A condition on the row `d`. */
+/**
+ * Returns an SQL condition that is true if `table` has no row for the session of the row aliased
+ * `d`.
+ */
 function lacksRowIn(table: string): string {
   return `NOT EXISTS (SELECT FROM ${table} WHERE service = d.service AND id = d.id)`;
 }
@@ -59,7 +64,7 @@ export const SESSION_LAYOUT: StoreLayout = {
   settings: SETTINGS,
   tables: tables('TEXT COLLATE "C"', "BYTEA"),
   searchesPath: true,
-  // "aurs" in ASCII.
+  // The advisory lock's key is "aurs" in ASCII.
   lock: 0x61757273,
   selectVersion: SELECT_VERSION,
   insertVersion: INSERT_VERSION,
@@ -70,7 +75,8 @@ export const SESSION_LAYOUT: StoreLayout = {
     table: "aura_sessions",
     each: "FOR EACH ROW",
     body: deleteDetails("service = OLD.service AND id = OLD.id"),
-    // A restore fills the other tables first, and creates the trigger last.
+    // Delete nothing while `aura_sessions` is empty, because a restore fills the other tables first
+    // and creates the trigger last.
     catchUp: deleteDetails(`EXISTS (SELECT FROM aura_sessions) AND ${lacksRowIn("aura_sessions")}`),
   },
   afterExposure:
@@ -83,7 +89,8 @@ export const SESSION_LAYOUT: StoreLayout = {
             .filter(exists)
             .map((name) => `${schema}.${name}`)
             .join(", ")}`;
-      // A session that has only just begun may have no rows there yet. One that is due or has no expiry may have steps to undo.
+      // Select the sessions that need rows in this table. A brand-new session may have none yet,
+      // while one that is due or has no expiry may have steps to undo.
       const needsRows = exists(table)
         ? "is_open AND session IS NOT NULL AND version > 1"
         : "expires IS NULL OR due IS NOT NULL";
@@ -96,7 +103,8 @@ export const SESSION_LAYOUT: StoreLayout = {
     }),
     {
       when: `NOT ${hasRows("aura_sessions")} AND (${DETAILS.map((table) => hasRows(table)).join(" OR ")})`,
-      // Otherwise the lost sessions would count against their users' limits for good.
+      // Clear the seats' owners, or the lost sessions would count against their users' limits
+      // forever.
       ...(exists("aura_session_seats") && {
         adjust: `UPDATE aura_session_seats SET owner = NULL WHERE owner IS NOT NULL AND NOT ${hasRows("aura_sessions")}`,
       }),

@@ -1,4 +1,4 @@
-/** Finds an existing session store in PostgreSQL, for a user who may only read it. */
+/** Opens an existing PostgreSQL session store for a database user who may only read it. */
 import type { Fault } from "../../../dsl/errors/file-error.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { DatabaseConnection } from "../../database/connection.ts";

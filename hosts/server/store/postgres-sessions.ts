@@ -1,4 +1,7 @@
-/** Sessions in PostgreSQL. Every change is one statement, so a process that is paused holds no lock. */
+/**
+ * Implements the session tables in PostgreSQL. Every change is a single statement, so that a paused
+ * process holds no lock.
+ */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { Notifications } from "../../database/postgres-notifications.ts";
 import { PostgresPool } from "../../database/postgres-pool.ts";
@@ -26,8 +29,9 @@ const CREATE = `
     VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING RETURNING is_open
   ), ${ADD_DETAILS} SELECT FROM written`;
 /**
- * The session's row is locked first, and orders the writes to its log and seats. A snapshot that has the previous
- * version has all its other rows, and no part of the statement sees the rows that another part adds.
+ * Writes a new version if the previous one is still current. The session's row is locked first,
+ * which serializes writes to its log and seats. A snapshot with the previous version has all its
+ * other rows, and no part of the statement sees rows that another part adds.
  */
 const UPDATE = `
   WITH written AS (
@@ -100,7 +104,7 @@ export async function openPostgresSessions(
     },
     deleteExpired: async (service, mark) =>
       (await pool.query(DELETE_EXPIRED, [service, mark], "write")).length === BATCH_SESSIONS,
-    // Autovacuum does it.
+    // PostgreSQL's autovacuum reclaims the space.
     shrink: async () => undefined,
     close: () => notifications.close(),
   };

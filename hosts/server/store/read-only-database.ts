@@ -1,4 +1,7 @@
-/** Opens a session store for an operator. Unlike a server, it sets nothing up. Each driver is loaded on demand. */
+/**
+ * Opens a session store read-only, for `aura sessions`. Unlike a server, it creates nothing. Each
+ * driver is loaded on demand.
+ */
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -14,7 +17,10 @@ import type { SessionTables } from "./session-tables.ts";
 
 const OWNER = { ...SERVER, subject: "this command cannot read the session store" };
 
-/** @param store a folder, or a PostgreSQL URL */
+/**
+ * Connects to an existing store for reading.
+ * @param store a folder, or a PostgreSQL URL
+ */
 export async function openReadOnly(store: string): Promise<DatabaseConnection> {
   const clock = wallClock({ epochMs: 1 });
   if (isPostgresUrl(store)) {
@@ -45,7 +51,10 @@ function databaseIn(folder: string): string {
   });
 }
 
-/** @param service as the tables have it */
+/**
+ * Returns a service's tables, with every write refused.
+ * @param service the service's hashed name, as stored in the tables
+ */
 export function readOnlyTables(
   { query, close }: DatabaseConnection,
   service: string,

@@ -1,6 +1,7 @@
 /**
- * Decides how long ended sessions are kept. Deletion is final, so the longest `retention` of the running processes counts,
- * and a process without that option keeps a longer one that the store has had.
+ * Decides how long ended sessions are kept. Deletion is irreversible, so the longest `retention`
+ * among the running processes applies. A process without that option inherits a longer period that
+ * the store used before.
  */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { SessionTables } from "./session-tables.ts";
@@ -8,21 +9,24 @@ import type { SessionTables } from "./session-tables.ts";
 export interface PeriodOptions {
   readonly time: TimeSource;
   readonly seconds: number;
-  /** Whether the application has omitted `retention`. */
+  /** True if the application did not set `retention`. */
   readonly isDefault: boolean;
 }
 
 /** How often a process on a shared store announces its retention. */
 const ANNOUNCE_SECONDS = 60;
-/** How long an announcement counts. */
+/** How long a process's announcement of its retention stays valid. */
 const VALID_SECONDS = 900;
-/** After an outage every announcement is old. In this time, another process's call times out, and it reconnects and renews. */
+/**
+ * The grace period after an outage, during which stale announcements still count. It lets other
+ * processes time out, reconnect and announce again.
+ */
 const RENEWAL_SECONDS = 15;
 
 export class RetentionPeriod {
   readonly #options: PeriodOptions;
   #seconds: number;
-  /** This process's latest series of announcements without a gap. */
+  /** The times of the first and last announcements in this process's current unbroken series. */
   #announced = { first: -Infinity, last: -Infinity };
   #attempt: Promise<void> = Promise.resolve();
   #nextAttemptAt = -Infinity;
@@ -32,7 +36,10 @@ export class RetentionPeriod {
     this.#seconds = options.seconds;
   }
 
-  /** Announces this process's retention, if that is due. Call it at each use of the store. `current` reports a failure. */
+  /**
+   * Announces this process's retention, if that is due. Call it on each use of the store. A failure
+   * is reported by `current`.
+   */
   renew(tables: SessionTables): void {
     const now = this.#options.time.epoch();
     if (now < this.#nextAttemptAt) return;
@@ -44,7 +51,7 @@ export class RetentionPeriod {
     );
   }
 
-  /** The retention that counts now, and when to ask again. */
+  /** Returns the retention period that applies now, and when to ask again. */
   async current(
     tables: SessionTables,
   ): Promise<{ readonly seconds: number; readonly until: number }> {
@@ -63,7 +70,9 @@ export class RetentionPeriod {
     };
   }
 
-  /** Takes over a longer retention that the store has had, unless this process has chosen its own. */
+  /**
+   * Adopts a longer retention that the store used before, unless the application has set its own.
+   */
   async inherit(tables: SessionTables, seconds: number): Promise<void> {
     const { time, isDefault, seconds: initial } = this.#options;
     if (!isDefault || seconds <= this.#seconds) return;
@@ -85,7 +94,9 @@ export class RetentionPeriod {
   }
 }
 
-/** The retention that counted at the time of the latest announcement, or 0. */
+/**
+ * Returns the retention that applied at the time of the latest announcement, or 0 if there is none.
+ */
 async function lastRetention(tables: SessionTables): Promise<number> {
   const all = await tables.retentions();
   const since = Math.max(...all.map(({ at }) => at)) - (tables.isShared ? VALID_SECONDS : 0);

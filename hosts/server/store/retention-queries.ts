@@ -1,8 +1,9 @@
 /**
- * How the tables hold the end of a session, and the retention of each process.
+ * The queries that store each session's end time and each process's retention.
  *
- * Up to 0.3, the column `expires` held the time of deletion. It now holds the time of the end, plus an offset of millions
- * of years. So no table is altered, the column's index still serves, and a process of 0.3 deletes no such row.
+ * Version 0.3 and earlier store the time of deletion in the column `expires`. This version stores
+ * the session's end time there, plus an offset of millions of years. So no table is altered, the
+ * column's index still works, and a process of 0.3 never deletes such a row.
  */
 import * as v from "valibot";
 import { withManifests } from "./manifest-pages.ts";
@@ -13,11 +14,17 @@ import type { RetentionQueries } from "./session-tables.ts";
 const OFFSET = 2 ** 47;
 const LOWEST = OFFSET - 2 ** 42;
 const HIGHEST = OFFSET + 2 ** 42;
-/** A condition on a session of the service `$1`, given the `endMark` of a time as `$2`. */
+/**
+ * An SQL condition for the expired sessions of the service `$1`. `$2` is the `endMark` of the
+ * cutoff time.
+ */
 export const IS_EXPIRED: string = `service = $1 AND expires >= ${LOWEST} AND expires <= $2 AND due IS NULL`;
 
 const PAGE = 100;
-/** Two queries, so that each reads one range of the index. The second finds sessions that were to be kept forever. */
+/**
+ * Selects the sessions whose `expires` is in the format of version 0.3. There are two queries, so
+ * that each scans one index range. The second finds sessions that were to be kept forever.
+ */
 const EARLIER = [`< ${LOWEST}`, `> ${HIGHEST}`].map((range) =>
   withManifests(
     `SELECT id, expires FROM aura_sessions WHERE service = $1 AND expires ${range} ORDER BY expires LIMIT ${PAGE}`,
@@ -25,13 +32,19 @@ const EARLIER = [`< ${LOWEST}`, `> ${HIGHEST}`].map((range) =>
   ),
 );
 const ID_PARAMETERS = Array.from({ length: PAGE }, (_, at) => 2 * at + 2);
-/** An id can be used again after a deletion, so a row that has changed to the new form, or has not ended, is left alone. */
+/**
+ * Converts a page of rows to the current format. It skips rows that are already converted or have
+ * not ended, because an id can be reused after a deletion.
+ */
 const DATE = `
   UPDATE aura_sessions
   SET expires = CASE id ${ID_PARAMETERS.map((at) => `WHEN $${at} THEN $${at + 1}`).join(" ")} ELSE expires END
   WHERE service = $1 AND id IN (${ID_PARAMETERS.map((at) => `$${at}`).join()})
     AND expires + 0 NOT BETWEEN ${LOWEST} AND ${HIGHEST}`;
-/** An emptied table stays empty, so that the next start reports the loss. */
+/**
+ * Upserts this process's retention. It inserts nothing into an emptied settings table, so that the
+ * next start can still report the loss.
+ */
 const ANNOUNCE = `
   INSERT INTO aura_session_settings (name, value)
   SELECT $1, $2 FROM aura_session_settings WHERE name = 'schema_version'
@@ -41,7 +54,7 @@ const ANNOUNCED = "SELECT name, value FROM aura_session_settings WHERE name LIKE
 const expiry = v.object({ expires: v.number() });
 const settings = v.array(v.object({ name: v.string(), value: v.string() }));
 
-/** The column `expires` of a session that has ended at this time. */
+/** Returns the `expires` value for a session that ended at the given time. */
 export function endMark(endedAt: number): number {
   return OFFSET + endedAt;
 }

@@ -6,13 +6,18 @@ import type { SessionTables, StoredManifest } from "./session-tables.ts";
 export interface RetentionOptions {
   readonly time: TimeSource;
   readonly period: RetentionPeriod;
-  /** Returns `undefined` for a session that this process cannot read. */
+  /**
+   * Returns a stored session's end time, or `undefined` if this process cannot read the session.
+   */
   readonly endOf: (tables: SessionTables, row: StoredManifest) => number | undefined;
 }
 
 const CLEANUP_SECONDS = 3600;
 const RETRY_SECONDS = 60;
-/** Due sessions are woken between two such rounds. */
+/**
+ * The number of pages converted per round. It is limited so that due sessions are woken between
+ * rounds.
+ */
 const PAGES_AT_ONCE = 20;
 
 export class Retention {
@@ -24,7 +29,7 @@ export class Retention {
     this.#options = options;
   }
 
-  /** Does the work that is due. Returns when to call it again. */
+  /** Deletes expired sessions if a cleanup is due, and returns when to call this again. */
   async run(tables: SessionTables): Promise<number> {
     const { time, period } = this.#options;
     const now = time.epoch();
@@ -36,14 +41,17 @@ export class Retention {
       try {
         if (await this.#dateEarlierSessions(tables, now)) this.#cleanup.nextAt = now;
       } finally {
-        // Those sessions may have lengthened the period.
+        // Read the period again, since sessions of an earlier release may have lengthened it.
         await tables.expire(now - (await period.current(tables)).seconds);
       }
     }
     return (this.#runAt = Math.min(until, this.#cleanup.nextAt));
   }
 
-  /** An unreadable session gets the latest time at which it can have ended. Returns whether there may be more. */
+  /**
+   * Stores the end times of sessions from earlier releases, and returns true if there may be more.
+   * An unreadable session gets the latest time at which it can have ended.
+   */
   async #dateEarlierSessions(tables: SessionTables, now: number): Promise<boolean> {
     const { period, endOf } = this.#options;
     for (let page = 0; page < PAGES_AT_ONCE; page += 1) {

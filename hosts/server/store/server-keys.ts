@@ -1,4 +1,7 @@
-/** The server's keys: those that it was given, and the one that its store keeps. */
+/**
+ * Derives the server's keys, from a secret that the application passes or from one kept in the
+ * store.
+ */
 import { existsSync, linkSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -13,11 +16,11 @@ import type { SessionTables } from "./session-tables.ts";
 
 export interface ServerKey {
   readonly signing: SignatureKeyPair;
-  /** In hex. */
+  /** The public signing key, in hex. */
   readonly publicKey: string;
-  /** Encrypts the sessions in the store. */
+  /** The symmetric key that encrypts sessions in the store. */
   readonly vault: Uint8Array;
-  /** Those that `memberKey` has derived. */
+  /** A cache of the key pairs that `memberKey` has derived, by party. */
   readonly members: Map<string, SignatureKeyPair>;
 }
 
@@ -29,27 +32,35 @@ export function serverKey(secret: Uint8Array): ServerKey {
   return { signing, publicKey: toHex(signing.publicKey), vault, members: new Map() };
 }
 
-/** Signs for a member of a family on the server, because no roster has a key twice. */
+/**
+ * Derives the signing key for a family member that the server plays. Each needs its own, because a
+ * roster cannot list a key twice.
+ */
 export function memberKey({ signing, members }: ServerKey, party: string): SignatureKeyPair {
   return getOrMake(members, party, () =>
     signatures.keyPair(labelled("aura/web/member/v1", signing.secretKey, party)),
   );
 }
 
-/** @throws ProtocolError `Storage` */
+/**
+ * Creates the store's folder if it is missing.
+ * @throws ProtocolError `Storage`
+ */
 export function makeStoreFolder(folder: string): void {
   inFolder(folder, () => nodeFiles.makeFolder(folder));
 }
 
 /**
- * @param isNeeded whether to make a key if there is none
+ * Reads the server key from a store's folder.
+ * @param isNeeded true to create a key if there is none
  * @throws ProtocolError `Storage`
  */
 export function folderKey(folder: string, isNeeded: boolean): ServerKey | undefined {
   const path = join(folder, KEY_FILE);
   return inFolder(folder, () => {
     if (isNeeded && !existsSync(path)) createKeyFile(path);
-    // Also for an existing file, whose maker may have crashed before this step.
+    // Sync even for an existing file, since the process that created it may have crashed before
+    // doing so.
     if (isNeeded) nodeFiles.syncFolder(folder);
     return existsSync(path) ? storedKey(readFileSync(path, "utf8").trim(), path) : undefined;
   });
@@ -63,7 +74,7 @@ function inFolder<Result>(folder: string, work: () => Result): Result {
   }
 }
 
-/** Like {@link folderKey}, for a database that processes share. */
+/** Reads the server key from a shared database, like {@link folderKey}. */
 export async function sharedKey(
   tables: SessionTables,
   isNeeded: boolean,
@@ -72,7 +83,10 @@ export async function sharedKey(
   return hex === undefined ? undefined : storedKey(hex, "the database's setting server-key");
 }
 
-/** A link makes the file appear whole, and fails if another process was first. */
+/**
+ * Creates the key file atomically through a hard link, which fails harmlessly if another process
+ * was first.
+ */
 function createKeyFile(path: string): void {
   const draft = `${path}.${toHex(random(6))}`;
   try {

@@ -1,4 +1,7 @@
-/** The session tables, and what differs between SQLite and PostgreSQL. All other queries are shared. */
+/**
+ * Defines the session tables, and the operations that differ between SQLite and PostgreSQL. All
+ * other queries are shared.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
 import type { DatabaseConnection } from "../../database/connection.ts";
@@ -17,7 +20,8 @@ export const SERVER: DatabaseOwner = {
   postgres: "database server",
   freeSpace: "shorten the retention option of serve",
   closed: { what: "it has been closed", todo: "Call serve again" },
-  // In a deploy, the new process may start while the old one is still closing.
+  // Wait this long for the lock, because during a deployment the new process may start while the
+  // old one is still closing.
   lockWaitMs: 15_000,
   inUse: (holder, folder) =>
     new ProtocolError({
@@ -28,14 +32,16 @@ export const SERVER: DatabaseOwner = {
     }),
 };
 
-/** One `SessionTables`. Both are hex. */
+/** Identifies one `SessionTables` instance by its service's hash and a random name, both in hex. */
 export interface Writer {
   readonly service: string;
   readonly name: string;
 }
 
 export interface WritesListener {
-  /** Called for the writes of any process. A version that was polled has a writer without a name. */
+  /**
+   * Called for each write by any process. A write found by polling has a writer with an empty name.
+   */
   readonly onWrite: (writer: Writer, id: string, version: number) => void;
   readonly onReconnect: () => void;
   readonly watched: () => Iterable<readonly [service: string, id: string]>;
@@ -44,14 +50,16 @@ export interface WritesListener {
 export interface SessionDatabase extends DatabaseConnection {
   readonly write: (writer: Writer, write: SessionWrite) => Promise<boolean>;
   readonly delete: (writer: Writer, id: string, stamp: Uint8Array) => Promise<boolean>;
-  /** Deletes some of the sessions up to this `endMark`. Returns whether there may be more. */
+  /**
+   * Deletes a batch of sessions that ended by this `endMark`. Returns true if there may be more.
+   */
   readonly deleteExpired: (service: string, mark: number) => Promise<boolean>;
-  /** Gives back the space of deleted data, if it is much. */
+  /** Returns the space of deleted data to the file system, if there is enough to be worthwhile. */
   readonly shrink: () => Promise<void>;
 }
 
 export const STAMP = `substr(head, 1, ${STAMP_BYTES})`;
-/** A trigger deletes the session's other rows. */
+/** Deletes a session if its stamp still matches. A trigger deletes its other rows. */
 export const DELETE_SESSION = `DELETE FROM aura_sessions WHERE service = $1 AND id = $2 AND ${STAMP} = $3`;
 
 export const SETTINGS: Table = settingsTable("aura_session_settings");
@@ -60,10 +68,10 @@ export const SELECT_VERSION =
   "SELECT CAST(value AS INTEGER) AS version FROM aura_session_settings WHERE name = 'schema_version'";
 
 /**
- * A seat's `owner` is null once its session has closed, so that the index holds only the seats that count. The same table
- * holds the index keys of the lists, so an upgrade needs no right to create or alter a table.
- *
- * @param text a type that sorts by bytes
+ * Returns the table definitions. A seat's `owner` is null once its session has closed, so that the
+ * index holds only the seats that count against limits. The seats table also holds the lists' index
+ * keys, so an upgrade needs no right to create or alter a table.
+ * @param text an SQL text type that sorts by bytes
  */
 export function tables(text: string, bytes: string): readonly Table[] {
   const session = `service ${text} NOT NULL, id ${text} NOT NULL`;
@@ -105,7 +113,10 @@ export function tables(text: string, bytes: string): readonly Table[] {
   ];
 }
 
-/** @param stored the row of `SELECT_VERSION` */
+/**
+ * Throws if the store was written with a newer schema.
+ * @param stored the row that `SELECT_VERSION` returned
+ */
 export function refuseNewerSchema(stored: unknown): void {
   refuseNewer("the server's session store", stored, SCHEMA_VERSION);
 }

@@ -7,7 +7,9 @@ import type { SessionDatabase } from "./session-database.ts";
 import { STAMP_BYTES } from "./session-tables.ts";
 import type { RetentionQueries, SessionTables, StoredManifest } from "./session-tables.ts";
 
-/** The manifest comes once, before the entries. */
+/**
+ * Selects a session's manifest as the first row, followed by its log entries after version `$3`.
+ */
 const READ = `
   SELECT 0 AS place, version, kind, head AS bytes, NULL AS secrets FROM aura_sessions WHERE service = $1 AND id = $2
   UNION ALL
@@ -33,7 +35,10 @@ const SIZES = `
 const IDS = "SELECT id FROM aura_sessions WHERE service = $1";
 const NEXT_IDS = "id > $2 ORDER BY id LIMIT $3";
 const LIST = withManifests(`${IDS} AND is_open AND ${NEXT_IDS}`, "id");
-/** Materialized, so that the index of due sessions is read, and not all sessions in the order of their ids. */
+/**
+ * Selects ended sessions that still have work due. The subquery is materialized, so that the
+ * planner uses the index of due sessions instead of scanning all sessions by id.
+ */
 const UNSETTLED = `
   WITH ended AS MATERIALIZED (${IDS} AND due IS NOT NULL AND NOT is_open)
   ${withManifests(`SELECT id FROM ended WHERE ${NEXT_IDS}`, "id")}`;
@@ -56,7 +61,10 @@ const SETTING = "SELECT value FROM aura_session_settings WHERE name = $1";
 const INIT_SETTING =
   "INSERT INTO aura_session_settings (name, value) VALUES ($1, $2) ON CONFLICT DO NOTHING";
 
-/** libsql returns an `ArrayBuffer`, and pg a `Buffer` that may be a part of a larger one. */
+/**
+ * Parses a binary column. libsql returns an `ArrayBuffer`, and pg a `Buffer` that may be a view of
+ * a larger one.
+ */
 const bytes = v.pipe(
   v.union([
     v.custom<ArrayBuffer>(isArrayBuffer),
@@ -87,7 +95,10 @@ type Queries = Omit<
 >;
 
 export function sessionQueries(query: SessionDatabase["query"], service: string): Queries {
-  /** A key may come from a user. None that is stored has a NUL, which PostgreSQL refuses. */
+  /**
+   * Runs a lookup by a key that may come from a user. A key with a NUL matches nothing, and
+   * PostgreSQL would reject it.
+   */
   const lookUp = async (sql: string, key: string, ...more: number[]): Promise<readonly unknown[]> =>
     key.includes("\0") ? [] : query(sql, [service, key, ...more]);
   const setting = async (name: string): Promise<string | undefined> =>

@@ -18,10 +18,13 @@ import { stampOf } from "./session-tables.ts";
 import type { SessionTables, SessionWrite, StoredManifest, StoredSeat } from "./session-tables.ts";
 import { decodeManifest, encodeManifest } from "./stored-manifest.ts";
 
-/** A secret's name, how many of its bytes stay, and the bytes that follow them. `null` erases it. */
+/**
+ * A change to a stored secret: its name, the length of the prefix to keep, and the bytes to append.
+ * `null` erases the secret.
+ */
 export type SecretEdit = readonly [name: string, kept: number, rest: Uint8Array | null];
 
-/** A new manifest, and the additions to the log that come with it. */
+/** One version of a session: its manifest, and the events and secrets added to the log. */
 export interface Revision {
   readonly version: number;
   readonly manifest: Manifest;
@@ -31,19 +34,25 @@ export interface Revision {
 
 export interface ManifestRow extends Pick<Revision, "version" | "manifest"> {
   readonly id: string;
-  /** As `SessionRecord.users`. */
+  /** The users' original objects, as in `SessionRecord.users`. */
   readonly users?: ReadonlyMap<string, unknown>;
 }
 
 export interface WriteOptions {
   readonly due: number;
-  /** The secrets of earlier writes are removed: none is left, or this write has them all. */
+  /**
+   * True to delete the secrets of earlier writes, because none is left or this write contains them
+   * all.
+   */
   readonly erasesSecrets: boolean;
-  /** The stored manifest, unless the session is new. */
+  /** The manifest that this write replaces. Absent for a new session. */
   readonly before: Manifest | undefined;
 }
 
-/** These names are authenticated with the ciphertext. `head` is the stored name of the manifest. */
+/**
+ * The encrypted parts of a session. Their names are authenticated with the ciphertext, so the
+ * manifest keeps its stored name `head`.
+ */
 type Part = "head" | "events" | "secrets";
 
 const LIMITS = { maxBytes: 2 ** 30, maxDepth: 3 };
@@ -62,7 +71,10 @@ export function roomHash(name: string): string {
   return toHex(labelled("aura/web/room/v1", name));
 }
 
-/** The row of a session that `service.start` has named. No token's hash has this length. */
+/**
+ * Returns the row id of a session named by `service.start`. Its length differs from that of a
+ * token's hash, so the two cannot collide.
+ */
 export function startedId(name: string): string {
   return toHex(labelled("aura/web/started/v1", name).subarray(0, 24));
 }
@@ -71,11 +83,17 @@ export class SessionRow {
   readonly tables: SessionTables;
   readonly id: string;
   readonly key: ServerKey;
-  /** The manifest that was last read with its log, or written. */
+  /** The manifest that was last written or read with its log, and its stamp. */
   #known: { readonly manifest: Manifest; readonly stamp: Uint8Array } | undefined;
-  /** Identifies the latest write by its events, if it had any, since another process may soon replace its manifest. */
+  /**
+   * The stamp of the latest write. It comes from the write's events if it had any, since another
+   * process may soon replace its manifest.
+   */
   #writeStamp: Uint8Array | undefined;
-  /** The stored seats, if this object has written them. An earlier release may have stored others for the same manifest. */
+  /**
+   * The stored seat rows, if this object wrote them. Otherwise they are unknown, since an earlier
+   * release may have stored different rows for the same manifest.
+   */
   #seats: readonly StoredSeat[] | undefined;
 
   constructor(tables: SessionTables, id: string, key: ServerKey) {
@@ -84,7 +102,10 @@ export class SessionRow {
     this.key = key;
   }
 
-  /** Returns false if another write has taken the version, or another session the room. */
+  /**
+   * Encrypts and writes a revision. Returns false if another write has taken its version, or
+   * another session its room.
+   */
   async write(
     { version, manifest, events, secrets }: Revision,
     options: WriteOptions,
@@ -124,12 +145,15 @@ export class SessionRow {
     return true;
   }
 
-  /** As `SessionRecord.truncate`. */
+  /** Deletes the log entries before `version`. See `SessionRecord.truncate`. */
   truncate(version: number): Promise<void> {
     return this.tables.truncate(this.id, version, this.#writeStamp);
   }
 
-  /** As `SessionRecord.read`. */
+  /**
+   * Reads the changes after version `after`. Returns `current` if there are none, and `lost` if the
+   * session was deleted or replaced.
+   */
   async read(after: number): Promise<Revision | "current" | "lost"> {
     const row = await this.tables.read(this.id, after);
     const known = this.#known;
@@ -143,15 +167,18 @@ export class SessionRow {
       : "lost";
   }
 
-  /** As `SessionRecord.delete`. */
+  /** Deletes the session, unless it has changed since it was last read or written. */
   async delete(): Promise<boolean> {
     return this.#known !== undefined && this.tables.delete(this.id, this.#known.stamp);
   }
 
-  /** @throws ProtocolError `Storage` for a damaged session */
+  /**
+   * Decrypts a stored row and its log entries.
+   * @throws ProtocolError `Storage` for a damaged session
+   */
   revisionOf(row: NonNullable<Awaited<ReturnType<SessionTables["read"]>>>): Revision {
     const manifest = this.manifestOf(row);
-    // Entries that a later one has replaced may not be deleted yet.
+    // Skip entries from before the last compaction, which may not have been deleted yet.
     const entries = row.entries.filter(
       ({ version }) => version >= (manifest.dropped?.version ?? 0),
     );
@@ -170,7 +197,10 @@ export class SessionRow {
     return decodeManifest(this.#open("head", version, head));
   }
 
-  /** A family has several index keys for each member, of which an answer changes few. */
+  /**
+   * Computes the seat and index rows to write, as a diff where possible. A family has several index
+   * keys per member, and an answer changes few of them.
+   */
   #seatChanges(
     seats: readonly StoredSeat[],
     manifest: Manifest,
@@ -213,7 +243,10 @@ function without(seats: readonly StoredSeat[], others: readonly StoredSeat[]): S
   return seats.filter(({ token, owner }) => !owners.has(token) || owners.get(token) !== owner);
 }
 
-/** False if the session was deleted, and another has taken its id. A write by version 0.2 drops `order`. */
+/**
+ * Returns false if the session was deleted and another has taken its id. A missing `order` is
+ * tolerated, because a write by version 0.2 drops it.
+ */
 function isSameSession(earlier: Manifest, later: Manifest): boolean {
   return (
     earlier.since === later.since &&
