@@ -22,7 +22,7 @@ import { unfold } from "./unfold.ts";
 
 /** A choreography read from Scribble. */
 export interface ImportedChoreography extends PlacedChoreography {
-  /** The name of the protocol in its file. */
+  /** The protocol's name in the Scribble file. */
   readonly protocol: string;
   /** The name of the choreography's constant: `twoBuyer`. */
   readonly exportName: string;
@@ -31,12 +31,11 @@ export interface ImportedChoreography extends PlacedChoreography {
 }
 
 /**
- * The choreographies of a Scribble file: one for each global protocol that is not `aux`.
- *
- * @param text the source
- * @param file its name, for places
- * @param protocol name of the only protocol wanted; it may be an `aux` one
- * @throws ProtocolError `InvalidInput`, with the place, for what cannot be read
+ * Converts a Scribble file to choreographies, one for each global protocol that is not `aux`.
+ * @param text the Scribble source
+ * @param file the file's name, for source positions
+ * @param protocol the name of the only protocol to convert, which may be `aux`
+ * @throws ProtocolError `InvalidInput`, with the position, for invalid or unsupported Scribble
  */
 export function readScribble(
   text: string,
@@ -88,7 +87,10 @@ function importProtocol(module: ScribbleModule, root: GlobalProtocol): ImportedC
   };
 }
 
-/** The constant is named neither like a role, nor like a word of JavaScript or of the file. */
+/**
+ * Returns a name for the choreography's constant that collides with no role, reserved word or
+ * import of the written file.
+ */
 function constantName(name: string, roles: ReadonlySet<string>): string {
   const constant = camelCaseFrom(name);
   const taken = new Set([

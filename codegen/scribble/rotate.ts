@@ -9,7 +9,10 @@ import type { FlowNode, LoopTarget, NodeBlock } from "./unfold.ts";
 type Choice = Extract<FlowNode, { readonly kind: "choice" }>;
 type Rec = Extract<FlowNode, { readonly kind: "rec" }>;
 
-/** Copies can hold further such choices. Those that are left after this many rewrites are refused. */
+/**
+ * The limit on rotations, since each copy can contain further such choices. The checker rejects any
+ * that remain.
+ */
 const MAX_REWRITES = 16;
 const MAX_NODES = 2000;
 
@@ -31,7 +34,8 @@ interface Change {
 function rotated(rec: Rec): readonly Change[] {
   const isJump = ({ nodes }: NodeBlock): boolean =>
     nodes.length === 1 && jumpsTo(rec.target, nodes[0]);
-  // Anywhere else, the copy could leave the loop in the middle of the branch.
+  // Rotate only a choice at the loop's top level or in tail position. Elsewhere, the copy could
+  // leave the loop in the middle of the branch.
   const choice = [...rec.nodes, ...tailsOf(rec.nodes)].find(
     (node): node is Choice =>
       node.kind === "choice" && node !== rec.nodes[0] && node.branches.some(isJump),
@@ -51,7 +55,10 @@ function rotated(rec: Rec): readonly Change[] {
   return [{ from: rec, to: repeats ? [{ ...rec, nodes }] : nodes }];
 }
 
-/** A branch that is only a further choice of the same role stands for that choice's branches. */
+/**
+ * Flattens a branch that consists only of another choice by the same role into that choice's
+ * branches.
+ */
 function asBranches(branch: NodeBlock, decider: string): readonly NodeBlock[] {
   const [only, ...others] = branch.nodes;
   const isChoice = only?.kind === "choice" && only.at === decider && others.length === 0;
@@ -62,7 +69,7 @@ function jumpsTo(target: LoopTarget, node: FlowNode | undefined): boolean {
   return node?.kind === "again" && node.target === target;
 }
 
-/** The nodes after which nothing follows in `nodes`. */
+/** Returns the nodes in tail position in `nodes`, including nested ones. */
 function tailsOf(nodes: readonly FlowNode[]): readonly FlowNode[] {
   const last = nodes.at(-1);
   if (last === undefined) return [];
@@ -79,7 +86,10 @@ function listsIn(node: FlowNode): readonly (readonly FlowNode[])[] {
   return node.kind === "parallel" ? node.blocks.map(({ nodes }) => nodes) : [];
 }
 
-/** Every node that holds others is a new object in the result, so a later change finds only one place. */
+/**
+ * Returns `nodes` with `from` replaced by `to`. Every composite node is copied, so that a later
+ * replacement by identity matches only one place.
+ */
 function replaced(
   nodes: readonly FlowNode[],
   from: FlowNode,

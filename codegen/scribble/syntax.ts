@@ -1,4 +1,4 @@
-/** The syntax tree of a Scribble file; every node knows where it stands. */
+/** The syntax tree of a Scribble file, with source positions. */
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 
@@ -7,14 +7,14 @@ export interface Name {
   readonly place: SourceLocation;
 }
 
-/** A type as a message carries it: `String`, `x: int`, `java.util.List`. */
+/** One value in a message's payload, such as `String`, `x: int` or `java.util.List`. */
 export interface PayloadItem {
-  /** Name of the value, where it has one. */
+  /** The value's name, if the source gives one. */
   readonly name?: string;
   readonly type: Name;
 }
 
-/** What is said: `label(T1, T2)`, or the bare name of a signature. */
+/** A message signature: `label(T1, T2)`, or the bare name of a declared signature. */
 export interface Signature {
   readonly name: Name;
   /** Absent for a bare name, which may stand for a declared signature or a parameter. */
@@ -55,7 +55,7 @@ interface Par {
   readonly blocks: readonly Block[];
 }
 
-/** `do P<T>(A as X, B as Y);` */
+/** A call of another protocol, such as `do P<T>(A as X, B as Y);`. */
 export interface Do {
   readonly kind: "do";
   readonly place: SourceLocation;
@@ -66,7 +66,7 @@ export interface Do {
 
 export interface RoleArgument {
   readonly role: Name;
-  /** The callee's name for it, where the call says it. */
+  /** The callee's role that this argument plays, if the call names it with `as`. */
   readonly as?: Name;
 }
 
@@ -85,20 +85,23 @@ export interface Parameter {
 export interface GlobalProtocol {
   readonly place: SourceLocation;
   readonly name: Name;
-  /** Only there to be called by others. */
+  /** True for an `aux` protocol, which exists only to be called by others. */
   readonly aux: boolean;
   readonly parameters: readonly Parameter[];
   readonly roles: readonly Name[];
   readonly body: Block;
-  /** Its closing brace. */
+  /** The position of the protocol's closing brace. */
   readonly end: SourceLocation;
 }
 
-/** `type <java> "java.lang.Integer" from "rt.jar" as Int;` and the like. */
+/**
+ * The declaration of a foreign type, such as `type <java> "java.lang.Integer" from "rt.jar" as
+ * Int;`.
+ */
 export interface ExternalType {
   readonly kind: "type" | "sig";
   readonly alias: Name;
-  /** The name in its own language. */
+  /** The type's name in its host language. */
   readonly external: string;
 }
 

@@ -1,7 +1,7 @@
 /**
- * From the unfolded protocol to a global type. A label stands for one step on any one path; the
- * same message (same name, sender and receivers) in different branches of a choice is one step,
- * which is what merging relies on.
+ * Converts an inlined Scribble protocol to a global type, and assigns labels. A label is unique on
+ * each path. The same message (same name, sender and receivers) in different branches of a choice
+ * gets the same label, which merging relies on.
  */
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { isEndless } from "../../dsl/check/recursion.ts";
@@ -17,26 +17,26 @@ import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 
 export interface ScribbleSteps {
   readonly steps: readonly GlobalStep<SourceCode>[];
-  /** Where each step and each branch stands in the source. */
+  /** The source position of each step and branch. */
   readonly places: ReadonlyMap<object, SourceLocation>;
   readonly events: readonly DeclaredEvent[];
   readonly choices: readonly DeclaredChoice[];
 }
 
-/** What is the same all over one protocol. */
+/** The state shared while one protocol is converted. */
 interface Reading {
   readonly labels: LabelGiver;
   readonly names: AuthorNames;
   readonly places: Map<object, SourceLocation>;
 }
 
-/** What is known on the way to a step. */
+/** The labels used on the path to a step, and the labels of the enclosing loops. */
 interface Scope {
   readonly path: Path;
   readonly loops: ReadonlyMap<LoopTarget, string>;
 }
 
-/** Most turns of a recursion, for the author to change. */
+/** The default bound of an imported loop, which the author is expected to adjust. */
 const atMost = 100;
 
 export function stepsOf(nodes: readonly FlowNode[]): ScribbleSteps {
@@ -111,7 +111,10 @@ function readNode(
   }
 }
 
-/** A send for each receiver, in order; what is sent is made once. */
+/**
+ * Converts a Scribble message to one `send` per receiver, in order. They share one payload
+ * function.
+ */
 function readMessage(
   { name, payload, from: by, to: all, place }: MessageNode,
   scope: Scope,
@@ -126,7 +129,10 @@ function readMessage(
   });
 }
 
-/** Each branch goes on from what was there before the choice; after it, all labels are used. */
+/**
+ * Converts the branches of a choice. Each starts from the labels used before the choice, and
+ * afterwards the labels of all branches count as used.
+ */
 function readBranches(
   blocks: readonly NodeBlock[],
   scope: Scope,
@@ -149,17 +155,19 @@ function readBlock(block: NodeBlock, scope: Scope, reading: Reading): Branch<Sou
 }
 
 export interface DeclaredEvent {
-  /** The constant, which is the event's name on the ledger too. */
+  /** The name of the event's constant, which is also its name on the ledger. */
   readonly name: string;
   readonly payload: Payload;
-  /** Who makes the payload. */
+  /** The role that computes the payload. */
   readonly by: string;
-  /** The function of the device that makes it; a payload without values needs none. */
+  /**
+   * The name of the function on `device` that computes the payload. Absent if the payload is empty.
+   */
   readonly answer?: string;
 }
 
 export interface DeclaredChoice {
-  /** The function of the device that decides. */
+  /** The name of the function on `device` that decides the choice. */
   readonly answer: string;
   readonly by: string;
   readonly labels: readonly string[];
@@ -168,9 +176,15 @@ export interface DeclaredChoice {
 interface AuthorNames {
   readonly events: readonly DeclaredEvent[];
   readonly choices: readonly DeclaredChoice[];
-  /** The event of the step `label`; one label with two payloads has two events. */
+  /**
+   * Returns the code for the event of the step `label`. A label that is used with two payload types
+   * gets two events.
+   */
   event(label: string, message: EventOf): EventCode;
-  /** Choices of one role between the same labels are one decision, so that a role which is not told of the branch around them can make it. */
+  /**
+   * Returns the code that decides a choice. Choices by one role between the same labels share one
+   * function, so that the role can decide without knowing the enclosing branch.
+   */
   decide(
     by: string,
     branches: readonly Branch<SourceCode>[],
@@ -182,7 +196,10 @@ interface EventOf {
   readonly payload: Payload;
   readonly by: string;
   readonly place: SourceLocation;
-  /** What the same message is to its first receiver, if this is another one. */
+  /**
+   * For a message with several receivers, the code of the send to the first one. `undefined` for
+   * that first send itself.
+   */
   readonly first: EventCode | undefined;
 }
 
@@ -192,7 +209,7 @@ interface EventCode {
   readonly answer: string | undefined;
 }
 
-/** Longest name of a function that decides made of its branches. */
+/** The maximum length of a decision function's name that is built from its branches' labels. */
 const maxAnswerLength = 40;
 
 function authorNames(): AuthorNames {
@@ -232,7 +249,7 @@ function authorNames(): AuthorNames {
   };
 }
 
-/** `acceptOrReject`, or `decide` where that would be long. */
+/** Returns a name such as `acceptOrReject`, or `decide` if that would be too long. */
 function decisionName(labels: readonly string[]): string {
   const name = camelCaseFrom(labels.join("_or_"));
   return name.length > maxAnswerLength ? "decide" : name;

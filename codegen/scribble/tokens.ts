@@ -1,21 +1,24 @@
-/** Scribble source as tokens, and a position in them with what a parser asks of it. */
+/** The Scribble tokenizer, and the cursor through which the parser consumes tokens. */
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { refuseAt } from "./syntax.ts";
 import type { Name } from "./syntax.ts";
 
 export interface ScribbleToken {
   readonly kind: "name" | "text" | "symbol" | "end";
-  /** As written; of a quoted text, what is between the quotes. */
+  /** The token's source text. For a quoted string, the text between the quotes. */
   readonly text: string;
   readonly place: SourceLocation;
 }
 
-/** Longest source that is read: far beyond any protocol, and soon done. */
+/**
+ * The maximum length of a source, in characters. It is far above any real protocol, and bounds the
+ * parsing time.
+ */
 const maxSourceLength = 262_144;
 
 const symbols = new Set("(){}[]<>,;:.@=+-*/&|!?#");
 
-/** What is skipped, beside white space: how it opens, and how it closes. */
+/** The opening and closing delimiters of comments and pragmas. */
 const comments: readonly (readonly [string, string])[] = [
   ["//", "\n"],
   ["/*", "*/"],
@@ -24,7 +27,9 @@ const comments: readonly (readonly [string, string])[] = [
   ["(*", "*)"],
 ];
 
-/** The tokens of `text`, without comments and pragmas, of which the last is of kind `end`. */
+/**
+ * Returns the tokens of `text`, without comments and pragmas. The last token has the kind `end`.
+ */
 export function tokensOf(text: string, file: string): readonly ScribbleToken[] {
   const start = { file, line: 1, column: 1 };
   if (text.length > maxSourceLength) {
@@ -50,7 +55,10 @@ export function tokensOf(text: string, file: string): readonly ScribbleToken[] {
   return [...tokens, { kind: "end", text: "", place: placeAt(text.length) }];
 }
 
-/** Where the token after a blank or a comment at `at` may start; `at` itself if neither is there. */
+/**
+ * Returns the offset after the whitespace character or comment at `at`, or `at` itself if there is
+ * none.
+ */
 function skipFrom(text: string, at: number, placeAt: (at: number) => SourceLocation): number {
   if (/\s/.test(text.charAt(at)) || (at === 0 && text.startsWith("\uFEFF"))) return at + 1;
   const comment = comments.find(([opens]) => text.startsWith(opens, at));
@@ -63,7 +71,7 @@ function skipFrom(text: string, at: number, placeAt: (at: number) => SourceLocat
   throw unclosed(opens, closes, placeAt(at));
 }
 
-/** Comments in the style of ML nest. */
+/** Skips an ML-style `(* … *)` comment, which can nest, and returns the offset after it. */
 function skipNested(text: string, start: number, placeAt: (at: number) => SourceLocation): number {
   let depth = 0;
   for (let at = start; at < text.length; at += 1) {
@@ -106,7 +114,10 @@ function readToken(text: string, at: number, place: SourceLocation): ScribbleTok
   throw refuseAt(place, `'${character}' is not a valid character in Scribble`, "Take it out");
 }
 
-/** Gives places for offsets that grow from call to call. */
+/**
+ * Returns a function that converts an offset to a line and column. Its offsets must not decrease
+ * from call to call.
+ */
 function placesIn(text: string, file: string): (at: number) => SourceLocation {
   const lineStarts = [0, ...[...text.matchAll(/\n/g)].map((match) => match.index + 1)];
   let line = 1;
@@ -117,19 +128,22 @@ function placesIn(text: string, file: string): (at: number) => SourceLocation {
 }
 
 export interface Cursor {
-  /** The token `ahead` places on; the end of the file stays the last one. */
+  /**
+   * Returns the token `ahead` positions after the next one, without consuming it. Past the end it
+   * returns the `end` token.
+   */
   peek(ahead?: number): ScribbleToken;
-  /** Is the token `ahead` places on the symbol or word `text`? */
+  /** Returns whether the token at `peek(ahead)` is the symbol or word `text`. */
   sees(text: string, ahead?: number): boolean;
-  /** Takes the symbol or word `text` if it is next. */
+  /** Consumes the symbol or word `text` if it is next, and returns whether it was. */
   skips(text: string): boolean;
-  /** Takes the symbol or word `text`, which must be next. */
+  /** Consumes the symbol or word `text`, and throws if another token is next. */
   take(text: string): SourceLocation;
-  /** Takes a name; `what` says which one. */
+  /** Consumes a name. `what` describes it in the error if there is none. */
   name(what: string): Name;
-  /** Takes a quoted text; `what` says which one. */
+  /** Consumes a quoted string. `what` describes it in the error if there is none. */
   text(what: string): string;
-  /** The error that another token than `expected` is next. */
+  /** Returns the error for a next token that is not the `expected` one. */
   unexpected(expected: string): Error;
 }
 
@@ -183,14 +197,14 @@ function shown(token: ScribbleToken): string {
   return token.kind === "text" ? `"${token.text}"` : `'${token.text}'`;
 }
 
-/** `item (, item)*` */
+/** Parses a comma-separated list, `item (, item)*`. */
 export function separated<T>(cursor: Cursor, item: () => T): readonly T[] {
   const items = [item()];
   while (cursor.skips(",")) items.push(item());
   return items;
 }
 
-/** `a.b.C`, as one name. */
+/** Parses a dotted name such as `a.b.C` as one name. */
 export function qualified(cursor: Cursor, what: string): Name {
   const first = cursor.name(what);
   let text = first.text;

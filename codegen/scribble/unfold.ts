@@ -1,7 +1,6 @@
 /**
- * From the syntax tree of one protocol to a tree in which every `do` is replaced by what it calls.
- * A call of a protocol that is being unfolded already, with the same arguments, goes back to its
- * start; so a recursive protocol becomes a recursion.
+ * Inlines every `do` call of a Scribble protocol. A call to a protocol that is already being
+ * inlined with the same arguments becomes a jump to its start, so tail recursion becomes a loop.
  */
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import { enterCall, startCall } from "./call.ts";
@@ -19,7 +18,7 @@ import type {
   ScribbleModule,
 } from "./syntax.ts";
 
-/** What `again` goes back to. */
+/** The identity of a loop, to which an `again` node jumps. */
 export interface LoopTarget {
   readonly name: string;
 }
@@ -49,7 +48,7 @@ interface RecNode {
 
 interface AgainNode {
   readonly kind: "again";
-  /** Absent where no recursion of that name is around it. */
+  /** The loop to jump to. Absent if no enclosing loop has that name. */
   readonly target?: LoopTarget;
   readonly name: string;
   readonly place: SourceLocation;
@@ -68,16 +67,19 @@ export interface NodeBlock {
   readonly nodes: readonly FlowNode[];
 }
 
-/** Where in its protocol an interaction stands. */
+/** The context of an interaction within its protocol. */
 interface Scope {
   readonly call: ProtocolCall;
-  /** Whether the protocol is at its end after it. */
+  /** True if the interaction is in tail position in its protocol. */
   readonly tail: boolean;
   readonly loops: ReadonlyMap<string, LoopTarget>;
   readonly depth: number;
 }
 
-/** `root` with all its calls unfolded; `roles` are our names for its roles, by theirs. */
+/**
+ * Returns the body of `root` with all calls inlined. `roles` maps its Scribble roles to the
+ * choreography's role names.
+ */
 export function unfold(
   module: ScribbleModule,
   root: GlobalProtocol,
@@ -208,10 +210,10 @@ function unfoldDo(interaction: Do, scope: Scope, budget: Budget): readonly FlowN
   );
 }
 
-/** Most steps of one protocol after its calls are unfolded. */
+/** The maximum number of steps in one protocol after inlining. */
 const maxSteps = 5_000;
 
-/** Counts what unfolding makes: calls can multiply without end. */
+/** Limits the number of steps that inlining produces, which can grow exponentially. */
 interface Budget {
   spend(steps: number): void;
 }
@@ -231,7 +233,10 @@ function unfoldBudget(place: SourceLocation): Budget {
   };
 }
 
-/** A choice with two branches or more; what is in its only branch otherwise. */
+/**
+ * Builds a choice node from `branches`. A choice with a single branch is replaced by that branch's
+ * contents.
+ */
 function joinBranches(
   at: string,
   branches: readonly NodeBlock[],
@@ -248,17 +253,21 @@ function joinBranches(
   }
   const [only, ...others] = branches;
   if (only !== undefined && others.length === 0) return only.nodes;
-  const flat = branches.flatMap((branch) => opened(at, branch, budget));
+  const flat = branches.flatMap((branch) => flattenBranch(at, branch, budget));
   return [{ kind: "choice", at, branches: flat, place: choice.place }];
 }
 
-/** The branches of a choice by the same role with which `branch` begins, or `branch` itself. */
-function opened(at: string, branch: NodeBlock, budget: Budget): readonly NodeBlock[] {
+/**
+ * Flattens a branch that starts with another choice by the same role into one branch per inner
+ * branch.
+ */
+function flattenBranch(at: string, branch: NodeBlock, budget: Budget): readonly NodeBlock[] {
   const [first, ...rest] = branch.nodes;
   if (first?.kind !== "choice" || first.at !== at) return [branch];
   const leavesAll = first.branches.every(({ nodes }) => !fallsThrough(nodes));
   return first.branches.map(({ place, nodes }) => {
-    // What follows a choice that never ends stays, so that it can be refused as dead.
+    // If no inner branch falls through, keep the following steps anyway, so that the checker
+    // reports them as unreachable.
     const after = fallsThrough(nodes) || leavesAll ? rest : [];
     budget.spend(after.length);
     return { place, nodes: [...nodes, ...after] };
@@ -279,7 +288,9 @@ function fallsThrough(nodes: readonly FlowNode[]): boolean {
   }
 }
 
-/** A parallel with two blocks or more; what is in the only one otherwise. */
+/**
+ * Builds a parallel node from the non-empty `blocks`. A single block is replaced by its contents.
+ */
 function joinBlocks(blocks: readonly NodeBlock[], place: SourceLocation): readonly FlowNode[] {
   const full = blocks.filter(({ nodes }) => nodes.length > 0);
   const [only, ...others] = full;

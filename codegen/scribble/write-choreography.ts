@@ -1,4 +1,7 @@
-/** Writes a choreography read from Scribble as a file for its author to fill in. */
+/**
+ * Prints a choreography that was imported from Scribble as a TypeScript file for the author to
+ * complete.
+ */
 import type { AmountCode, Branch, GlobalStep, Send } from "../../dsl/model/global.ts";
 import type { SourceCode } from "../read/source.ts";
 import { printImport } from "../write/imports.ts";
@@ -13,17 +16,20 @@ import { comment, openedObject, writeDeclarations } from "./write-events.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 
 interface WriteOptions {
-  /** The modules of the language and of schemas, as the file is to name them. */
+  /** The specifiers from which the file imports the language and the schema builders. */
   readonly languageModule?: string;
   readonly schemaModule?: string;
   /** Leaves out the functions, which each role then passes in `actions`. */
   readonly contract?: boolean | undefined;
 }
 
-/** Widest line of a session type that is written on several lines. */
+/** The maximum line width of a session type that is wrapped. */
 const notationWidth = 96;
 
-/** The text of a file that type-checks as it is; `Answers` names what is left to be written. */
+/**
+ * Returns the source of a file that type-checks as it is. Its `Answers` interface lists the
+ * functions that the author must implement.
+ */
 export function writeChoreography(
   imported: ImportedChoreography,
   {
@@ -53,12 +59,15 @@ export function writeChoreography(
   return `${paragraphs.join("\n\n")}\n`;
 }
 
-/** Whether some event's schema, or a schema with a name of its own, is made with `name`. */
+/** Returns whether any of `declarations` uses the imported function or schema `name`. */
 function isUsed(name: string, declarations: readonly string[]): boolean {
   return declarations.some((text) => new RegExp(`\\b${name}(?:[(<]|,\\s+"device")`).test(text));
 }
 
-/** Each function asks the device's inputs. */
+/**
+ * Returns the contents of a choreography with inline code, in which each payload and decision calls
+ * a function on `device`.
+ */
 function withAnswers(imported: ImportedChoreography): Contents {
   const { global, events, choices } = imported;
   const hasAnswers = choices.length > 0 || events.some((event) => event.answer !== undefined);
@@ -72,13 +81,13 @@ function withAnswers(imported: ImportedChoreography): Contents {
 
 function writeChain(
   { exportName, global }: ImportedChoreography,
-  { head, steps }: Contents,
+  { head: opening, steps }: Contents,
 ): string {
   return [
     `export const ${exportName} = choreography(${JSON.stringify(global.name)}, {`,
     writeRoles(Object.keys(global.roles)),
     writeSession(global.session, notationOf(global.steps, notationWidth)),
-    ...head.map((field) => `  ${field},`),
+    ...opening.map((field) => `  ${field},`),
     "})",
     ...writeCalls(steps, "  "),
     '  .returns("nothing");',
@@ -92,18 +101,22 @@ function writeRoles(roles: readonly string[]): string {
   return ["  roles: {", ...fields.map((field) => `    ${field},`), "  },"].join("\n");
 }
 
-/** A session type that is too long for a line goes over several. */
+/**
+ * Prints the `session` option on one line (`flat`) if it fits, and otherwise wrapped (`broken`).
+ */
 function writeSession(flat: string, broken: string): string {
   const line = `  session: ${JSON.stringify(flat)},`;
   return fitsLine(line) ? line : `  session: \`\n${moved(broken, "    ")}\n  \`,`;
 }
 
-/** The calls `.send(…)`, `.choice(…)` … of `steps`, each behind `indent`. */
+/**
+ * Prints `steps` as the chain calls `.send(…)`, `.choice(…)` and so on, each indented by `indent`.
+ */
 function writeCalls(steps: readonly GlobalStep<SourceCode>[], indent: string): readonly string[] {
   return steps.map((step) => `${indent}.${writeCall(step, indent)}`);
 }
 
-/** One call without its dot; its first line stands behind `indent`. */
+/** Prints one verb call without its leading dot, for a line that is indented by `indent`. */
 function writeCall(step: GlobalStep<SourceCode>, indent: string): string {
   const name = JSON.stringify(step.label);
   switch (step.verb) {
@@ -139,12 +152,15 @@ function writeCall(step: GlobalStep<SourceCode>, indent: string): string {
     case "parallel":
       return call(step.verb, name, indent, (inner) => writeBranches(step.blocks, inner));
     default:
-      // Scribble has none of the other verbs, so no choreography read from it has.
+      // Scribble has none of the other verbs, so this is unreachable.
       throw new TypeError(`no step of a Scribble protocol is a ${step.verb}`);
   }
 }
 
-/** An empty message of a contract has none. */
+/**
+ * Prints a message's `event` and `payload`, or its `schema` in a contract. A contract's empty
+ * message has neither.
+ */
 function messageFields({ event, payload }: Send<SourceCode>, indent: string): readonly string[] {
   if (event.implied === undefined)
     return [`event: ${event.text}`, ...arrowField("payload", payload, indent)];
@@ -155,7 +171,7 @@ function messageFields({ event, payload }: Send<SourceCode>, indent: string): re
   ];
 }
 
-/** `verb("Label", { … })`, or one argument a line where the first line would be long. */
+/** Prints `verb("Label", { … })`, or one argument per line if the first line would be too long. */
 function call(
   verb: string,
   name: string,
@@ -177,28 +193,28 @@ function writeRec(
   indent: string,
 ): string {
   const bound = atMost === UNTIL_CANCELLED ? 'until: "cancelled"' : `atMost: ${sourceOf(atMost)}`;
-  const head = `rec(${JSON.stringify(label)}, { ${bound} }, (b) =>`;
-  const body = bodyOf(steps, indent, head.length + 2);
-  return body.includes("\n") ? `${head}${body},\n${indent})` : `${head}${body})`;
+  const opening = `rec(${JSON.stringify(label)}, { ${bound} }, (b) =>`;
+  const body = bodyOf(steps, indent, opening.length + 2);
+  return body.includes("\n") ? `${opening}${body},\n${indent})` : `${opening}${body})`;
 }
 
 function writeBranches(branches: readonly Branch<SourceCode>[], indent: string): string {
   const fields = branches.map(({ label, steps }) => {
-    const head = `${label}: (b) =>`;
-    return `${head}${bodyOf(steps, `${indent}  `, head.length + 1)}`;
+    const opening = `${label}: (b) =>`;
+    return `${opening}${bodyOf(steps, `${indent}  `, opening.length + 1)}`;
   });
   return object(fields, indent);
 }
 
 /**
- * What follows the arrow of `(b) =>`, whose line stands behind `indent`: a single short call on the
- * same line, else a chain on lines of its own. `used` is how much of the line is taken already.
+ * Prints the body after `(b) =>`: a single short call on the same line, or else a chain on its own
+ * lines. `used` is the width already taken on the arrow's line.
  */
 function bodyOf(steps: readonly GlobalStep<SourceCode>[], indent: string, used: number): string {
   const inner = `${indent}  `;
   const [first, ...others] = steps;
   if (first !== undefined && others.length === 0) {
-    // Every other call has options of a line each.
+    // Only `again` can stay on the arrow's line. The other calls have multi-line options.
     const flat = first.verb === "again" ? ` b.${writeCall(first, "")}` : "\n";
     const space = maxLineLength - indent.length - used;
     if (!flat.includes("\n") && flat.length <= space) return flat;
@@ -207,19 +223,22 @@ function bodyOf(steps: readonly GlobalStep<SourceCode>[], indent: string, used: 
   return ["", `${inner}b`, ...writeCalls(steps, `${inner}  `)].join("\n");
 }
 
-/** A field of an object behind `indent`, with its body on a line of its own where it is long; none if a role passes it. */
+/**
+ * Prints an option whose value is an arrow function, breaking after the arrow if it is too long. It
+ * prints nothing if the role passes the function.
+ */
 function arrowField(name: string, arrow: SourceCode, indent: string): readonly string[] {
   if (arrow.isPassed === true) return [];
   const field = `${name}: ${arrow.text}`;
   return [fitsLine(`${indent}  ${field},`) ? field : field.replace("=> ", `=>\n${indent}    `)];
 }
 
-/** An object literal of one field a line. */
+/** Prints an object literal with one field per line. */
 function object(fields: readonly string[], indent: string): string {
   return ["{", ...fields.map((field) => `${indent}  ${field},`), `${indent}}`].join("\n");
 }
 
-/** `text`, whose lines begin at the margin, moved behind `indent`. */
+/** Indents every line of `text`, including the first. */
 function moved(text: string, indent: string): string {
   return `${indent}${indented(text, indent)}`;
 }

@@ -1,4 +1,7 @@
-/** Writes the payload types, events and questions of an imported choreography. */
+/**
+ * Prints the payload types, the events and the `Answers` interface of a choreography imported from
+ * Scribble.
+ */
 import type { DeclaredChoice, DeclaredEvent } from "./to-global.ts";
 import { labelFrom, nameGiver, takenTypes, uncapitalized } from "./names.ts";
 import type { NameGiver } from "./names.ts";
@@ -7,7 +10,7 @@ import type { ImportedChoreography } from "./read-scribble.ts";
 import { capitalized } from "../write/imports.ts";
 import { fitsLine } from "../write/layout.ts";
 
-/** A type in TypeScript, and the schema that checks its values. */
+/** The source of a TypeScript type, and of the schema that validates its values. */
 interface Written {
   readonly type: string;
   readonly schema: string;
@@ -21,7 +24,9 @@ const plain: Readonly<Record<PlainType, Written>> = {
   bytes: { type: "Uint8Array", schema: "bytes()" },
 };
 
-/** All declarations before the chain, in order; each is a paragraph of the file. */
+/**
+ * Returns the declarations that precede the chain, in order. Each becomes a paragraph of the file.
+ */
 export function writeDeclarations(imported: ImportedChoreography): readonly string[] {
   const { events, choices, global } = imported;
   const names = namesFor(imported);
@@ -36,7 +41,10 @@ export function writeDeclarations(imported: ImportedChoreography): readonly stri
   ];
 }
 
-/** For a contract, whose types are inferred: the schema of each event by its name, and what those refer to. */
+/**
+ * Returns each event's schema by name, and the declarations that those use. It is for a contract,
+ * which infers its types from the schemas.
+ */
 export function writeSchemas(imported: ImportedChoreography): {
   readonly declarations: readonly string[];
   readonly schemas: ReadonlyMap<string, string>;
@@ -60,7 +68,7 @@ function namesFor({ exportName, global, events }: ImportedChoreography): NameGiv
 
 interface OpaqueType extends Written {
   readonly declaration: string;
-  /** The declaration of the schema without its type. */
+  /** The declaration of the schema alone, without the interface, as a contract needs it. */
   readonly alone: string;
 }
 
@@ -73,7 +81,7 @@ function opaqueTypes(
   for (const value of values) {
     if (value.kind !== "opaque" || types.has(value.name)) continue;
     const wanted = labelFrom(value.name);
-    // An event may be called like the type that it carries.
+    // Add a suffix if an event already has the name of the type.
     const type = names.give(events.some(({ name }) => name === wanted) ? `${wanted}Value` : wanted);
     const schema = names.give(`${uncapitalized(type)}Schema`);
     const origin = value.external === undefined ? "" : `, ${JSON.stringify(value.external)}`;
@@ -100,7 +108,10 @@ interface WrittenPayload extends Written {
   readonly declaration?: string;
 }
 
-/** Events whose payload is made by one function carry one type. */
+/**
+ * Prints the payload type of each event. Events whose payload comes from the same function share
+ * one type.
+ */
 function writePayloads(
   events: readonly DeclaredEvent[],
   opaque: ReadonlyMap<string, OpaqueType>,
@@ -116,7 +127,10 @@ function writePayloads(
   });
 }
 
-/** One value without a name is the payload itself; others are its fields. */
+/**
+ * Prints an event's payload type. A single unnamed value is the payload itself, and otherwise the
+ * values become fields of a record.
+ */
 function writePayload(
   { name, payload }: DeclaredEvent,
   opaque: ReadonlyMap<string, OpaqueType>,
@@ -177,7 +191,7 @@ export function writeEvent(name: string, schema: string): string {
   return [head, `  "${name}",`, `  ${arms},`, `  "device",`, ");"].join("\n");
 }
 
-/** `record<Payload>({ a: …, b: … })` with a line for each field. */
+/** Reformats `record<Payload>({ a: …, b: … })` with one field per line. */
 export function openedObject(schema: string, indent: string): string {
   const [, opens, inner] = /^(record(?:<\w+>)?\(\{) (.*) \}\)$/.exec(schema) ?? [];
   if (opens === undefined || inner === undefined) return schema;
@@ -190,7 +204,9 @@ function writeAbort(name: string): string {
 ${writeEvent(name, "abortPayload")}`;
 }
 
-/** What the author fills in: a function for each payload that has values and for each choice. */
+/**
+ * Prints the `Answers` interface, with a function for each non-empty payload and for each choice.
+ */
 function writeAnswers(
   events: readonly DeclaredEvent[],
   choices: readonly DeclaredChoice[],
@@ -228,7 +244,7 @@ function union(answer: string, labels: readonly string[]): string {
   return names.map((name) => `\n    | ${name}`).join("");
 }
 
-/** A comment that nothing in `text` ends before its end. */
+/** Prints `text` as a one-line doc comment, escaping anything that would close it early. */
 export function comment(text: string): string {
   const safe = text.replaceAll("*/", "* /").replaceAll(/\s+/g, " ");
   return `/** ${capitalized(safe)} */`;

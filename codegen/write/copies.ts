@@ -1,6 +1,6 @@
 /**
- * Copies of the schemas, functions and constants that are declared beside a choreography. A module that imported them
- * would get the whole file, with every role's actions.
+ * Copies the schemas, functions and constants of a choreography's file into a generated module.
+ * Importing them would load the whole file, with every role's actions.
  */
 import { Node, VariableDeclarationKind } from "ts-morph";
 import type { SourceFile } from "ts-morph";
@@ -19,15 +19,15 @@ import type { ImportedName } from "../read/source.ts";
 import { sourceFileOf } from "./role-code.ts";
 
 export interface Copies {
-  /** What is still imported, by the copies too. */
+  /** The names that must still be imported, including those that the copies use. */
   readonly names: readonly ImportedName[];
-  /** The declarations, in their order in the source, with an empty line after the last. */
+  /** The copied declarations in source order, followed by an empty line. */
   readonly lines: readonly string[];
 }
 
 /**
- * Copies all that `names` take from the choreography's file, or nothing if one declaration cannot be copied.
- *
+ * Copies every declaration that `names` would import from the choreography's file, or none if any
+ * of them cannot be copied.
  * @param taken the names that the generated module declares
  */
 export function withCopies(
@@ -66,7 +66,10 @@ export function withCopies(
   };
 }
 
-/** A name can have several declarations: overloads, or a value and a type. */
+/**
+ * Returns the top-level declarations of `name`. There can be several: overloads, or a value and a
+ * type.
+ */
 function topLevel(file: SourceFile, name: string): readonly Node[] {
   const variables = file
     .getVariableDeclarations()
@@ -78,7 +81,10 @@ function topLevel(file: SourceFile, name: string): readonly Node[] {
   return [...variables, ...named.filter((each) => each.getName() === name)];
 }
 
-/** `undefined` if a second instance could behave differently from the first. */
+/**
+ * Returns the source of a copy of `declaration`, or `undefined` if a copy could behave differently
+ * from the original.
+ */
 function copyOf(declaration: Node): string | undefined {
   if (declaration.getDescendants().some(dependsOnFileLocation)) return undefined;
   const text = declaration

@@ -1,4 +1,4 @@
-/** The dates of a choreography, as they are written into each script. */
+/** Prints the `dates` field of a script, which holds the choreography's `until` functions. */
 import { datesOf } from "../../dsl/model/dates.ts";
 import type { GlobalType } from "../../dsl/model/global.ts";
 import type { ImportedName, SourceCode } from "../read/source.ts";
@@ -7,9 +7,8 @@ import { flatFields } from "./instructions.ts";
 import { printValue } from "./layout.ts";
 
 /**
- * The lines of the script's field `dates`. None if no step has a date.
- *
- * @param suffix follows the value on its last line
+ * Returns the lines of the script's field `dates`, or none if no step has a date.
+ * @param suffix text to append to the value, such as a `satisfies` clause
  */
 export function printDates(global: GlobalType<SourceCode>, suffix = ""): readonly string[] {
   const fields = Object.entries(datesOf(global)).map(

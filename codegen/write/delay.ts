@@ -1,14 +1,14 @@
-/** The delay of a wait as it is written, and the author's code in it. */
+/** Prints the delay expression of a wait, and finds the author's code inside it. */
 import type { SourceCode } from "../read/source.ts";
 import { isCode, quoted, sourceOf } from "../read/option-text.ts";
 import type { Written } from "./layout.ts";
 
-/** Amounts, and lists and records of them. */
+/** Converts an amount, or a nested list or record of amounts, to its printable form. */
 export function writtenDelay(delay: unknown): Written {
   if (isCode(delay) || typeof delay !== "object" || delay === null) return sourceOf(delay);
   if (Array.isArray(delay)) {
     const values = delay.map(writtenDelay);
-    // A formatter gives each of several dates a line.
+    // Put each of several dates on its own line, as a formatter would.
     return delay.every(isDateDelay) ? { items: values.map((value) => ({ value })) } : { values };
   }
   return {
@@ -24,7 +24,7 @@ export function writtenName(name: string): string {
   return name.includes(" ") ? quoted(name) : name;
 }
 
-/** The pieces of code in a field of an instruction, however deep. */
+/** Returns the pieces of user code in a field of an instruction, at any depth. */
 export function codeIn(value: unknown): readonly SourceCode[] {
   if (isCode(value)) return [value];
   return typeof value === "object" && value !== null ? Object.values(value).flatMap(codeIn) : [];

@@ -1,4 +1,4 @@
-/** A role's instructions as they are written: the fields of each, and the lists inside it. */
+/** Converts a role's projected instructions to the object literals that its script holds. */
 import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import { codeIn, writtenDelay } from "./delay.ts";
@@ -8,10 +8,10 @@ import type { Written } from "./layout.ts";
 import type { CalleeScripts, ImportedName, SourceCode } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
 
-/** A nested choreography's script, as an instruction names it. */
+/** Returns the expression by which a script refers to a callee's script for `role`. */
 export type NameOfScript = (scripts: CalleeScripts, role: string) => string;
 
-/** `body` as a list, with a comment before each instruction. */
+/** Converts `body` to a printable list, with a comment before each instruction. */
 export function writeBody(
   body: ProjectedBody<SourceCode>,
   steps: StepsByLabel,
@@ -70,7 +70,10 @@ function partsOf(
   return Object.entries(parts).map(([label, body]) => [label, write(body)]);
 }
 
-/** One field each: a list of names, the author's own code, or a literal. */
+/**
+ * Converts each property of `node` to a printable field: a list of names, the author's code, or a
+ * literal.
+ */
 export function flatFields(node: object): Fields {
   return Object.entries<unknown>({ ...node }).map(([name, value]) => [name, written(value)]);
 }
@@ -79,7 +82,7 @@ function written(value: unknown): Written {
   return Array.isArray(value) ? { names: value.map(String) } : writtenDelay(value);
 }
 
-/** The names that the instructions of `body` take from elsewhere. */
+/** Returns the names that the instructions of `body` need to import. */
 export function namesOf(body: ProjectedBody<SourceCode>): readonly ImportedName[] {
   return allNodes(body).flatMap((node) =>
     [...Object.values<unknown>({ ...node }).filter(isCode), ...delayedCode(node)].flatMap(
@@ -92,7 +95,10 @@ function delayedCode(node: ProjectedNode<SourceCode>): readonly SourceCode[] {
   return codeIn("delay" in node ? node.delay : "delays" in node && node.delays);
 }
 
-/** The nested choreographies that the instructions of `body` run, and as whom. */
+/**
+ * Returns the callees that the instructions of `body` run, each with the callee's role that is
+ * played.
+ */
 export function runsOf(
   body: ProjectedBody<SourceCode>,
 ): readonly { readonly scripts: CalleeScripts; readonly role: string }[] {

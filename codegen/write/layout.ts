@@ -1,14 +1,20 @@
-/** Layout of generated code: what fits on a line stands on one, as a person would write it. */
+/**
+ * A small pretty-printer for generated code. A value stays on one line if it fits, and is otherwise
+ * broken up.
+ */
 import { quoted } from "../read/option-text.ts";
 
-/** Longest line of what is written. */
+/** The maximum line length of generated code. */
 export const maxLineLength = 100;
 
 export function fitsLine(line: string): boolean {
   return line.length <= maxLineLength;
 }
 
-/** A value as it is written: code as it is, names, values, an object, or a list with a comment before each item. */
+/**
+ * A value to print: verbatim code, a list of strings (`names`), an object, a list of values, or a
+ * list whose items can have comments.
+ */
 export type Written =
   | string
   | { readonly names: readonly string[] }
@@ -22,9 +28,9 @@ export interface WrittenItem {
 }
 
 /**
- * The text of `value` where its line is indented by `indent`, without that of its first line.
- *
- * @param taken how much of the first line is not the value's own: the name before it, the comma
+ * Prints `value` for a line that is indented by `indent`. The first line of the result has no
+ * indentation.
+ * @param taken the width of the other text on the first line, such as the field's name and a comma
  */
 export function printValue(value: Written, indent: string, taken: number): string {
   const line = onOneLine(value);
@@ -54,7 +60,7 @@ function printField([name, value]: readonly [string, Written], indent: string): 
   return `${name}: ${printValue(value, indent, name.length + ": ,".length)}`;
 }
 
-/** `value` on one line; `undefined` where it is never written so. */
+/** Returns `value` on one line, or `undefined` if it always needs several. */
 function onOneLine(value: Written): string | undefined {
   if (typeof value === "string") return value.includes("\n") ? undefined : value;
   if ("names" in value) return `[${value.names.map(quoted).join(", ")}]`;

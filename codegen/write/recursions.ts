@@ -1,4 +1,7 @@
-/** By which steps a role tells the turns of a recursion, as it is written into its script. */
+/**
+ * Prints the `recursions` and `streams` fields of a script, which tell a role how to count
+ * iterations and segments.
+ */
 import type { AmountCode } from "../../dsl/model/global.ts";
 import type { Recursion, Stream } from "../../dsl/projection/script.ts";
 import type { SourceCode } from "../read/source.ts";
@@ -12,7 +15,7 @@ export function writeRecursions(recursions: readonly WrittenRecursion[]): {
 } {
   return {
     items: recursions.map((recursion) => ({
-      comment: `${recursion.label}: ${turnsIn(recursion)}.`,
+      comment: `${recursion.label}: ${describeIterations(recursion)}.`,
       value: { fields: flatFields(recursion) },
     })),
   };
@@ -29,7 +32,7 @@ export function writeStreams(streams: readonly Stream[]): {
   };
 }
 
-function turnsIn({ atMost, begins, ends }: WrittenRecursion): string {
+function describeIterations({ atMost, begins, ends }: WrittenRecursion): string {
   if (atMost === undefined) return "this role is not told of each turn";
   return `a turn begins where ${begins.join(" or ")} comes after ${ends.join(" or ")}`;
 }

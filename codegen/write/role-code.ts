@@ -1,4 +1,7 @@
-/** The author's functions that a role runs, in its own script and in those that it calls. */
+/**
+ * Finds the author's inline functions that a role runs, in its own script and in those that it
+ * calls.
+ */
 import type { SourceFile, ts } from "ts-morph";
 import { allNodes } from "../../dsl/projection/script.ts";
 import { checkChoreography } from "../problem.ts";
@@ -12,7 +15,7 @@ import { runsOf } from "./instructions.ts";
 
 export type Role = ProjectedRole<SourceChoreography>;
 
-/** The fields of an instruction that hold what a role does, or checks. */
+/** The fields of an instruction that hold a role's actions and checks. */
 export const actionFields: ReadonlySet<string> = new Set([
   "payload",
   "decide",
@@ -31,7 +34,10 @@ export function sourceFileOf({ global }: SourceChoreography): SourceFile {
 
 const callees = new WeakMap<CalleeScripts, readonly Role[]>();
 
-/** The roles of a choreography that `caller` calls. None of a built-in one, whose code is public. */
+/**
+ * Returns the projected roles of a choreography that `caller` calls. A built-in one gives none,
+ * since its code is public.
+ */
 export function calleeRoles(caller: SourceChoreography, scripts: CalleeScripts): readonly Role[] {
   if (isBuiltIn(scripts.file)) return [];
   const known = callees.get(scripts);
@@ -43,7 +49,7 @@ export function calleeRoles(caller: SourceChoreography, scripts: CalleeScripts):
   return roles;
 }
 
-/** `role`, and the roles that it plays in nested choreographies, at any depth. */
+/** Returns `role`, and the roles that it plays in nested choreographies at any depth. */
 export function rolesWithin(role: Role): readonly Role[] {
   const found = new Map([[keyOf(role), role]]);
   for (const { choreography, body } of found.values()) {
@@ -59,10 +65,10 @@ function keyOf({ choreography: { file, global }, role }: Role): string {
   return `${file}#${global.name}.${role}`;
 }
 
-/** An action or a check that stands in a choreography. */
+/** An action or a check that is written inline in a choreography. */
 export interface InlineAction {
   readonly node: ts.Node;
-  /** The role whose script holds it. */
+  /** The role whose script holds the action. */
   readonly owner: Role;
 }
 
@@ -77,7 +83,7 @@ function actionsOf(role: Role): readonly InlineAction[] {
   );
 }
 
-/** The inline actions that `roles` run, and none of `others` does. */
+/** Returns the inline actions that `roles` run and none of `others` does. */
 export function actionsOnlyOf(
   roles: readonly Role[],
   others: readonly Role[],
@@ -86,7 +92,10 @@ export function actionsOnlyOf(
   return roles.flatMap(actionsOf).filter(({ node }) => !shared.has(node));
 }
 
-/** Whether any of `roles` has an inline action or check, as opposed to what everyone computes. */
+/**
+ * Returns whether any of `roles` has an inline action or check of its own. Functions that everyone
+ * computes do not count.
+ */
 export function hasPrivateCode(roles: readonly Role[]): boolean {
   return roles
     .flatMap(rolesWithin)

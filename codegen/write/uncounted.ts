@@ -1,6 +1,7 @@
 /**
- * The loops whose iterations a role of a contract cannot count. An inline action that reads `turn` there is refused
- * (AURA1808); a passed one is not in the source, so the protocol's type leaves `turn` out of its context.
+ * Finds the loops whose iterations a role of a contract cannot count. An inline action that reads
+ * `turn` there is rejected (AURA1808). A passed action is not in the source, so the protocol's type
+ * omits `turn` from its context instead.
  */
 import { isPassed } from "../../dsl/model/contract.ts";
 import { allSteps, calleesIn, optionsIn } from "../../dsl/model/global.ts";
@@ -9,14 +10,17 @@ import { projection } from "../../dsl/projection/project.ts";
 import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 
-/** The second type argument of `ProtocolOf`, if it needs one. */
+/**
+ * Returns the second type argument of `ProtocolOf`, a union of `"PROTOCOL ROLE LOOP"` strings, or
+ * an empty list if none is needed.
+ */
 export function uncountedLoops({ global, instance }: SourceChoreography): readonly string[] {
   const named = { ...global, name: instance?.declaredName ?? global.name };
   const loops = new Set(isContract(global) ? withCallees(named).flatMap(uncountedIn) : []);
   return loops.size === 0 ? [] : [[...loops].map((loop) => JSON.stringify(loop)).join(" | ")];
 }
 
-/** Whether a role passes an action to `global`, or to a choreography that it calls. */
+/** Returns whether any role passes an action to `global`, or to a choreography that it calls. */
 export function isContract(global: GlobalType<unknown>): boolean {
   return withCallees(global).some(({ steps }) =>
     allSteps(steps).some((step) => optionsIn(step).some(isPassed)),
