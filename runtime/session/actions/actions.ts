@@ -36,7 +36,7 @@ import type { ActionCall, Site } from "../journal/effect.ts";
 import type { Notices } from "../observe/notices.ts";
 import { blockAt, countedName, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { awaitBacklog } from "../role/turns.ts";
+import { awaitBacklog } from "../role/catch-up.ts";
 import { branchWritten, contributionState } from "../role/written.ts";
 import { EncodedPayload, encodePayload } from "../send/payload.ts";
 import { readBack } from "../send/send.ts";

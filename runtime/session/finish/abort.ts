@@ -13,7 +13,7 @@ import { nodesOf } from "../role/computed.ts";
 import { isDispensableRole } from "../role/required-roles.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { hidesAborts } from "../role/turns.ts";
+import { hidesAborts } from "../role/catch-up.ts";
 import { isBetweenParties, isSealed } from "../sealing/offers.ts";
 import type { EventWriter } from "../send/write.ts";
 import { hasCommitPoint, hasOnceStep } from "../../monitor/local-types.ts";

@@ -1,7 +1,10 @@
 /**
- * A role's journal: what it computed and saw, so that it continues from the same facts after a restart. It is stored
- * with the device's erasable secrets, as numbered pages of JSON lines. A flush extends or rewrites the last page.
- * After a compaction, page 0 has only a header, which names the page where the entries begin.
+ * A role's journal: a durable key-value log of its answers and observations, so that it continues
+ * from the same facts after a restart.
+ *
+ * It is stored with the device's erasable secrets, as numbered pages of JSON lines. A flush extends
+ * or rewrites the last page. After a compaction, page 0 has only a header, which names the page
+ * where the entries begin.
  */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -14,13 +17,19 @@ import { checkBeforeRepeat } from "../../wait/aborts.ts";
 
 /** A page with this many characters is full. */
 const PAGE_LENGTH = 4 * 1024;
-/** The same where the store appends, unless the journal is compacted, which frees whole pages. */
+/**
+ * The page length for a store that can append. A compacted journal keeps the short length, because
+ * compaction frees only whole pages.
+ */
 const LOG_PAGE_LENGTH = 64 * 1024;
 /** Longer entries are split, so that a page fits a key store's record at six bytes a character. */
 const PART_LENGTH = 128 * 1024;
 
 const HEADER = JSON.stringify({ version: FORMAT });
-/** Key, offset of this part, length of the entry, and the part. */
+/**
+ * One line of a page: the key, the offset of this part, the length of the whole entry, and the
+ * part.
+ */
 const lineShape = v.strictTuple([v.string(), v.number(), v.number(), v.string()]);
 
 const encoder = new TextEncoder();
@@ -31,18 +40,23 @@ export class Journal {
   readonly #recovered = new Map<string, string>();
   /** The recovered keys that this run has written again. */
   readonly #replaced = new Set<string>();
-  /** This run's entries, if it may compact the journal. */
+  /** The entries of this run, kept only if the journal may be compacted. */
   readonly #recorded: Map<string, string> | undefined;
   readonly #unsaved: string[] = [];
   #page = { index: 0, text: HEADER };
   #saving: Promise<void> | undefined;
   #isUnsynced = false;
   readonly #afterSync: (() => void)[] = [];
-  /** The entries begin at page `first`. A crash may have left the pages from `stale` up to there. */
+  /**
+   * The entries begin at page `first`. A crash during a compaction may have left obsolete pages
+   * from `stale` up to there.
+   */
   #start = { first: 0, stale: 1 };
-  /** The characters of all keys and entries, including those that later entries have replaced. */
+  /** The total length of all keys and entries, including those that later entries have replaced. */
   #size = 0;
-  /** A stream in another parallel block shares the journal. */
+  /**
+   * Prevents concurrent compactions, because a stream in another parallel block shares the journal.
+   */
   #isCompacting = false;
 
   constructor(store: ErasableSecrets, name: string, isCompacted = false) {
@@ -51,14 +65,14 @@ export class Journal {
     this.#name = name;
   }
 
-  /** Keys of the entries of earlier runs. */
+  /** The keys of the entries from earlier runs. */
   get keys(): readonly string[] {
     return [...this.#recovered.keys()];
   }
 
   /**
-   * Reads the entries of earlier runs. An entry that a crash cut short is ignored: nothing depended on it yet.
-   *
+   * Reads the entries of earlier runs. An entry that a crash truncated is ignored, because nothing
+   * depended on it yet.
    * @throws ProtocolError `Storage` for a damaged page, `Outdated` for one of a newer format
    */
   *recover(): Task<void> {
@@ -69,7 +83,8 @@ export class Journal {
         if (index > 0) textLogsOf(this.#store)?.sync(this.#pageName(this.#page.index));
         return;
       }
-      // Only the last page can be torn.
+      // A page's header has the previous page's length. A mismatch means damage, because only the
+      // last page can be torn.
       const [, after] = /^\{[^\n]*"after":(\d+)\}/.exec(text) ?? [];
       if (after !== undefined && Number(after) !== this.#page.text.length)
         throw damaged(this.#pageName(index - 1));
@@ -82,7 +97,7 @@ export class Journal {
     }
   }
 
-  /** What an earlier run recorded. */
+  /** Returns the entry that an earlier run recorded under this key. */
   recovered(key: string): string | undefined {
     return this.#recovered.get(key);
   }
@@ -95,7 +110,7 @@ export class Journal {
     this.#write(key, entry);
   }
 
-  /** As {@link record}, even if the journal has the entry. */
+  /** Queues an entry like {@link record}, even if the journal already has it. */
   #write(key: string, entry: string): void {
     this.#size += key.length + entry.length;
     for (let offset = 0; offset === 0 || offset < entry.length; offset += PART_LENGTH) {
@@ -104,30 +119,40 @@ export class Journal {
     }
   }
 
-  /** @param mayDefer the entries survive the process, but a power cut perhaps only after the next flush */
+  /**
+   * Writes all queued entries to storage.
+   * @param mayDefer skips the sync: the entries survive a crash of the process, but a power cut
+   * perhaps only after the next flush
+   */
   *flush(mayDefer = false): Task<void> {
     while (!this.#isFlushed(mayDefer)) {
-      // Parallel blocks share the journal, and take turns.
+      // Parallel blocks share the journal, so only one write runs at a time.
       this.#saving ??= this.#savePage(mayDefer);
       yield* stored(this.#saving);
     }
     if (!this.#isUnsynced) for (const callback of this.#afterSync.splice(0)) callback();
   }
 
-  /** Calls back once the flushed entries would outlast a power cut: at once, unless their sync was deferred. */
+  /**
+   * Calls back once the flushed entries would survive a power cut: immediately, unless their sync
+   * was deferred.
+   */
   whenSynced(callback: () => void): void {
     if (this.#isUnsynced) this.#afterSync.push(callback);
     else callback();
   }
 
-  /** Whether a flush has deferred its sync. `run/deferred-sync.ts` decides how long that may last. */
+  /**
+   * True if a flush has deferred its sync. `run/deferred-sync.ts` decides how long that may last.
+   */
   get isUnsynced(): boolean {
     return this.#isUnsynced;
   }
 
   /**
-   * Drops the entries that are not needed, if they are a third of the journal and at least a page. That depends only on
-   * the journal's content, so a restart causes no compaction. The others are first written to new pages, so a crash loses none.
+   * Drops the entries that are not needed, if they are a third of the journal and at least a page.
+   * That depends only on the journal's content, so a restart causes no compaction. The remaining
+   * entries are first written to new pages, so a crash loses none.
    */
   *compact(isNeeded: (key: string, has: (key: string) => boolean) => boolean): Task<void> {
     yield* this.flush();
@@ -157,7 +182,7 @@ export class Journal {
     this.#isCompacting = false;
   }
 
-  /** Erases from the end, so that the pages that a crash leaves are found again. */
+  /** Erases the journal, last page first, so that the pages left by a crash are found again. */
   *erase(): Task<void> {
     const hasPages = yield* isStored(this.#store, this.#pageName(0));
     try {
@@ -168,7 +193,8 @@ export class Journal {
     }
     let count = hasPages ? Math.max(1, this.#start.first) : 0;
     while (count > 0 && (yield* isStored(this.#store, this.#pageName(count)))) count += 1;
-    // One page more than exist: an interrupted write may have left a temporary file.
+    // Start one page past the end, because an interrupted write may have left a temporary file
+    // there.
     for (let index = count; index >= this.#start.stale; index -= 1)
       yield* settled(this.#store.erase(this.#pageName(index)));
     yield* settled(this.#store.erase(this.#pageName(0)));
@@ -217,14 +243,17 @@ export class Journal {
   }
 }
 
-/** Whether a record that is about to be erased exists. A damaged one counts, and must not stop the erasure. */
+/**
+ * Checks whether a record that is about to be erased exists. A damaged record counts, and must not
+ * stop the erasure.
+ */
 export function* isStored(store: ErasableSecrets, name: string): Task<boolean> {
   try {
     return textLogsOf(store)?.has(name) ?? (yield* settled(store.load(name))) !== undefined;
   } catch (error) {
     if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
     yield* settled(store.erase(name));
-    // Throws again if the store itself is failing.
+    // This load throws again if the store itself is failing.
     return (yield* settled(store.load(name))) === undefined;
   }
 }
@@ -236,7 +265,7 @@ function linesOf(page: string, name: string): readonly v.InferOutput<typeof line
     return lines.map((line) => v.parse(lineShape, JSON.parse(line)));
   } catch (error) {
     if (error instanceof ProtocolError) throw error;
-    // Without the cause, which quotes the page.
+    // Omit the parser's error as `cause`, because it quotes the page.
     throw damaged(name);
   }
 }

@@ -1,4 +1,7 @@
-/** Names a block of a race, so that the ledger can tell whether its steps count, also for a role that is not replayed. */
+/**
+ * Identifies a block of a race, so that the ledger can show whether its steps count, even for a
+ * role that is not replayed.
+ */
 import { blockIn, lostStep, wonStep } from "../../event/race.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 
@@ -7,16 +10,16 @@ export interface BlockId {
   readonly race: string;
   readonly iteration: number;
   readonly block: string;
-  /** Its device. */
+  /** The id of the device that decides the race. */
   readonly arbiter: string;
 }
 
-/** The key of the journal's entry for a block that has lost. */
+/** Returns the journal key that marks a block as lost. */
 export function lostKey({ session, race, iteration, block }: BlockId): string {
   return `${lostStep(race, block)} ${session} ${iteration}`;
 }
 
-/** Whether the lists have different blocks of one race. */
+/** Checks whether the two lists contain different blocks of the same race. */
 export function areRivals(some: readonly BlockId[], others: readonly BlockId[]): boolean {
   return some.some(({ session, race, iteration, block }) =>
     others.some(
@@ -29,7 +32,10 @@ export function areRivals(some: readonly BlockId[], others: readonly BlockId[]):
   );
 }
 
-/** The arbiter's signature is enough to stop a block: if its record breaks a rule, the session fails. */
+/**
+ * Checks whether the arbiter's records show that a block has lost. Its signature is enough, because
+ * the session fails if the record breaks a rule.
+ */
 export function hasLost(
   ledger: Ledger,
   { session, race, iteration, block, arbiter }: BlockId,

@@ -3,7 +3,7 @@ import { openedStep, readRecord } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 
-/** The session as its opening record has it, with unparsed params. */
+/** Returns the session as its opening record states it, with unparsed params. */
 export function sessionOn(ledger: Ledger, id: string): Session | undefined {
   const records = ledger.events({ session: id, step: openedStep }).map(readRecord);
   const opened = records.find((record) => record.kind === "opened");

@@ -1,4 +1,6 @@
-/** Orphans, the actions whose answer is in no result, and how they reach the application. */
+/**
+ * Defines orphans, the actions whose answer is in no result, and reports them to the application.
+ */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Session } from "../../event/session.ts";
@@ -8,7 +10,9 @@ import { isPlainObject } from "../../value/plain.ts";
 import { withoutSecrets } from "../../value/secret-fields.ts";
 import type { SecretFields } from "../../value/secret-fields.ts";
 
-/** How an action ended. It is `"unknown"` if the device stopped while the action was running. */
+/**
+ * The outcome of an action. It is `"unknown"` if the device stopped while the action was running.
+ */
 export type ActionEnd =
   | { readonly status: "answered"; readonly answer: unknown }
   | { readonly status: "threw"; readonly error: unknown }
@@ -20,16 +24,22 @@ export type ActionEnd =
  * @tier everyday
  */
 export type Orphan = ActionEnd & {
-  /** For a step of a called choreography, this and `role` are the outermost caller's. */
+  /**
+   * The session of the step. For a step of a called choreography, this and `role` are the outermost
+   * caller's.
+   */
   readonly session: Session;
   readonly role: string;
   /** The step's label. */
   readonly step: string;
-  /** The key that the action received. */
+  /** The idempotency key that the action received. */
   readonly idempotencyKey: string;
-  /** Whether the step has `once: true`. */
+  /** True if the step has `once: true`. */
   readonly once: boolean;
-  /** The role is only interrupted. If it resumes, it may use this answer or call the action again: undo nothing yet. */
+  /**
+   * True if the role was only interrupted. If it resumes, it may use this answer or call the action
+   * again, so undo nothing yet.
+   */
   readonly resumes: boolean;
 };
 
@@ -50,15 +60,17 @@ interface Marked {
   readonly [RETURNED]?: () => unknown;
 }
 
-/** Notes which fields of the orphan's answer are secret, for `loggableOrphan`. Spread copies keep the note. */
+/**
+ * Marks the secret fields of an orphan's answer, for `loggableOrphan`. Spread copies keep the mark.
+ */
 export function withSecrets<Value extends Marked>(orphan: Value, fields: SecretFields = []): Value {
   return fields.length === 0 ? orphan : { ...orphan, [SECRETS]: fields };
 }
 
 /**
- * The copy of an orphan that the application gets. The secret fields of its answer can be read, but print and
- * serialise as `[secret]`. An answer that cannot be given a `toJSON`, such as a string, is not enumerable instead.
- *
+ * Returns the copy of an orphan that the application gets. The secret fields of its answer can be
+ * read, but print and serialise as `[secret]`. An answer that cannot be given a `toJSON`, such as a
+ * string, is made non-enumerable instead.
  * @param more the fields that a host adds
  */
 export function loggableOrphan<Value extends Marked, More extends object = object>(
@@ -78,12 +90,15 @@ export function loggableOrphan<Value extends Marked, More extends object = objec
   return Object.defineProperty(copy, "answer", { value, enumerable: own !== false });
 }
 
-/** The answer as the action returned it, whose JSON is complete. */
+/** Returns an orphan's answer as the action returned it, with no fields masked in its JSON. */
 export function returnedAnswer(orphan: Marked): unknown {
   return orphan[RETURNED]?.() ?? orphan.answer;
 }
 
-/** Never throws or rejects. Returns false if `onOrphan` did. */
+/**
+ * Passes an orphan to `onOrphan`, or else warns of it. Never throws or rejects, but returns false
+ * if `onOrphan` did.
+ */
 export function reportOrphan(orphan: Orphan, handlers: OrphanHandlers): Awaitable<boolean> {
   const { onOrphan } = handlers;
   const warn = (cause?: unknown): boolean => {
@@ -99,7 +114,7 @@ export function reportOrphan(orphan: Orphan, handlers: OrphanHandlers): Awaitabl
   }
 }
 
-/** Never throws. */
+/** Passes an error to `onError`, or else logs it. Never throws. */
 export function tellError(error: ProtocolError, { onError = warnHost }: OrphanHandlers): void {
   try {
     onError(error);
@@ -108,7 +123,10 @@ export function tellError(error: ProtocolError, { onError = warnHost }: OrphanHa
   }
 }
 
-/** The answer may be private, so it is in a property that loggers do not print. */
+/**
+ * Builds the `Orphaned` error. The answer may be private, so it is in a property that loggers do
+ * not print.
+ */
 function orphanError(orphan: Orphan, hasHandler: boolean, cause: unknown): ProtocolError {
   const { session, role, step, idempotencyKey, status, resumes } = orphan;
   const state = resumes ? "was interrupted" : "has no result with it";
@@ -130,7 +148,10 @@ interface Host {
   reportError?(error: Error): void;
 }
 
-/** Node prints a warning, and a browser logs the error. Neither stops the program. */
+/**
+ * Logs an error without stopping the program: as a warning on Node, and through `reportError` in a
+ * browser.
+ */
 function warnHost(error: Error): void {
   const host: Host = globalThis;
   if (host.process?.emitWarning === undefined) host.reportError?.(error);

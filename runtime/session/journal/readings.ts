@@ -1,6 +1,7 @@
 /**
- * Journals what a schema made of each payload and of the params, so that a refinement that reads a clock or a database
- * cannot refuse them on replay. A schema that only checks a shape needs no entry.
+ * Journals readings: the output of a schema for each payload and for the params. A refinement that
+ * reads a clock or a database then cannot reject them on replay. A schema that only checks a shape
+ * needs no entry.
  */
 import { labelled, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -12,10 +13,13 @@ import { mayVary } from "../../value/varying.ts";
 import { replayOf } from "./replay.ts";
 import type { RoleSecret } from "./secret.ts";
 
-/** The entries for an output that equals the input, and for one that is not plain data. Others are snapshots. */
+/**
+ * Special entries: `UNCHANGED` for an output that equals the input, and `OPAQUE` for one that is
+ * not plain data. Other entries are snapshots.
+ */
 const UNCHANGED = "";
 const OPAQUE = "#";
-/** Starts the key of a reading that holds for all roles of the host. */
+/** The key prefix of a reading that holds for all roles of the host. */
 const ADOPTED = "adopted ";
 
 type Slot = Pick<SignedEvent, "author" | "step" | "iteration">;
@@ -26,20 +30,29 @@ export class Readings {
   readonly #accepted: Map<string, string>;
   readonly #recorded = new Set<string>();
 
-  /** @param accepted as in `SharedRun` */
+  /**
+   * Creates the readings of one role in one session.
+   * @param accepted the readings of answers that the host has accepted, as in `SharedRun`
+   */
   constructor(secret: RoleSecret, session: string, accepted = new Map<string, string>()) {
     this.#secret = secret;
     this.#session = session;
     this.#accepted = accepted;
   }
 
-  /** The parser of the value in this slot. Its reading is durable after the journal's next flush. */
+  /**
+   * Returns a parser for the value in this slot, which journals its output. The entry is durable
+   * after the journal's next flush.
+   */
   at(slot: Slot): Parser {
     return (schema, value) =>
       mayVary(schema) ? this.#read(this.#keyOf(slot, value), schema, value) : parse(schema, value);
   }
 
-  /** Takes the reading with which the host accepted an answer. None of the host's roles judges that value again. */
+  /**
+   * Adopts the reading with which the host accepted an answer, so that none of the host's roles
+   * validates that value again.
+   */
   adopt(slot: Slot, value: unknown, reading: string): void {
     const key = this.#keyOf(slot, value);
     this.#accepted.set(key, reading);
@@ -47,7 +60,8 @@ export class Readings {
   }
 
   #keyOf({ author, step, iteration }: Slot, value: unknown): string {
-    // An author that equivocates has two values in one slot.
+    // The key includes the value's hash, because an author that equivocates has two values in one
+    // slot.
     const hash = toHex(labelled("aura/journal/reading/v1", canonicalText(value))).slice(0, 32);
     return `read ${this.#session} ${step} ${iteration} ${author} ${hash}`;
   }
@@ -55,13 +69,13 @@ export class Readings {
   #read(key: string, ...[schema, value]: Parameters<Parser>): Parsed {
     const { journal } = this.#secret;
     const entry = (replayOf(this.#secret) && journal.recovered(key)) ?? this.#accepted.get(key);
-    // The sender's journal may be erased before this one.
+    // Copy an adopted reading into this journal, because the sender's may be erased first.
     if (entry !== undefined) this.#record(key, entry);
     if (entry === UNCHANGED) return { value };
     if (entry === OPAQUE) return parseAccepted(schema, value);
     const input = snapshotOf(value);
     const parsed = parse(schema, value);
-    // A new output is better than an equal snapshot, which lacks the subclass of a Date or a Map.
+    // Prefer a fresh output if it equals the snapshot, which lacks the subclass of a Date or a Map.
     if (entry !== undefined)
       return "value" in parsed && snapshotOf(parsed.value) === entry
         ? parsed
@@ -82,13 +96,13 @@ export class Readings {
   }
 }
 
-/** The entry for what a schema has made of the value with the snapshot `input`. */
+/** Returns the journal entry for a schema's output `value`, given the snapshot of its input. */
 export function readingOf(input: ReturnType<typeof snapshotOf>, value: unknown): string {
   const output = snapshotOf(value);
   return typeof output !== "string" ? OPAQUE : output === input ? UNCHANGED : output;
 }
 
-/** Gives the host's other roles the readings that this one has adopted in earlier runs. */
+/** Shares the readings that a role adopted in earlier runs with the host's other roles. */
 export function shareAdopted({ journal }: RoleSecret, accepted: Map<string, string>): void {
   for (const key of journal.keys)
     if (key.startsWith(ADOPTED))

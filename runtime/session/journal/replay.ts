@@ -1,6 +1,7 @@
 /**
- * A resumed role's past stands, whatever its code does now. Functions that have answered are still called in their
- * order, because they may rebuild state on `device`, but the role waits only for a while for those that do not use it.
+ * Limits how long a resumed role waits for functions that it calls again. Its journalled past is
+ * final, but the functions still run in order, because they may rebuild state on `device`. Those
+ * that do not use `device` are awaited only briefly.
  */
 import { getOrMake } from "../../get-or-make.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -8,13 +9,16 @@ import type { TimeSource } from "../../time/time-source.ts";
 import type { Journal } from "./journal.ts";
 import type { RoleSecret } from "./secret.ts";
 
-/** The wait for one call. It halves with each step that outlasts it, so all of those take less than twice as long. */
-const PATIENCE_MS = 5000;
+/**
+ * The time limit for one repeated call. It halves with each step that exceeds it, so all such steps
+ * together take less than twice as long.
+ */
+const CALL_LIMIT_MS = 5000;
 
-/** A role shares its journal with its calls. */
+/** The replay state by journal, which a role shares with its calls. */
 const replays = new WeakMap<Journal, Replay>();
 
-/** `undefined` in a role's first run, which has no past. */
+/** Returns a role's replay state, or `undefined` in its first run. */
 export function replayOf({ journal, isResumed }: RoleSecret): Replay | undefined {
   return isResumed === true ? getOrMake(replays, journal, () => new Replay()) : undefined;
 }
@@ -24,26 +28,29 @@ export class Replay {
   readonly #sessions = new WeakSet<object>();
   #end = Infinity;
 
-  /** Leaves the role half of the time until the next deadline of the session. */
+  /**
+   * Limits the replay to half of the time until the session's next deadline, leaving the rest to
+   * the role.
+   */
   endBefore(session: object, time: TimeSource, deadline: () => number): void {
     if (this.#sessions.has(session)) return;
     this.#sessions.add(session);
     this.#end = Math.min(this.#end, (nowOf(time) + deadline()) / 2);
   }
 
-  /** The epoch until which a call that begins now is awaited. */
+  /** Returns the epoch until which a call that begins at this moment is awaited. */
   deadlineOf(step: string, time: TimeSource): number {
-    const ms = this.#hanging.has(step) ? 0 : PATIENCE_MS / 2 ** this.#hanging.size;
+    const ms = this.#hanging.has(step) ? 0 : CALL_LIMIT_MS / 2 ** this.#hanging.size;
     const end = nowOf(time) + ms / (time.epochMs ?? 1000);
     if (time.fraction !== undefined) return Math.min(end, this.#end);
-    // A clock that moves in whole epochs has no timers between them.
+    // Round to a whole epoch, because this clock has no timers between epochs.
     return Math.min(
       (this.#hanging.size === 0 ? Math.ceil : Math.floor)(end),
       Math.floor(this.#end),
     );
   }
 
-  /** The step's later calls are not awaited. */
+  /** Records that a step's call exceeded its limit, so that its later calls are not awaited. */
   outlasted(step: string): void {
     this.#hanging.add(step);
   }

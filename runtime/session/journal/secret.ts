@@ -50,20 +50,26 @@ interface RoleIdentity {
 
 export interface RoleSecret {
   readonly derive: SecretStreams;
-  /** No earlier run had stored it. */
+  /** True if no earlier run had stored this secret. */
   readonly isNew: boolean;
-  /** The role has run before, even if its secret is gone. */
+  /** True if the role has run before, even if its secret is gone. */
   readonly isResumed?: boolean;
-  /** The device's private inputs. Once the role has acted, the original ones. */
+  /** The device's private inputs. Once the role has acted, a restart restores the original ones. */
   readonly inputs: unknown;
   readonly journal: Journal;
-  /** @throws ProtocolError `InvalidState` if the role has run before and its journal is gone */
+  /**
+   * Checks that the role's journal is intact.
+   * @throws ProtocolError `InvalidState` if the role has run before and its journal is gone
+   */
   readonly requireJournal: () => void;
-  /** The epoch at which the named sleep ends: `end` on first use, and the stored value after a restart. */
+  /**
+   * Returns the epoch at which the named sleep ends: `end` on first use, and the stored value after
+   * a restart.
+   */
   readonly pause: (name: string, end: number) => Task<number>;
 }
 
-/** The stored record. */
+/** The stored form of a role's secret. */
 interface StoredRole extends RestoredInputs {
   readonly version?: number | undefined;
   /** The snapshot of the inputs. Records of earlier releases have `data` instead. */
@@ -81,7 +87,10 @@ const storedRole = record<StoredRole>({
   pauses: table(integer()),
 });
 
-/** A longer snapshot of the inputs goes into the journal, under `INPUTS`. */
+/**
+ * The longest snapshot of the inputs that is stored with the secret. A longer one goes into the
+ * journal, under `INPUTS`.
+ */
 const MAX_INLINE_INPUTS = 128 * 1024;
 const INPUTS = "inputs";
 
@@ -95,7 +104,8 @@ export function* beginSecret(
   const isNew = before === undefined;
   const hasWritten = hasActed(identity);
   const isLost = isNew && hasWritten;
-  // A new secret must not pass for the lost one after the next restart, nor a declined session for a joined one.
+  // Store nothing in these cases: a new secret must not pass for the lost one after the next
+  // restart, nor a declined session for a joined one.
   const store =
     isLost || (isNew && identity.isDeclined === true) ? memorySecrets() : device.erasable;
   const journal = new Journal(store, name, hasStream(script));
@@ -142,7 +152,7 @@ function* loadRole({ erasable }: Device, name: string): Task<StoredRole | undefi
   return reading?.ok === true && fits(storedRole, reading.value) ? reading.value : undefined;
 }
 
-/** The stored inputs of this device's unfinished role in the session, if it has one. */
+/** Loads the stored inputs of this device's unfinished role in the session, if it has one. */
 export function* storedInputsOf(
   device: Device,
   { id, participants }: Pick<Session, "id" | "participants">,
@@ -158,14 +168,17 @@ export function* storedInputsOf(
   return undefined;
 }
 
-/** The caller's secret, for a nested session. */
+/**
+ * Returns the secret of a nested session, which is the caller's. It counts as lost if it is new but
+ * the callee has already acted.
+ */
 export function nestedSecret(secret: RoleSecret, identity: RoleIdentity): RoleSecret {
   return secret.isNew && hasActed(identity)
     ? { ...secret, derive: lostSecret(identity), requireJournal: lostSecret(identity) }
     : secret;
 }
 
-/** Whether the device plays a role in the session that has not ended, or may yet begin. */
+/** Checks whether the device plays a role in the session that has not ended, or may yet begin. */
 export function* hasOpenRole(
   { device, ledger }: Pick<RoleIdentity, "device" | "ledger">,
   { id, participants }: Pick<Session, "id" | "participants">,
@@ -181,8 +194,8 @@ export function* hasOpenRole(
 }
 
 /**
- * Stands in for a lost secret. Earlier events depend on it, so a new one would make the role contradict itself and be
- * blamed.
+ * Returns a function that throws, in place of a lost secret. Earlier events depend on the secret,
+ * so a new one would make the role contradict itself and be blamed.
  */
 function lostSecret({ session, script, device }: RoleIdentity): () => never {
   return () => {
@@ -195,7 +208,7 @@ function lostSecret({ session, script, device }: RoleIdentity): () => never {
   };
 }
 
-/** Whether the role has written an event other than the session's opening. */
+/** Checks whether the role has written an event other than the session's opening. */
 function hasActed({ ledger, device, session, script }: RoleIdentity): boolean {
   const own = ledger.events({ session: session.id, authors: [device.id] });
   if (own.every(({ step }) => step === openedStep)) return false;

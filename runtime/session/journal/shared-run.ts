@@ -5,9 +5,15 @@ import { Timeline } from "./timeline.ts";
 
 export interface SharedRun {
   readonly timeline: Timeline;
-  /** What the schemas made of stored answers when the host accepted them, by the keys of `Readings`. */
+  /**
+   * The schemas' outputs for stored answers at the time the host accepted them, by the keys of
+   * `Readings`.
+   */
   readonly accepted: Map<string, string>;
-  /** Set by a host that follows where its roles stand. */
+  /**
+   * Returns the tracker of a role's position in its script. Set by a host that stores those
+   * positions.
+   */
   readonly positionOf?: (device: string, role: string) => Position;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The actions and the `save` that can stall one session on a server with `onFailure: "stall"`. While one of them is
- * stalled, no timer of the session fires. Messages, answers and aborts still take effect.
+ * Tracks the actions and the `save` that can stall one session on a server with
+ * `onFailure: "stall"`. While one is stalled, no timer of the session fires. Messages, answers and
+ * aborts still take effect.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { Notifier } from "../../time/notifier.ts";
@@ -19,11 +20,14 @@ export interface StepFailure {
 
 /** One call of an action or of `save`, with all its attempts. */
 export interface Work {
-  /** The calls around its step, from the outermost, and then the step. */
+  /** The calls around the step, from the outermost, and then the step itself. */
   readonly path: readonly { readonly script: Script; readonly label: string }[];
 }
 
-/** An `overdue` action has used up its step's time, and is about to stall. */
+/**
+ * The state of an action that can stall. An `overdue` one has used up its step's time, and is about
+ * to stall.
+ */
 type WorkState =
   | { readonly status: "running" }
   | { readonly status: "overdue" }
@@ -32,16 +36,19 @@ type WorkState =
 /** A `wait` until a date, in a race. A stall holds its timer, but must not let a later step of another block win. */
 export interface DatedSleep {
   readonly date: number;
-  /** Its block, and then those around it. */
+  /** The race block of the sleep, followed by the blocks around it. */
   readonly blocks: readonly BlockId[];
-  /** Its block wins when it ends. */
+  /** True if the sleep's block wins when the sleep ends. */
   readonly isDecisive: boolean;
 }
 
 export class Stalls {
   readonly #changes = new Notifier();
   readonly watch: Notifier["watch"] = this.#changes.watch;
-  /** Set by the host. Called when a step stalls, and not when a replay finds it stalled. */
+  /**
+   * Set by the host, and called when a step stalls. It is not called when a replay finds a step
+   * stalled.
+   */
   onStall: ((failure: StepFailure, thrown: unknown) => void) | undefined;
   /** The stalls that have ended. The host stores them. */
   periods: readonly StallPeriod[] = [];
@@ -49,7 +56,10 @@ export class Stalls {
   readonly #sleeps = new Set<DatedSleep>();
   #retries = 0;
 
-  /** How often the operator has retried the session. The host stores the count, and a stall lasts until it rises. */
+  /**
+   * The number of times that the operator has retried the session. The host stores it, and a stall
+   * lasts until it rises.
+   */
   get retries(): number {
     return this.#retries;
   }
@@ -65,7 +75,10 @@ export class Stalls {
     return false;
   }
 
-  /** One for each step: all of a server's roles fail at its `save`, and often all members of a family at their action. */
+  /**
+   * The current failures, one for each step. Duplicates are common: all of a server's roles fail at
+   * its `save`, and often all members of a family at their action.
+   */
   get failures(): readonly StepFailure[] {
     const all = [...this.#states.values()].flatMap((state) =>
       "failure" in state && state.retries >= this.#retries ? state.failure : [],
@@ -82,13 +95,13 @@ export class Stalls {
     this.#changes.notify();
   }
 
-  /** Registers a running sleep, and returns how to remove it. */
+  /** Registers a running sleep, and returns a function that removes it. */
   addSleep(sleep: DatedSleep): () => void {
     this.#sleeps.add(sleep);
     return () => void this.#sleeps.delete(sleep);
   }
 
-  /** Whether a stall holds a sleep that races one of these blocks, and whose date has passed. */
+  /** Checks whether a stall is holding back an expired sleep that races one of these blocks. */
   holdsRival(blocks: readonly BlockId[], now: number): boolean {
     return (
       this.isStalled &&
@@ -96,7 +109,9 @@ export class Stalls {
     );
   }
 
-  /** The first date at which one of these blocks loses to a running sleep, or `Infinity`. */
+  /**
+   * Returns the first date at which one of these blocks loses to a running sleep, or `Infinity`.
+   */
   losesAt(blocks: readonly BlockId[]): number {
     const rivals = [...this.#sleeps].filter(
       (sleep) => sleep.isDecisive && areRivals(sleep.blocks.slice(0, 1), blocks),
@@ -108,7 +123,7 @@ export class Stalls {
     return this.#states.get(work);
   }
 
-  /** Without a state, the work has ended. */
+  /** Sets the state of an action's call. `undefined` means that the call has ended. */
   set(work: Work, state: WorkState | undefined): void {
     const wasStalled = this.isStalled;
     if (state === undefined) this.#states.delete(work);

@@ -1,10 +1,13 @@
 /**
- * Makes the roles that one host plays in a session meet what they have missed in the order in which it happened.
+ * Lets the roles of one host catch up on a session after a restart or a suspension, in the order in
+ * which things happened. It has three phases:
  *
- * - `replaying`: the roles run up to the point where they stopped. Peers' aborts are hidden, and nothing new begins.
- * - `behind`: overdue deadlines and new steps queue by their times. Whenever the roles rest, the earliest are released,
- *   as in a discrete-event simulation. A late timer also leads here without a restart.
- * - `live`: nothing is held.
+ * - `replaying`: the roles run up to the point where they stopped. Peers' aborts are hidden, and
+ *   nothing new begins.
+ * - `behind`: overdue deadlines and new steps queue by their times. Whenever the roles are idle,
+ *   the earliest are released, as in a discrete-event simulation. A late timer also leads here
+ *   without a restart.
+ * - `live`: nothing is held back.
  */
 import type { SignedEvent } from "../../event/envelope.ts";
 import { getOrMake } from "../../get-or-make.ts";
@@ -24,13 +27,19 @@ import { Stalls } from "./stalls.ts";
 /** The order within one epoch: timers fire, then blocks end, and only then does a step start. */
 const RANKS = { timer: 0, end: 1, step: 2 } as const;
 
-/** Seconds for which one promise, such as that of a new `accept`, holds up the queue: without and with a timer in it. */
+/**
+ * The seconds for which one promise, such as that of a new `accept`, may hold up the queue.
+ * `TIMER_PATIENCE` applies if a timer is queued.
+ */
 const PATIENCE = 5;
 const TIMER_PATIENCE = 30;
 
-interface Turn {
+interface QueueEntry {
   readonly kind: keyof typeof RANKS;
-  /** A whole epoch, because the ends of sleeps are stored as such. */
+  /**
+   * The epoch at which the entry was due. It is a whole number, because the ends of sleeps are
+   * stored as such.
+   */
   readonly epoch: number;
 }
 
@@ -43,7 +52,7 @@ interface FollowedRole {
 
 /** Work that the timeline waits for without limit, such as an action that is called again. */
 export interface Hold {
-  /** Records that the work hangs. Peers' aborts are no longer hidden then. */
+  /** Records that the work hangs, which stops hiding peers' aborts. */
   readonly stall: (cause: string) => void;
   readonly release: () => void;
 }
@@ -52,17 +61,20 @@ export class Timeline {
   readonly stalls: Stalls = new Stalls();
   readonly #time: TimeSource;
   readonly #roles = new Set<FollowedRole>();
-  /** Each with its cause, if it is stalled. */
+  /** The active holds, each with the cause of its stall, if any. */
   readonly #holds = new Map<Hold, string | undefined>();
   readonly #busySince = new WeakMap<object, number>();
   readonly #changes = new Notifier();
   readonly #onResumed: (() => void)[] = [];
   #phase: "replaying" | "behind" | "live" = "live";
-  #queue: Turn[] = [];
+  #queue: QueueEntry[] = [];
   #behindSince = 0;
-  /** The epoch that the session has reached, and the clock at that moment. From there, both advance together. */
+  /**
+   * The epoch that the session has caught up to, and the clock's time at that moment. From there,
+   * both advance together.
+   */
   #reached = { epoch: 0, at: 0 };
-  /** Deadlines up to this epoch have been released. */
+  /** The epoch up to which deadlines have been released. */
   #released = -Infinity;
   /** The running attempts in races that have begun since the session fell behind. */
   readonly #lateAttempts = new Set<Task<unknown>>();
@@ -71,7 +83,8 @@ export class Timeline {
   constructor(time: TimeSource) {
     this.#time = time;
     this.stalls.watch(() => {
-      // A stall moves deadlines. Those that are still overdue after it queue again.
+      // Drop the queued timers, because a stall moves deadlines. Those that are still overdue
+      // afterwards queue again.
       this.#queue = this.#queue.filter(({ kind }) => kind !== "timer");
       this.#changes.notify();
     });
@@ -81,12 +94,15 @@ export class Timeline {
     return this.#phase === "replaying";
   }
 
-  /** Why the replay cannot continue, if a function hangs. */
+  /** The reason why the replay cannot continue, if a function hangs. */
   get stall(): string | undefined {
     return [...this.#holds.values()].find((cause) => cause !== undefined);
   }
 
-  /** The time at which a host that was never late would be where the roles are now. */
+  /**
+   * The session's logical time: the epoch at which a host that was never late would have reached
+   * the roles' current state.
+   */
   get position(): number {
     const now = nowOf(this.#time);
     const { epoch, at } = this.#reached;
@@ -94,21 +110,30 @@ export class Timeline {
     return Math.min(Math.ceil(now), this.isReplaying ? epoch : epoch + Math.floor(now - at));
   }
 
-  /** The event's epoch, or the position if one of these roles has only just written it. */
+  /**
+   * Returns an event's logical time: its epoch, or the current `position` if one of these roles
+   * wrote it while catching up.
+   */
   epochOf({ author, epoch }: SignedEvent): number {
     const isLate = this.#phase === "behind" && epoch >= Math.floor(this.#behindSince);
     const isOwn = isLate && [...this.#roles].some(({ device }) => device === author);
     return isOwn ? this.position : epoch;
   }
 
-  /** Runs a role, and tracks when it rests. It counts as running from this call, so that no sibling gets ahead of it. */
+  /**
+   * Runs a role, and tracks when it is idle. It counts as running from this call on, so that no
+   * other role of the host gets ahead of it.
+   */
   follow<Result>(device: string, task: Task<Result>): Task<Result> {
     const role: FollowedRole = { device, isRunning: true, parts: [] };
     this.#roles.add(role);
     return this.#run(role, task);
   }
 
-  /** @param lastActive an epoch that the role had reached before it stopped */
+  /**
+   * Enters the `replaying` phase.
+   * @param lastActive an epoch that the role had reached before it stopped
+   */
   beginReplay(lastActive: number): void {
     this.#phase = "replaying";
     this.#reach(Math.max(lastActive, this.#reached.epoch));
@@ -133,7 +158,10 @@ export class Timeline {
     return hold;
   }
 
-  /** Adds the timeline's order to a host's backlog, which every wait asks before it times out. */
+  /**
+   * Wraps a host's backlog, which every wait consults before it times out, so that it also enforces
+   * the timeline's order.
+   */
   ordering(host: Backlog | undefined): Backlog {
     return {
       ...host,
@@ -149,7 +177,10 @@ export class Timeline {
     };
   }
 
-  /** Falls behind if a deadline has passed whose wait has not run yet, as after the process was suspended. */
+  /**
+   * Enters the `behind` phase if a deadline has passed whose wait has not run yet, as after the
+   * process was suspended.
+   */
   findOverdue(): void {
     if (this.#phase !== "live" || !this.#isRunning()) return;
     const now = this.#time.epoch();
@@ -159,20 +190,23 @@ export class Timeline {
     this.#changes.notify();
   }
 
-  /** Waits until the replay is over, and all that was due before `due` has happened. It also ends if the role stops. */
-  *awaitTurn(kind: Turn["kind"], due: number, waitOf: () => SessionWait): Task<void> {
+  /**
+   * Waits until the replay is over, and everything due before `due` has happened. It also ends if
+   * the role stops.
+   */
+  *awaitTurn(kind: QueueEntry["kind"], due: number, waitOf: () => SessionWait): Task<void> {
     if (this.#phase === "live" || !this.#isRunning()) return;
     const { position } = this;
     const epoch = Math.ceil(Math.min(due, nowOf(this.#time)));
-    const turn: Turn = { kind, epoch: waitsForEarlier(epoch, position) ? epoch : position };
+    const entry: QueueEntry = { kind, epoch: waitsForEarlier(epoch, position) ? epoch : position };
     const wait = waitOf();
     const isOver = (): boolean =>
-      !this.#queue.includes(turn) || wait.signals.some(({ aborted }) => aborted);
-    this.#queue.push(turn);
+      !this.#queue.includes(entry) || wait.signals.some(({ aborted }) => aborted);
+    this.#queue.push(entry);
     try {
       yield* waitFor({ ...abortWatch(wait), check: () => isOver() || undefined });
     } finally {
-      this.#queue = this.#queue.filter((each) => each !== turn);
+      this.#queue = this.#queue.filter((each) => each !== entry);
     }
   }
 
@@ -198,7 +232,7 @@ export class Timeline {
           resume?.();
         });
         this.#notePause(role, next.value);
-        // The pause may have released one of the role's own turns.
+        // Continue at once if the pause has released one of the role's own queue entries.
         if (role.isRunning) continue;
         const until = (wake: () => void): void => {
           resume = wake;
@@ -221,14 +255,17 @@ export class Timeline {
     this.#review();
   }
 
-  /** Call for a deadline that has passed. A wait outside the roles, such as that of an `undo`, is never held. */
+  /**
+   * Decides whether an expired deadline must wait in the queue. A wait outside the roles, such as
+   * that of an `undo`, never does.
+   */
   #holdsTimer(deadline: number): boolean {
     const now = nowOf(this.#time);
     const epoch = Math.ceil(deadline);
     if (!this.#isRunning() || (this.#phase === "live" && now < deadline + 1)) return false;
     if (!this.isReplaying && !waitsForEarlier(epoch, this.#released)) return false;
     if (this.#phase === "live") this.#fallBehind();
-    if (!this.#queue.some((turn) => turn.kind === "timer" && turn.epoch === epoch))
+    if (!this.#queue.some((entry) => entry.kind === "timer" && entry.epoch === epoch))
       this.#queue.push({ kind: "timer", epoch });
     return true;
   }
@@ -244,7 +281,7 @@ export class Timeline {
     this.#reached = { epoch, at: nowOf(this.#time) };
   }
 
-  /** Advances for as long as the roles rest. */
+  /** Releases queue entries for as long as the roles are idle. */
   #review(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
@@ -263,22 +300,23 @@ export class Timeline {
     if (!this.#parts().some(isTransient)) for (const call of this.#onResumed.splice(0)) call();
   }
 
-  /** The epoch until which the roles' work keeps the first turn waiting. */
+  /** Returns the epoch until which the roles' pending work holds up the first queue entry. */
   #busyUntil(): number {
     if (this.#holds.size > 0) return Infinity;
     const timers = this.#queue.filter(({ kind }) => kind === "timer");
     const patience = epochsIn(timers.length > 0 ? TIMER_PATIENCE : PATIENCE, this.#time);
     const ends = this.#parts().map(({ wake, calls, acting }) => {
       if (wake !== undefined || (calls !== undefined && !this.isReplaying)) return -Infinity;
-      // Without `acting`, the role waits for its own storage.
+      // Without `acting`, the role is waiting for its own storage, which has no time limit.
       return ((acting && this.#busySince.get(acting)) ?? Infinity) + patience;
     });
     const [first] = this.#queue;
-    // A deadline that is not late, such as the attempt's own, does not wait for the attempt.
+    // A deadline that is not overdue, such as the attempt's own, does not wait for a late attempt.
     const isOnTime = timers.some(({ epoch }) => epoch > Math.ceil(this.#behindSince));
     if (first !== undefined && this.#lateAttempts.size > 0 && !isOnTime) {
       const span = first.epoch - this.#reached.epoch;
-      // A message or an answer may be meant to interrupt the attempt, so only a timer waits for all of that time.
+      // Only a timer waits for the attempt's whole time, because a message or an answer may be
+      // meant to interrupt it.
       ends.push(this.#reached.at + (first.kind === "timer" ? span : Math.min(span, patience)));
     }
     return Math.max(...ends);
@@ -287,11 +325,12 @@ export class Timeline {
   #releaseFirst(): void {
     const [first] = this.#queue;
     if (first !== undefined) {
-      // A host may yet release timers that it holds, so a turn that is not late leaves the position behind.
+      // Only an overdue entry advances the position, because the host may yet release earlier
+      // timers that it holds.
       const isLate = first.kind === "timer" || first.epoch < this.#behindSince;
       if (isLate && first.epoch > this.position) this.#reach(first.epoch);
       if (first.kind === "timer") this.#released = Math.max(this.#released, first.epoch);
-      this.#queue = this.#queue.filter((turn) => byTime(turn, first) > 0);
+      this.#queue = this.#queue.filter((entry) => byTime(entry, first) > 0);
     }
     if (this.#queue.length === 0) this.#phase = "live";
   }
@@ -305,11 +344,14 @@ export class Timeline {
   }
 }
 
-function byTime(a: Turn, b: Turn): number {
+function byTime(a: QueueEntry, b: QueueEntry): number {
   return a.epoch - b.epoch || RANKS[a.kind] - RANKS[b.kind];
 }
 
-/** Whether a block waits for its host, and not for a message, a time, a person or the application's code. */
+/**
+ * Checks whether a block waits only for its host, and not for a message, a time, a person or the
+ * application's code.
+ */
 function isTransient({ wake, acting, isAsking }: Pause): boolean {
   if (acting !== undefined || isAsking === true) return false;
   return wake?.().some((each) => isLocal(each) && each.isExternal !== true) ?? true;

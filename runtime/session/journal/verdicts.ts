@@ -6,22 +6,22 @@ import type { Journal } from "./journal.ts";
 /** Built-in checks that give the same verdict on every replay, and so need no write to the disk for each event. */
 export const pureChecks: WeakSet<object> = new WeakSet();
 
-/** Whether an earlier run accepted the event with this hash. */
+/** Checks whether an earlier run accepted the event with this hash. */
 export function wasAccepted(journal: Journal, hash: string): boolean {
   return journal.recovered(`accepted ${hash}`) !== undefined;
 }
 
-/** Whether an earlier run left the event uncounted in a race. */
+/** Checks whether an earlier run left the event uncounted in a race. */
 export function wasUncounted(journal: Journal, hash: string): boolean {
   return journal.recovered(`uncounted ${hash}`) !== undefined;
 }
 
 /**
- * Passes the verdict on. It is durable after the journal's next flush.
- *
- * @param isInRace whether the session outlives an uncounted event that it needs, so that a replay comes to it again
+ * Journals a verdict and returns it. The entry is durable after the journal's next flush.
+ * @param isInRace true if the session can outlive an uncounted event that it needs, so that a
+ * replay reaches the event again
  */
-export function lastingVerdict(
+export function journalVerdict(
   journal: Journal,
   hash: string,
   answer: Awaitable<Verdict>,

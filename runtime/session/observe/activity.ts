@@ -1,11 +1,11 @@
-/** The one definition of when roles are idle, for every host. */
+/** Classifies why roles are paused, so that every host has the same definition of idle. */
 import { isLocal } from "../../task.ts";
 import type { Pause } from "../../task.ts";
 
 /**
- * From the busiest to the quietest:
+ * The activities of a role, from the busiest to the quietest:
  *
- * - `advancing`: a role has been woken, and reports again without waiting for anything.
+ * - `advancing`: a role has been woken, and will report again without waiting for anything.
  * - `working`: a role waits for encryption, a check, storage or `save`.
  * - `acting`: a role waits for one of the application's actions.
  * - `held`: a role waits for its host, as for the backlog.
@@ -21,17 +21,17 @@ export function activityOf({ wake, calls = [] }: Pause): Activity {
   return wake().some((each) => isLocal(each) && each.isExternal !== true) ? "held" : "idle";
 }
 
-/** The activity of several roles together. */
+/** Returns the combined activity of several roles, which is the busiest one's. */
 export function busiest(activities: readonly Activity[]): Activity {
   return ACTIVITIES.find((each) => activities.includes(each)) ?? "idle";
 }
 
-/** Whether a role may be about to send a message for which it needs no further action. */
+/** Checks whether a role may be about to send a message for which it needs no further action. */
 export function isSending(activity: Activity): boolean {
   return activity === "advancing" || activity === "working";
 }
 
-/** The epoch in which the first of these waits ends by itself, or `Infinity`. */
+/** Returns the epoch of the earliest deadline among these pauses, or `Infinity`. */
 export function firstTimer(pauses: readonly Pause[]): number {
   return Math.min(...pauses.flatMap(({ wake }) => wake?.() ?? []).map(({ epoch }) => epoch));
 }

@@ -3,7 +3,10 @@ import type { Notice, Observer } from "./notices.ts";
 
 type Write = (fields: object, message: string) => void;
 
-/** The methods that are needed of a logger. Pino has them. @tier advanced */
+/**
+ * The methods that `loggingTo` needs from a logger. Pino has them.
+ * @tier advanced
+ */
 export interface Logger {
   readonly debug: Write;
   readonly info: Write;
@@ -21,7 +24,10 @@ const levels: Readonly<Record<Notice["kind"], keyof Logger>> = {
   aborted: "warn",
 };
 
-/** An `observe` that writes each notice to the log. @tier everyday */
+/**
+ * Returns an `observe` function that writes each notice to the log.
+ * @tier everyday
+ */
 export function loggingTo(logger: Logger): Observer {
   return (notice) => {
     const level = "uncompared" in notice || "attempt" in notice ? "warn" : levels[notice.kind];

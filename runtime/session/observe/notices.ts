@@ -5,23 +5,38 @@ import type { WakeCondition } from "../../task.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { warnOnce } from "../../warning.ts";
 
-/** One thing that a role did on this device. Notices contain no payloads. @tier everyday */
+/**
+ * A progress report on one step of a role on this device. Notices contain no payloads.
+ * @tier everyday
+ */
 export type Notice = NoticePlace &
-  /** `diverged`: the action answered differently than before a restart, and this is why it was not journalled. `undone`: it was the step's `undo` that ran. */
+  /**
+   * An action has run. `diverged` is set if it answered differently than before a restart, and says
+   * why that answer was not journalled. `undone` is set if the step's `undo` ran.
+   */
   (
     | { readonly kind: "computed"; readonly diverged?: string; readonly undone?: true }
     | { readonly kind: "wrote"; readonly event: string }
-    /** `from` lists the missing devices; `have` of the `need` events have arrived. */
+    /**
+     * The role is waiting. `from` lists the missing devices, and `have` of the `need` events have
+     * arrived.
+     */
     | {
         readonly kind: "waiting";
         readonly from: readonly string[];
         readonly have: number;
         readonly need: number;
         readonly deadline: number;
-        /** The step's action has thrown, and this attempt at it starts at `deadline`. */
+        /**
+         * Set if the step's action has thrown: the number of the next attempt, which starts at
+         * `deadline`.
+         */
         readonly attempt?: number;
       }
-    /** At a race, `winner` is the block that its arbiter has recorded, and `stopped` has the role's steps in the others. */
+    /**
+     * A wait has ended. At a race, `winner` is the block that the arbiter recorded, and `stopped`
+     * lists the role's steps in the other blocks.
+     */
     | {
         readonly kind: "received";
         readonly from: readonly string[];
@@ -30,12 +45,18 @@ export type Notice = NoticePlace &
       }
     | { readonly kind: "slept"; readonly epochs: number }
     | { readonly kind: "blamed"; readonly blame: Blame }
-    /** `uncompared` lists the steps whose values could not be compared completely with those of the other devices. */
+    /**
+     * The role has completed. `uncompared` lists the steps whose values could not be fully compared
+     * with the other devices'.
+     */
     | { readonly kind: "returned"; readonly uncompared?: readonly string[] }
     | { readonly kind: "aborted"; readonly reason: string }
   );
 
-/** Where and when a notice arose. @tier advanced */
+/**
+ * The session, role, step and time of a notice.
+ * @tier advanced
+ */
 export interface NoticePlace {
   readonly session: string;
   readonly protocol: string;
@@ -51,7 +72,7 @@ export type Observer = (notice: Notice) => void;
 
 interface NoticesHooks {
   readonly observe: Observer | undefined;
-  /** `changes` increases whenever the blame may have changed. */
+  /** The source of blame. `changes` increases whenever the blame may have changed. */
   readonly collectors: { readonly changes: number; blamed(): readonly Blame[] };
   /** Called whenever the role begins to wait, even without an observer. */
   readonly onWaiting: () => void;
@@ -78,7 +99,10 @@ export class Notices {
     observe({ session: session.id, protocol, device: device.id, role, step, epoch, ...what });
   }
 
-  /** Uncompared values also cause a warning, once in a process, since most applications observe nothing. */
+  /**
+   * Reports that the role has returned. Uncompared values also cause a warning, once per process,
+   * since most applications have no observer.
+   */
   tellReturned(step: string, uncompared: readonly string[]): void {
     const { script } = this.#env;
     const isComplete = uncompared.length === 0;
@@ -109,7 +133,7 @@ export class Notices {
     }
   }
 
-  /** The blame so far, with evidence. */
+  /** Returns the blame so far, with evidence. */
   blamed(): readonly Blame[] {
     const blamed = this.#hooks.collectors.blamed();
     return blamed.length === 0 ? [] : plainBlames(blamed);

@@ -1,4 +1,7 @@
-/** What an application can follow of one run: its notices, the values that its roles know, and its open prompts. */
+/**
+ * The observable state of one run: its notices, the values that its roles know, and its open
+ * prompts.
+ */
 import type { HistoryEntry } from "../../../dsl/application/history.ts";
 import type { Prompt, Values } from "../../../dsl/application/prompt.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
@@ -9,17 +12,24 @@ import { activityOf, busiest } from "./activity.ts";
 import type { Activity } from "./activity.ts";
 import type { Notice } from "./notices.ts";
 
-/** How a run of `connect` stands with its server. For any other run, both are false. @tier everyday */
+/**
+ * The state of a `connect` run's connection to its server. For any other run, both fields are
+ * false.
+ * @tier everyday
+ */
 export interface RunConnection {
-  /** The server's `store` has the session or the seat in its room, and every message that this side can send for now. */
+  /**
+   * True once the server's `store` has the session, or the seat in its room, and every message that
+   * this side can currently send.
+   */
   readonly isStored: boolean;
-  /** The run has lost its connection, and is trying to get another. */
+  /** True while the run has lost its connection and is trying to reconnect. */
   readonly isReconnecting: boolean;
 }
 
 /** The part of a run that `useRun` reads. Each field is replaced when it changes. */
 export interface RunProgress<Asked = Prompt, Known = Values> {
-  /** Absent until the session is open. */
+  /** The session's participants. Absent until the session is open. */
   readonly participants: Participants | undefined;
   /** The messages that the roles wait for, in all parallel blocks. A role that is busy has none. */
   readonly waits: readonly WakeCondition[];
@@ -30,15 +40,22 @@ export interface RunProgress<Asked = Prompt, Known = Values> {
   readonly watch: (listener: () => void) => () => void;
 }
 
-/** What every run offers to a user interface. */
+/** The members that every run offers to a user interface. */
 export interface FollowedRun<Asked = Prompt, Known = Values, Entry = HistoryEntry> {
-  /** This device's notices, from the start of the session to its end: its steps, whom it waits for, and until when. */
+  /**
+   * Yields this device's notices from the start of the session to its end: its steps, the devices
+   * that it waits for, and its deadlines.
+   */
   readonly events: () => AsyncIterable<Notice>;
-  /** The prompts of the actions that were passed as `ask`: those that are open, then each new one, until the session ends. */
+  /**
+   * Yields the prompts of the actions that were passed as `ask`: the open ones, then each new one,
+   * until the session ends.
+   */
   readonly prompts: () => AsyncIterable<Asked>;
   /**
-   * The messages that this device's roles have sent or counted, with those of calls, from the first to the session's end.
-   * Each comes once, also after a restart, and its `status` stays current.
+   * Yields the messages that this device's roles have sent or counted, including those of calls,
+   * until the session ends. Each is yielded once, even across a restart, and its `status` stays
+   * current.
    */
   readonly history: () => AsyncIterable<Entry>;
   /** @internal */
@@ -50,7 +67,10 @@ export class Progress implements RunProgress {
   connection: RunConnection = { isStored: false, isReconnecting: false };
   values: Values = {};
   open: readonly Prompt[] = [];
-  /** From the start of a run until its roles have reached the point where they stopped, and show their prompts. */
+  /**
+   * True from the start of a run until its roles have reached the point where they stopped, and
+   * show their prompts.
+   */
   isReplaying = false;
   readonly history: RunHistory;
   readonly #notices: Notice[] = [];
@@ -76,25 +96,25 @@ export class Progress implements RunProgress {
     return conditions.filter(({ kind, from }) => kind !== "EpochReached" && from.length > 0);
   }
 
-  /** `idle` also if no role runs. */
+  /** The combined activity of the roles. It is also `idle` if no role is running. */
   get activity(): Activity {
     return this.#woken.size > 0 ? "advancing" : busiest(this.pauses.map(activityOf));
   }
 
-  /** Whether every role waits for a message, a time or input, and none computes. */
+  /** True if every role waits for a message, a time or input, and none is computing. */
   get isWaiting(): boolean {
     const isWaiting = (pause: Pause): boolean =>
       pause.isAsking === true || activityOf(pause) === "idle";
     return this.pauses.length > 0 && this.pauses.every(isWaiting);
   }
 
-  /** Whether the roles wait, and no action or answer is on its way to becoming a message. */
+  /** True if the roles are waiting, and no action or answer is about to become a message. */
   get isIdle(): boolean {
     const hasAction = this.pauses.some(({ attempts = [] }) => attempts.length > 0);
     return this.isWaiting && !hasAction && this.#answers === 0;
   }
 
-  /** Follows the call of a prompt's `answer`. */
+  /** Tracks a call of a prompt's `answer`, during which the run is not idle. */
   async answering(call: () => Promise<void>): Promise<void> {
     this.#answers += 1;
     this.#changes.notify();
@@ -106,12 +126,12 @@ export class Progress implements RunProgress {
     }
   }
 
-  /** Why each running role waits. */
+  /** The current pause of each running role. */
   get pauses(): readonly Pause[] {
     return [...this.#pauses.values()].filter((pause) => pause !== undefined);
   }
 
-  /** The members of a run. */
+  /** The members of a run's handle that this object implements. */
   get followed(): FollowedRun {
     return {
       events: () => this.#events(),
@@ -145,17 +165,17 @@ export class Progress implements RunProgress {
     this.#changes.notify();
   }
 
-  /** Keeps only so many notices. A reader that is further behind skips the others. */
+  /** Keeps only the latest `count` notices. A reader that is further behind skips the others. */
   trim(count: number): void {
     this.#dropped += this.#notices.splice(0, this.#notices.length - count).length;
   }
 
-  /** The role continues. Listeners hear of it with its next pause. */
+  /** Marks a role as running. Listeners are notified only at its next pause. */
   wake(role: string): void {
     this.#woken.add(role);
   }
 
-  /** Without a pause, the role has stopped. */
+  /** Records a role's current pause. Without `pause`, the role has stopped. */
   pause(role: string, pause?: Pause): void {
     this.#woken.delete(role);
     this.#pauses.set(role, pause);
@@ -184,7 +204,7 @@ export class Progress implements RunProgress {
     this.#changes.notify();
   }
 
-  /** Ends all readers once they have every item. */
+  /** Ends all iterators once they have yielded every item. */
   readonly end = (): void => {
     this.#isOver = true;
     this.history.end();
@@ -214,7 +234,11 @@ export class Progress implements RunProgress {
     });
   }
 
-  /** @param cursor makes each reader's function that takes its next item, if there is one yet */
+  /**
+   * Builds an async iterable that follows this object's changes.
+   * @param cursor creates, for each reader, a function that returns its next item if one is
+   * available
+   */
   #read<Item>(cursor: () => () => Item | undefined): AsyncIterable<Item> {
     const changed = (): Promise<boolean> | undefined => {
       if (this.#isOver) return undefined;

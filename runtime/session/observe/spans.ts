@@ -3,7 +3,10 @@ import { getOrMake } from "../../get-or-make.ts";
 import { runEnds } from "./notice-runs.ts";
 import type { Notice, Observer } from "./notices.ts";
 
-/** The methods that are needed of an `@opentelemetry/api` span. @tier advanced */
+/**
+ * The methods that `spansTo` needs from an `@opentelemetry/api` span.
+ * @tier advanced
+ */
 export interface SpanLike {
   updateName(name: string): unknown;
   addEvent(name: string, attributes?: Attributes): unknown;
@@ -13,7 +16,10 @@ export interface SpanLike {
 
 type Attributes = Record<string, string | number | string[]>;
 
-/** The method that is needed of a tracer. @tier advanced */
+/**
+ * The method that `spansTo` needs from a tracer.
+ * @tier advanced
+ */
 export interface TracerLike<Span extends SpanLike, Context> {
   startSpan(name: string, options?: { attributes?: Attributes }, context?: Context): Span;
 }
@@ -28,8 +34,8 @@ export interface TracingApi<Span extends SpanLike, Context> {
 const ERROR = 2;
 
 /**
- * An `observe` function that records spans.
- *
+ * Returns an `observe` function that records OpenTelemetry spans: one for each run of a role, with
+ * a child for each step.
  * @param api the `@opentelemetry/api` module
  * @tier everyday
  */
@@ -67,7 +73,10 @@ class RoleSpans {
   readonly #begin: () => SpanLike;
   /** The spans of waiting steps. Parallel blocks can have several. */
   readonly #waiting = new Map<string, SpanLike>();
-  /** Starts when the previous step ends, and is named by its first notice. */
+  /**
+   * The span of the next step. It starts when the previous step ends, and is named by its first
+   * notice.
+   */
   #next: SpanLike | undefined;
 
   constructor(root: SpanLike, begin: () => SpanLike) {
@@ -76,7 +85,10 @@ class RoleSpans {
     this.#next = begin();
   }
 
-  /** @returns whether the role has ended */
+  /**
+   * Updates the spans for a notice.
+   * @returns true if the role has ended
+   */
   record(notice: Notice): boolean {
     const { kind, step, epoch } = notice;
     if (kind === "blamed") {

@@ -1,4 +1,7 @@
-/** A device's entry to sessions: it starts them, answers invitations and publishes sealing keys. */
+/**
+ * `DeviceAgent`, through which a device starts sessions, answers invitations and publishes sealing
+ * keys.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { HistoryIn } from "../../../dsl/application/history.ts";
@@ -37,7 +40,10 @@ import type { Joining, OutcomesByRole, PromptingRun, Starting } from "../host/ru
 import { declineOn, invitationsOn, joinOn } from "./joining.ts";
 import { ServedVersions, versionsOf } from "./versions.ts";
 
-/** @tier advanced */
+/**
+ * The options of a `DeviceAgent`.
+ * @tier advanced
+ */
 export interface AgentOptions extends HostOptions {
   /** Makes the signer for events whose authorization is `"threshold"`, for example with `countersigning`. */
   readonly group?: (agent: DeviceAgent) => Group;
@@ -64,14 +70,19 @@ export class DeviceAgent {
     if ((options.onOrphan ?? options.onError) !== undefined) this.#followAborts();
   }
 
-  /** An agent without handlers and listeners leaves the orphans to another agent of its device. */
+  /**
+   * Starts settling aborted sessions. An agent without handlers or listeners does not, and leaves
+   * the orphans to another agent of its device.
+   */
   #followAborts(): void {
     if (this.#followsAborts) return;
     this.#followsAborts = true;
     this.host.settlement.followAborts();
   }
 
-  /** Tells the application if it does not join a session that has steps to undo. */
+  /**
+   * Reports an error if the application does not soon join an ended session that has steps to undo.
+   */
   #remind({ id, protocol }: EndedSession): void {
     const { time, off } = this.#options;
     const error = new ProtocolError({
@@ -107,8 +118,7 @@ export class DeviceAgent {
   }
 
   /**
-   * Whether this device's roles would accept an event that another device is about to write.
-   *
+   * Returns the verdict of this device's roles on an event that another device is about to write.
    * @returns `undefined` if no role has reached the step when the signal fires
    */
   foresee(event: GroupEvent, signal: AbortSignal): Promise<DraftVerdict | undefined> {
@@ -116,9 +126,8 @@ export class DeviceAgent {
   }
 
   /**
-   * Publishes a key that sealed steps can encrypt to. Call it at startup: it does nothing if the latest key is still
-   * usable, and later keys are published automatically.
-   *
+   * Publishes a key that sealed steps can encrypt to. Call it at startup. It does nothing if the
+   * latest key is still usable, and later keys are published automatically.
    * @throws ProtocolError `NotAdmitted` if the device is not a member of the account
    */
   async offerSealingKey(): Promise<void> {
@@ -166,9 +175,10 @@ export class DeviceAgent {
   }
 
   /**
-   * The protocol's open sessions in which this device has a role that is not running. After a restart they include its
-   * interrupted sessions: joining one resumes it, with the original inputs. If versions have separate listeners,
-   * create all before you read any.
+   * Returns the invitations to a protocol: its open sessions in which this device has a role that
+   * is not running. After a restart they include interrupted sessions, which resume with their
+   * original inputs when joined. If versions have separate listeners, create all of them before you
+   * read any.
    */
   invitations<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,

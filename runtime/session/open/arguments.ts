@@ -8,8 +8,8 @@ import { MAX_PACE } from "../../event/session.ts";
 import { invalidParams, parseParams } from "../../origin/params.ts";
 
 /**
- * A choreography and its generated protocol usually have the same name, so they are easily confused.
- *
+ * Rejects a choreography passed in place of its generated protocol. They usually have the same
+ * name, so they are easily confused.
  * @throws ProtocolError `InvalidInput` for a choreography
  */
 export function requireProtocol(protocol: { readonly name: string }): void {
@@ -24,8 +24,9 @@ export function requireProtocol(protocol: { readonly name: string }): void {
 }
 
 /**
- * @throws ProtocolError `InvalidInput` for a missing or unknown role, a single device for a family, or a list for a
- *   single-device role
+ * Checks that the participants match the protocol's roles.
+ * @throws ProtocolError `InvalidInput` for a missing or unknown role, a single device for a family,
+ * or a list for a single-device role
  */
 export function requireRoles(
   {
@@ -54,22 +55,27 @@ export function requireRoles(
   if (unknown !== undefined) throw refused(`the protocol has no role '${unknown}'`, unknown);
 }
 
-/** Why the protocol's schema refuses the params, if it has one and does. */
+/**
+ * Returns the reason why the protocol's schema rejects the params, or `undefined` if they are
+ * valid.
+ */
 export function paramsFault({ params: schema }: WithParams, params: unknown): string | undefined {
   const valid = parseParams(schema, params);
   return "issue" in valid ? `invalid parameters: ${valid.issue}` : undefined;
 }
 
-/** @throws ProtocolError `InvalidInput` for parameters that the protocol's schema refuses */
+/**
+ * Validates the params against the protocol's schema.
+ * @throws ProtocolError `InvalidInput` if the schema rejects them
+ */
 export function requireParams(protocol: WithParams & { readonly name: string }, params: unknown) {
   const valid = parseParams(protocol.params, params);
   if ("issue" in valid) throw invalidParams({ protocol: protocol.name }, valid);
 }
 
 /**
- * The params to open a session with.
- *
- * @throws ProtocolError as {@link requireParams}
+ * Validates the params, and returns the form with which a session is opened.
+ * @throws ProtocolError as {@link requireParams} does
  */
 export function openingParams(
   protocol: WithParams & {
@@ -83,7 +89,10 @@ export function openingParams(
   return script === undefined ? params : rulesFor(script).openingParams(params, protocol.params);
 }
 
-/** @throws ProtocolError `InvalidInput` unless `pace` is an integer in range */
+/**
+ * Validates the option `pace`.
+ * @throws ProtocolError `InvalidInput` unless it is an integer in range
+ */
 export function requirePace(protocol: { readonly name: string }, pace = 1): void {
   if (Number.isSafeInteger(pace) && pace >= 1 && pace <= MAX_PACE) return;
   throw new ProtocolError({

@@ -24,7 +24,7 @@ import { versionFor } from "./versions.ts";
 
 /** A session in which this device has a role that is not running. @tier advanced */
 export interface Invitation<Params, Who extends Participants, Device, Result, Actions = unknown> {
-  /** The version that the session runs, if this device serves it. */
+  /** The version of the protocol that the session runs, if this device serves it. */
   readonly protocol: Protocol<Params, Who, Device, Result, unknown, Actions>;
   /** The device that opened the session. */
   readonly from: string;
@@ -33,21 +33,28 @@ export interface Invitation<Params, Who extends Participants, Device, Result, Ac
   /** The session, with the params and participants that its opener chose. */
   readonly session: Session & { readonly params: Params; readonly participants: Who };
   /**
-   * After a restart: this device's private inputs, so that the user need not be asked again. Absent unless all of them
-   * were plain data. Once the device has sent an event, the stored fields take precedence over new ones.
+   * This device's stored private inputs after a restart, so that the user need not be asked again.
+   * Absent unless all of them were plain data. Once the device has sent an event, the stored fields
+   * take precedence over new ones.
    */
   readonly inputs?: Device;
   /** @deprecated Use `inputs`. */
   readonly brought?: Device;
-  /** This device does not serve the session's version: its params are unchecked, and it can only be declined. */
+  /**
+   * Set if this device does not serve the session's version. The params are then unchecked, and the
+   * invitation can only be declined.
+   */
   readonly outdated?: true;
-  /** This device took part before a restart. */
+  /** Set if this device took part before a restart. */
   readonly resumed?: true;
-  /** The session has ended, and this device has steps to undo. Joining it only runs their `undo`. */
+  /**
+   * Set if the session has ended, and this device has steps to undo. Joining it only runs their
+   * `undo`.
+   */
   readonly undoes?: true;
   /**
-   * In a session of an earlier version, `session.params` has the current defaults, and this has its own params.
-   *
+   * The session with its own params, if it runs an earlier version. `session.params` then has the
+   * current version's defaults added.
    * @internal
    */
   readonly earlier?: { readonly session: Session; readonly versions: Versions };
@@ -63,16 +70,19 @@ export interface InvitationsOptions<
   readonly ledger: Ledger;
   /** The invited device's id. */
   readonly device: string;
-  /** If it fires with a ProtocolError, the agent is being replaced: loops end, and `next` rejects. */
+  /**
+   * The agent's shutdown signal. If it fires with a ProtocolError, the agent is being replaced:
+   * loops end, and `next` rejects.
+   */
   readonly off?: AbortSignal | undefined;
   readonly backlog?: Backlog | undefined;
   /** @internal */
   readonly settlement?: Settlement;
-  /** Whether the device is running the session. */
+  /** Returns true if the device is running the session. */
   readonly isPlaying: (session: string) => boolean;
-  /** Whether another listener of the agent serves this version. */
+  /** Returns true if another listener of the agent serves this version. */
   readonly isServedElsewhere: (digest: string) => boolean;
-  /** The stored inputs of a session that a restart interrupted. */
+  /** Loads the stored inputs of a session that a restart interrupted. */
   readonly storedInputsOf: (
     session: Pick<Session, "id" | "participants">,
   ) => Promise<RestoredInputs | undefined>;
@@ -87,7 +97,7 @@ export interface InvitationsOptions<
 export class Invitations<Params, Who extends Participants, Device, Result, Actions = unknown> {
   readonly #protocol: Protocol<Params, Who, Device, Result, unknown, Actions>;
   readonly #options: InvitationsOptions<Params, Who, Device, Result, Actions>;
-  /** The sessions that have been yielded. */
+  /** The ids of the sessions whose invitations have been yielded. */
   readonly #yielded = new Set<string>();
 
   constructor(
@@ -98,12 +108,18 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     this.#options = options;
   }
 
-  /** The open invitations with valid params. They may include sessions whose end is still in the backlog. */
+  /**
+   * Returns the open invitations with valid params. They may include sessions whose end this device
+   * has not received yet.
+   */
   now(): readonly Invitation<Params, Who, Device, Result, Actions>[] {
     return this.#open().filter((invitation) => this.#faultOf(invitation) === undefined);
   }
 
-  /** @internal The invitation to a session that this device has joined before, even if it is over. */
+  /**
+   * @internal Returns the invitation to a session that this device has joined before, even if it is
+   * over.
+   */
   to(id: string): Invitation<Params, Who, Device, Result, Actions> | undefined {
     const state = this.#options.ledger.state.session(id);
     return state && this.#invitationTo(state, {});
@@ -118,13 +134,16 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     });
   }
 
-  /** The next invitation, waiting for one if necessary. Each is returned once. */
+  /** Returns the next invitation, waiting for one if necessary. Each is returned once. */
   async next(): Promise<Invitation<Params, Who, Device, Result, Actions>> {
     for await (const invitation of this) return invitation;
     throw this.#options.off?.reason;
   }
 
-  /** The open invitations, then each new one. Each is yielded once, across all loops over this object. */
+  /**
+   * Yields the open invitations, then each new one. Each is yielded once, across all loops over
+   * this object.
+   */
   [Symbol.asyncIterator](): AsyncGenerator<Invitation<Params, Who, Device, Result, Actions>, void> {
     return this.until();
   }
@@ -164,14 +183,18 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     }
   }
 
-  /** The first invitation that has not been yielded. An interrupted role can resume even if its peers have completed. */
+  /**
+   * Returns the first invitation that has not been yielded. An interrupted role can resume even if
+   * its peers have completed.
+   */
   async #first(): Promise<Invitation<Params, Who, Device, Result, Actions> | undefined> {
     const { ledger, isPlaying, storedInputsOf, backlog } = this.#options;
     const isUnread = backlog?.isUnread() === true;
     for (const session of recentSessions(ledger)) {
       const { id, status } = session;
       const undoes = this.#undoes(id);
-      // A session that ended while its invitation was being answered is offered again.
+      // Use a separate name, so that a session that ended while its invitation was being answered
+      // is offered again for its `undo`.
       const name = undoes ? `${id} undo` : id;
       if (this.#yielded.has(name) || isPlaying(id)) continue;
       if (isUnread && backlog.of?.(session).isUnread() !== false) continue;
@@ -191,7 +214,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     return this.#options.settlement?.awaitsUndo(session) === true;
   }
 
-  /** Whether it is too late to join. */
+  /** Checks whether it is too late to join a session. */
   #isClosed(state: SessionState): boolean {
     if (this.#undoes(state.id)) return false;
     const invitation = state.status === "Completed" ? this.#invitationTo(state) : undefined;
@@ -199,18 +222,21 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     return !isStillAwaited(this.#options, invitation.session, invitation.protocol.scripts);
   }
 
-  /** Whether another listener of this device serves its version. */
+  /** Checks whether another listener of this device serves the session's version. */
   #isServedElsewhere({ session: { digest } }: { readonly session: Session }): boolean {
     return this.#options.isServedElsewhere(digest);
   }
 
-  /** Why the opener's names or params are invalid. Params of an unknown version are not checked: `join` refuses it. */
+  /**
+   * Returns the reason why the opener's names or params are invalid, if they are. Params of an
+   * unknown version are not checked, because `join` refuses it.
+   */
   #faultOf({
     protocol,
     session,
     resumed,
   }: Invitation<Params, Who, Device, Result, Actions>): string | undefined {
-    // These names appear in errors and notices.
+    // Role and device names must be safe to print, because they appear in errors and notices.
     const names = Object.entries(session.participants).flat(2);
     if (names.some((name) => peerText(name) !== name)) return "invalid participants";
     return session.digest === protocol.digest && resumed !== true
@@ -218,7 +244,10 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       : undefined;
   }
 
-  /** The session as the application reads it. */
+  /**
+   * Returns the session as the application sees it, with the current version's defaults in its
+   * params.
+   */
   #shown(
     session: Session,
   ): Pick<Invitation<unknown, Participants, unknown, unknown>, "session" | "earlier"> {
@@ -228,7 +257,10 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     return { session: { ...session, params }, earlier: { session, versions } };
   }
 
-  /** @param before given if this device has joined the session */
+  /**
+   * Builds the invitation to a session, if this device has an open role in it.
+   * @param before given if this device has joined the session
+   */
   #invitationTo(
     state: SessionState,
     before?: { readonly data?: unknown },
@@ -242,7 +274,8 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     const { account } = ledger;
     if (protocol !== this.#protocol.name) return undefined;
     const roles = rolesPlayedBy(participants, device);
-    // A family member may have left a session that continues.
+    // Skip a session that continues after this device's roles have ended, as when a family member
+    // has left.
     const undoes = this.#undoes(id) || undefined;
     if (!undoes && roles.every((role) => recordsIn(ledger, id).endOf(role, device).hasEnded))
       return undefined;

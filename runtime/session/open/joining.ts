@@ -1,4 +1,7 @@
-/** Lists, joins and declines the sessions that others have opened. `DeviceAgent` documents these. */
+/**
+ * Lists, joins and declines the sessions that other devices have opened. The methods of
+ * `DeviceAgent` document these functions.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { HistoryIn } from "../../../dsl/application/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
@@ -36,7 +39,8 @@ export function invitationsOn<Params, Who extends Participants, Inputs, Result, 
       try {
         declineOn(host, invitation, reason);
       } catch (error) {
-        // No device can start a session with such params, so none is waiting.
+        // A failed decline is harmless: no honest device can start a session with such params, so
+        // none is waiting.
         if (!(error instanceof ProtocolError)) throw error;
       }
     },
@@ -80,8 +84,7 @@ export function declineOn<Params, Who extends Participants, Inputs, Result, Acti
 }
 
 /**
- * For a run whose prompts nobody reads.
- *
+ * Checks that no action is `ask`, for a run whose prompts nobody reads.
  * @throws ProtocolError `InvalidInput` if an action is `ask`, or the actions do not fit
  */
 export function refusePrompts<Params, Who extends Participants, Inputs, Result, Actions = unknown>(

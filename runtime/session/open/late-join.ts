@@ -1,4 +1,7 @@
-/** A session counts as completed once its single-device roles are done, while families may still exchange events. */
+/**
+ * Decides whether a family member may still join a completed session. A session counts as completed
+ * once its single-device roles are done, while families may still exchange events.
+ */
 import { isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { rulesFor } from "../../compat/rules.ts";
@@ -9,7 +12,10 @@ import { recordsIn } from "../../ledger/role-records.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 
-/** Whether an unfinished device waits for a step of this one that no single-device role waited for. */
+/**
+ * Checks whether an unfinished device waits for one of this device's steps that no single-device
+ * role waited for.
+ */
 export function isStillAwaited(
   { ledger, device }: { readonly ledger: Ledger; readonly device: string },
   { id, participants }: Session,

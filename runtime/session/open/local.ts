@@ -12,7 +12,11 @@ import { replicate } from "../../ledger/sync/replicator.ts";
 import { wallClock } from "../../time/wall-clock.ts";
 import { DeviceAgent } from "./agent.ts";
 
-/** Connected devices for trying a protocol out, with real keys and a real clock. Nothing is stored. @tier everyday */
+/**
+ * Creates connected in-process devices for trying out a protocol, with real keys and a real clock.
+ * Nothing is stored.
+ * @tier everyday
+ */
 export function localAgents<const Names extends readonly string[]>(
   ...names: Names
 ): { readonly [At in keyof Names]: DeviceAgent };
@@ -26,7 +30,7 @@ export function localAgents(...names: readonly string[]): readonly DeviceAgent[]
     time,
   }));
   agents.forEach((one, index) => {
-    // Not in the middle of an admission.
+    // Use a timer, so that segments are not deleted while the ledger is admitting an event.
     one.ledger.subscribe(({ type }) => {
       if (type === CONTINUED) time.at(time.epoch(), () => forgetPassed(one.ledger));
     });
@@ -39,7 +43,7 @@ export function localAgents(...names: readonly string[]): readonly DeviceAgent[]
   return agents.map((options) => new DeviceAgent(options));
 }
 
-/** Without a disk to archive them on, the old segments of streams are deleted. */
+/** Deletes the old segments of streams, because there is no disk to archive them on. */
 function forgetPassed({ history }: MemoryLedger): void {
   const events = history.memory.events();
   const passed = obsoleteSessions(events);

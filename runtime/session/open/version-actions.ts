@@ -1,4 +1,6 @@
-/** Cuts the actions that serve several versions of a contract down to those of one. */
+/**
+ * Selects the actions for one version of a contract from an object that serves several versions.
+ */
 import { isPassed } from "../../../dsl/model/contract.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
@@ -10,9 +12,9 @@ import { fieldOf, isWait, passedField, retryOf } from "../host/passed-actions.ts
 const PARTS: ReadonlySet<string> = new Set(["run", "accept", "undo", "retry"]);
 
 /**
- * Leaves out what only other versions use. What no version uses stays, for `bindRoles` to refuse.
- *
- * @param params what the functions get in place of the session's params
+ * Removes the actions that only other versions use. Those that no version uses stay, for
+ * `bindRoles` to reject.
+ * @param params if given, replaces the session's params in the functions' context
  */
 export function actionsOfVersion(
   own: ScriptsByRole,
@@ -40,7 +42,7 @@ function entriesOf(
   params: unknown,
 ): unknown {
   if (typeof entries !== "object" || entries === null) return entries;
-  // The script's labels find the methods of a class.
+  // Add the script's labels, because `Object.keys` does not list the methods of a class.
   const labels = new Set([
     ...Object.keys(entries),
     ...scriptFacts(script).nodes.map(({ label = "" }) => label),
@@ -49,20 +51,22 @@ function entriesOf(
     const entry = fieldOf(entries, label);
     const callee = calleesAt([script], label)[0];
     const callees = calleesAt(all, label);
-    // A callee has params of its own.
+    // A callee has its own params, so only its `inputs` function gets the replaced ones.
     if (callee !== undefined) {
       const inputs = fieldOf(entry, "inputs");
       const isTaken = nodesAt([script], label).some(
         (node) => "inputs" in node && isPassed(node.inputs),
       );
       const own =
-        isTaken && typeof inputs === "function" ? given(inputs, entry, "run", params) : undefined;
+        isTaken && typeof inputs === "function"
+          ? boundAction(inputs, entry, "run", params)
+          : undefined;
       const inner = entriesOf(callee, callees, entry, undefined);
       return own === undefined ? inner : Object.assign({}, inner, { inputs: own });
     }
     const partAt = (part: string, code: unknown, owner: unknown): unknown => {
       if (!takes([script], label, part, all)) return takes(all, label, part) ? undefined : code;
-      return typeof code === "function" ? given(code, owner, part, params) : code;
+      return typeof code === "function" ? boundAction(code, owner, part, params) : code;
     };
     if (typeof entry !== "object" || entry === null) return partAt("run", entry, entries);
     const keys = Object.keys(entry).filter((key) => callees.length === 0 || PARTS.has(key));
@@ -99,8 +103,8 @@ function takes(scripts: readonly Script[], label: string, part: string, all = sc
   );
 }
 
-/** `code` as a method of `owner`, with `params` in its context. */
-function given(code: CallableFunction, owner: unknown, part: string, params: unknown) {
+/** Binds `code` as a method of `owner`, and replaces `params` in its context. */
+function boundAction(code: CallableFunction, owner: unknown, part: string, params: unknown) {
   const at = params === undefined ? -1 : ["run", "accept"].indexOf(part);
   const method = (...values: unknown[]): unknown =>
     Reflect.apply(
@@ -111,7 +115,10 @@ function given(code: CallableFunction, owner: unknown, part: string, params: unk
   return isAsk(code) ? Object.assign(method, code, { params }) : method;
 }
 
-/** It reads no field before the action does, because the runtime tracks those reads. */
+/**
+ * Copies a context with other params. The copy reads each field lazily, because the runtime tracks
+ * an action's reads.
+ */
 function withParams(context: unknown, params: unknown): unknown {
   if (typeof context !== "object" || context === null) return context;
   const changed = {};

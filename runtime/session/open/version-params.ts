@@ -1,4 +1,7 @@
-/** The params of an earlier version's session, as the application's code for the current version reads them. */
+/**
+ * Adapts the params of an earlier version's session to the application's code for the current
+ * version.
+ */
 import type { PayloadSchema } from "../../../dsl/model/event.ts";
 import { detached } from "../../event/detached.ts";
 import { parse } from "../../value/parse.ts";
@@ -15,7 +18,10 @@ export function withCurrentDefaults(
   return detached(filled(params, parsedParts(schema, sent)));
 }
 
-/** The schema's output. If it has become stricter and refuses the value, that of each field that it does accept. */
+/**
+ * Returns the schema's output. If the schema has become stricter and rejects the value, it parses
+ * each field that is still valid.
+ */
 function parsedParts(schema: PayloadSchema<unknown>, value: unknown): unknown {
   const parsed = parse(schema, mutableCopy(value));
   if ("value" in parsed) return parsed.value;

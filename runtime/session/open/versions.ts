@@ -15,11 +15,11 @@ import { actionsOfVersion } from "./version-actions.ts";
 import { withCurrentDefaults } from "./version-params.ts";
 
 /**
- * A protocol that starts sessions as `current`, and also joins and resumes sessions of the earlier versions, which
- * `aura freeze` writes. The current version may add optional or defaulted params, steps and private inputs; the result takes the actions
- * and inputs of all versions. Serve a version that differs otherwise with its own handler.
- *
- * @param earlier newest first
+ * Combines versions of a protocol. The result starts sessions as `current`, and also joins and
+ * resumes sessions of the earlier versions, which `aura freeze` writes. The current version may add
+ * optional or defaulted params, steps and private inputs, and the result takes the actions and
+ * inputs of all versions. Serve a version that differs in any other way with its own handler.
+ * @param earlier the earlier versions, newest first
  * @throws ProtocolError `InvalidInput` for a protocol with another name
  * @tier everyday
  */
@@ -88,7 +88,7 @@ export function withVersions(current: AnyVersion, ...earlier: readonly AnyVersio
   };
 }
 
-/** The version of `protocol` that runs sessions with this digest, if it has one. */
+/** Returns the version of `protocol` that runs sessions with this digest, if it has one. */
 export function versionFor<Params, Who extends Participants, Device, Result, Actions = unknown>(
   protocol: Protocol<Params, Who, Device, Result, unknown, Actions>,
   digest: string,
@@ -97,7 +97,7 @@ export function versionFor<Params, Who extends Participants, Device, Result, Act
   return versions.find((each) => each.digest === digest) ?? legacyVersionOf(versions, digest);
 }
 
-/** The protocol itself, then its earlier versions. */
+/** Returns the protocol itself, then its earlier versions. */
 export function versionsOf<Params, Who extends Participants, Device, Result, Actions = unknown>(
   protocol: Protocol<Params, Who, Device, Result, unknown, Actions>,
 ): readonly Protocol<Params, Who, Device, Result, unknown, Actions>[] {
@@ -114,7 +114,10 @@ export class ServedVersions {
     for (const version of versions) this.#byDigest.set(version.digest, version);
   }
 
-  /** Whether sessions with this digest belong to a listener other than the one that serves `own`. */
+  /**
+   * Checks whether sessions with this digest belong to a listener other than the one that serves
+   * `own`.
+   */
   isServedElsewhere(digest: string, own: readonly Version[]): boolean {
     const serving =
       this.#byDigest.get(digest) ?? versionWithLegacyDigest([...this.#byDigest.values()], digest);

@@ -1,4 +1,4 @@
-/** Which protocols can run between parties. */
+/** Checks that a protocol can run between parties, which share no account. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Protocol } from "../../../dsl/application/protocol.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
@@ -10,7 +10,10 @@ export type AnyProtocol = Protocol<unknown, Participants, unknown, unknown>;
 
 const LOCKS: ReadonlySet<string> = new Set([TAKE_LOCK, GIVE_LOCK]);
 
-/** @throws ProtocolError `InvalidInput` if a step needs an account */
+/**
+ * Rejects a protocol that uses an account's locks or group signatures.
+ * @throws ProtocolError `InvalidInput` if a step needs an account
+ */
 export function requireAccountless(protocol: Pick<AnyProtocol, "name" | "scripts">): void {
   requireProtocol(protocol);
   const refuse = (step: string, needs: string): never => {

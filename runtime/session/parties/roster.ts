@@ -1,4 +1,4 @@
-/** The members of a private ledger. */
+/** Builds the roster of a private ledger from the parties of its session. */
 import { accountRoster } from "../../account/authority.ts";
 import type { AccountRoster } from "../../account/authority.ts";
 import { boundedCache } from "../../bounded-cache.ts";
@@ -6,7 +6,7 @@ import { toHex } from "../../crypto/hash.ts";
 
 export interface Party {
   readonly id: string;
-  /** Ed25519. */
+  /** The party's Ed25519 public key. */
   readonly key: Uint8Array;
   readonly sealingKey?: Uint8Array | undefined;
 }
@@ -14,7 +14,10 @@ export interface Party {
 /** The name by which a session refers to each party's only sealing key. */
 export const PARTY_KEY = "party";
 
-/** A server has the same roster in all of its workflows, or one for each size of a family. */
+/**
+ * Rosters are cached, because a server has the same one in all of its workflows, or one for each
+ * size of a family.
+ */
 const rosters = /* @__PURE__ */ boundedCache<AccountRoster>(32);
 
 export function rosterOf(parties: readonly Party[]): AccountRoster {

@@ -1,4 +1,7 @@
-/** Each party has one sealing key, which comes with the roster. */
+/**
+ * Sets up sealing between parties. Each party has one fixed sealing key, which comes with the
+ * roster.
+ */
 import type { Device } from "../../event/device.ts";
 import { secretOfKey } from "../../event/sealed.ts";
 import type { Ledger } from "../../ledger/ledger.ts";

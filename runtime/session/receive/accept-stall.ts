@@ -18,7 +18,11 @@ interface Check {
   readonly waitAt: (label: string) => SessionWait;
 }
 
-/** @throws ProtocolError if the session ends during a stall */
+/**
+ * Runs an `accept` check. If it throws and the host allows stalls, it waits for the operator and
+ * runs the check again.
+ * @throws ProtocolError if the session ends during a stall
+ */
 export function* judgeOrStall(env: RoleEnv, { label, hash, judge, waitAt }: Check): Task<Verdict> {
   const key = `accept ${env.session.id} ${hash}`;
   if (!mayStall(env) && !hasStalled(env, key)) return yield* settled(judge());

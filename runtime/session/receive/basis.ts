@@ -1,8 +1,10 @@
 /**
- * Compares the computed values that an event rests on with its author's. An event that this device reads differently does
- * not count. A rejection blames the author only if every computed value that the check read is known to be the same.
+ * Compares the computed values that an event depends on with its author's commitments to them. An
+ * event that this device parses differently does not count. A rejection blames the author only if
+ * every computed value that the check read is known to be the same.
  *
- * A false commitment cannot be proved false. It spares a cheater the blame, but never makes an event count.
+ * A false commitment cannot be proved false. It spares a Byzantine author the blame, but never
+ * makes an event count.
  */
 import type { Verdict } from "../../../dsl/model/action.ts";
 import type { Wanted } from "../../interpreter/instruction.ts";
@@ -12,7 +14,10 @@ import type { Comparison, NamedValue } from "../role/computed.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { Hashes } from "../send/computed-record.ts";
 
-/** The hashes without that of the payload, if the author committed to another one and then restarted. */
+/**
+ * Drops the payload's hash from the author's commitments if it belongs to another payload, as after
+ * a restart of the author.
+ */
 export function forPayload(hashes: Hashes, wire: unknown, env: RoleEnv): Hashes {
   if (hashes["payload"] === undefined || compare(wire, hashes["wire"], env) === "same")
     return hashes;
@@ -20,7 +25,10 @@ export function forPayload(hashes: Hashes, wire: unknown, env: RoleEnv): Hashes 
   return others;
 }
 
-/** The verdict, if the author reads its payload or the params differently. */
+/**
+ * Returns a verdict without blame if the author's schema gave another value for the payload or the
+ * params.
+ */
 export function differentReading(
   payload: unknown,
   hashes: Hashes,
@@ -42,13 +50,16 @@ export function differentReading(
 interface Check {
   readonly wanted: Wanted;
   readonly payload: unknown;
-  /** Whether this device's schema transformed the payload. */
+  /** True if this device's schema transformed the payload. */
   readonly isTransformed: boolean;
   /** The labels that `accept` read. */
   readonly reads: ReadonlySet<string>;
 }
 
-/** The verdict of `accept`, without its blame if the author may hold other values. */
+/**
+ * Returns the verdict of `accept`, but without its blame if the author may hold other computed
+ * values.
+ */
 export function fairVerdict(
   verdict: Verdict,
   { wanted, payload, isTransformed, reads }: Check,

@@ -39,8 +39,8 @@ export class BranchCollector {
   }
 
   /**
-   * Judges until no event is left. An event's ancestors are present when it is judged, so the earliest decision is
-   * never missed.
+   * Judges pending events until none is left. An event's ancestors are present when it is judged,
+   * so the earliest decision is never missed.
    */
   *judge(): Task<void> {
     for (let hasJudged = true; hasJudged;) {
@@ -51,10 +51,13 @@ export class BranchCollector {
     }
   }
 
-  /** An event that follows another branch belongs to a later iteration, and is judged with the values of that one. */
+  /**
+   * Checks that an event belongs to the current iteration. One that follows another branch is
+   * judged later, with that iteration's values.
+   */
   #isDue(branch: Branch, { author, hash }: SignedEvent): boolean {
     const { branches, past } = this.#options;
-    // Another member may decide a later iteration.
+    // Skip other members' events, because one of them may decide a later iteration.
     if ((branch.wanted.only ?? author) !== author) return false;
     const isFirst = (event: SignedEvent) =>
       event.author === author && past.isBefore(event.hash, hash);
@@ -66,13 +69,15 @@ export class BranchCollector {
     );
   }
 
-  /** The events that decide the branch; none if the decider took two at once. */
+  /**
+   * Returns the events that decide the branch, or none if the decider took two branches at once.
+   */
   accepted(): readonly Contribution<unknown>[] {
     const taken = this.#taken();
     return this.twoBranches(taken).length > 0 ? [] : taken.map(({ event }) => event);
   }
 
-  /** The branch whose first event comes first. */
+  /** Returns the branch whose first event is earliest in causal order. */
   branch(): string | undefined {
     const { ledger, session } = this.#options;
     const taken = this.#taken();
@@ -90,21 +95,23 @@ export class BranchCollector {
     return this.accepted().some((event) => event.author === author);
   }
 
-  /** Deciders that are blamed and have no accepted event. */
+  /** The deciders that are blamed and have no accepted event. */
   get faulty(): ReadonlySet<string> {
     const faulty = this.#withoutEvent("faulty");
     for (const { device } of this.twoBranches()) faulty.add(device);
     return faulty;
   }
 
-  /** Deciders whose event does not count, without blame. */
+  /** The deciders whose event does not count, without blame. */
   get uncounted(): ReadonlySet<string> {
     const uncounted = this.#withoutEvent("uncounted");
     if (uncounted.size > 0) for (const author of this.faulty) uncounted.delete(author);
     return uncounted;
   }
 
-  /** The deciders that any branch lists so, and that have no accepted event. */
+  /**
+   * Returns the deciders in any branch's `faulty` or `uncounted` list that have no accepted event.
+   */
   #withoutEvent(list: "faulty" | "uncounted"): Set<string> {
     const found = new Set<string>();
     for (const { collector } of this.#options.branches)
@@ -121,7 +128,9 @@ export class BranchCollector {
     return [...each, ...this.twoBranches()];
   }
 
-  /** The blame of deciders that began two branches, neither of which can follow the other. */
+  /**
+   * Returns the blame of deciders that began two branches, neither of which can follow the other.
+   */
   twoBranches(taken = this.#taken()): readonly Blame[] {
     if (taken.length < 2) return [];
     return taken.flatMap((one, at) =>
@@ -143,7 +152,10 @@ export class BranchCollector {
     return taken;
   }
 
-  /** An honest decider's two events are causally ordered, and the first one's branch leads to the second. */
+  /**
+   * Checks whether two events of one decider contradict each other. An honest decider's are
+   * causally ordered, and the first one's branch leads to the second.
+   */
   #excludes(one: Taken, other: Taken): boolean {
     if (one.event.author !== other.event.author || one.branch.branch === other.branch.branch)
       return false;

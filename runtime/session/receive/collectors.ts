@@ -1,4 +1,7 @@
-/** A role's collectors: one for each iteration of each step that it waits for. */
+/**
+ * Manages a role's collectors, which validate incoming events. There is one for each iteration of
+ * each step that the role waits for.
+ */
 import { accepted, rejected, uncounted } from "../../../dsl/model/action.ts";
 import type { AnyAccept, Awaitable, Contribution, Verdict } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -25,7 +28,7 @@ import { watchReads } from "../actions/reads.ts";
 import { rerunCheck } from "../actions/rerun.ts";
 import type { Views } from "../actions/views.ts";
 import { replayOf } from "../journal/replay.ts";
-import { lastingVerdict, pureChecks, wasAccepted, wasUncounted } from "../journal/verdicts.ts";
+import { journalVerdict, pureChecks, wasAccepted, wasUncounted } from "../journal/verdicts.ts";
 import { blockAt, placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { committedHashes } from "../send/computed-record.ts";
@@ -40,7 +43,7 @@ import type { CollectorOptions, Reading } from "./step-collector.ts";
 
 interface CollectorsHooks {
   readonly views: Views;
-  /** Given to `accept` functions. Fires when the role stops. */
+  /** The signal that `accept` functions receive. It fires when the role stops. */
   readonly signal: AbortSignal;
   readonly waitAt: (label: string) => SessionWait;
 }
@@ -52,17 +55,17 @@ export class Collectors {
   readonly #waitAt: CollectorsHooks["waitAt"];
   readonly #base: Collectors | undefined;
   readonly #byKey = new Map<string, StepCollector>();
-  /** The same collectors, by the step and iteration that they read. */
+  /** The collectors of `#byKey`, indexed by the step and iteration that they read. */
   readonly #bySlot = new Map<string, StepCollector[]>();
   /** Each collector's latest wait, whose values `accept` receives. */
   readonly #wanted = new Map<string, Wanted>();
   /** The branch waits, by the collectors of their first events. */
   readonly #branches = new Map<StepCollector, BranchCollector[]>();
-  /** Branch waits in which a decider took two branches. */
+  /** The branch waits in which a decider took two branches. */
   readonly #contradictory = new Set<BranchCollector>();
-  /** Collectors of agreed values. */
+  /** The collectors of values that all devices must agree on. */
   readonly #agreed = new Set<StepCollector>();
-  /** Collectors with blame. Empty in an honest session. */
+  /** The collectors that blame a device. Empty in an honest session. */
   readonly #faulty = new Set<StepCollector>();
   /** The payloads that were read, by slot and author. */
   readonly #payloads = new Map<
@@ -71,7 +74,10 @@ export class Collectors {
   >();
   #changes = 0;
 
-  /** @param base in a segment of a stream, the collectors of the steps before the stream */
+  /**
+   * Starts without any collector.
+   * @param base in a segment of a stream, the collectors of the steps before the stream
+   */
   constructor(env: RoleEnv, { views, signal, waitAt }: CollectorsHooks, base?: Collectors) {
     this.#base = base;
     this.#env = env;
@@ -81,8 +87,8 @@ export class Collectors {
   }
 
   /**
-   * The collector for a wait, created on first use. A branch that was not taken is waited for again later, and its
-   * event is judged with the values known by then.
+   * Returns the collector for a wait, creating it on first use. A branch that was not taken is
+   * waited for again later, and its event is judged with the values known by then.
    */
   of(wanted: Wanted, key = slotKey(wanted)): StepCollector {
     this.#wanted.set(key, wanted);
@@ -129,17 +135,20 @@ export class Collectors {
     return collector;
   }
 
-  /** The collector for a `check`: of the iteration `at`, or else of the latest one that has an event. */
+  /**
+   * Returns the collector for a `check` step: of the iteration `at`, or else of the latest one that
+   * has an event.
+   */
   ofLatest(wanted: Wanted, at?: number): StepCollector {
     const { ledger, session } = this.#env;
     const authors = membersOf(session.participants, wanted.from);
     const events = ledger.events({ session: session.id, step: this.#stepOf(wanted), authors });
     const iteration = at ?? events.reduce((latest, event) => Math.max(latest, event.iteration), 0);
-    // A separate key, because a later wait for the step has its own `accept`.
+    // Use a separate key, because a later wait for the step has its own `accept`.
     return this.of({ ...wanted, iteration }, `look ${slotKey({ ...wanted, iteration })}`);
   }
 
-  /** A wait for one of several branches. */
+  /** Returns a collector for the first events of a choice's branches. */
   ofBranches(alternatives: readonly Alternative[]): BranchCollector {
     const { ledger, past, session } = this.#env;
     const branches = alternatives.map(({ branch, wanted, later }) => ({
@@ -156,13 +165,18 @@ export class Collectors {
     return collector;
   }
 
-  /** Call for each admitted event of the session. */
+  /**
+   * Passes an event to the collectors of its slot. Call it for each admitted event of the session.
+   */
   take(event: SignedEvent): void {
     const slot = slotKey({ label: event.step, iteration: event.iteration });
     for (const collector of this.#bySlot.get(slot) ?? []) collector.take(event);
   }
 
-  /** Call for a retracted event. Its author's step is judged again; all steps are, if other verdicts depended on it. */
+  /**
+   * Handles a retracted event by judging its author's step again, or all steps if other verdicts
+   * depended on it.
+   */
   retract({ step, iteration, author }: SignedEvent, hasDependents: boolean): void {
     if (hasDependents) for (const collector of this.#byKey.values()) collector.rebuild();
     const slot = slotKey({ label: step, iteration });
@@ -175,8 +189,9 @@ export class Collectors {
   }
 
   /**
-   * The error, if an agreed value or a choice exists in two versions. The role must stop: events that follow from the
-   * other version come from honest devices, and judging them would blame those.
+   * Returns an error if an agreed value or a choice exists in two versions. The role must stop,
+   * because honest devices may have built on the other version, and judging their events would
+   * blame them.
    */
   equivocation(label: string): ProtocolError | undefined {
     if (this.#faulty.size + this.#contradictory.size === 0) return undefined;
@@ -192,12 +207,12 @@ export class Collectors {
     return new ProtocolError({ code: "Rejected", what, todo: repeatWithoutBlamed, where, blamed });
   }
 
-  /** Increases whenever the accepted events or the blame may have changed. */
+  /** A counter that increases whenever the accepted events or the blame may have changed. */
   get changes(): number {
     return this.#changes;
   }
 
-  /** Judges events that came too late to count, for their blame. */
+  /** Judges the events that came too late to count, so that their authors can still be blamed. */
   *judgeRemaining(): Task<void> {
     for (const collector of this.#byKey.values()) {
       try {
@@ -208,19 +223,21 @@ export class Collectors {
     }
   }
 
-  /** Hashes of the events that the role has acted on. */
+  /** Returns the hashes of the events that the role has acted on. */
   counted(): readonly string[] {
     return [...this.#byKey.values()].flatMap((each) => [...each.counted]);
   }
 
-  /** The blame so far, with evidence. */
+  /** Returns the blame so far, with evidence. */
   blamed(): readonly Blame[] {
     if (this.#faulty.size + this.#contradictory.size === 0) return [];
     const events = [...this.#faulty].flatMap((each) => each.blamed());
     return [...events, ...[...this.#contradictory].flatMap((each) => each.twoBranches())];
   }
 
-  /** The step's late events are not judged. */
+  /**
+   * Removes the collector of a step whose block has lost, so that its late events are not judged.
+   */
   #drop(key: string, wanted: Wanted): void {
     const collector = this.#byKey.get(key);
     if (collector === undefined) return;
@@ -294,14 +311,17 @@ export class Collectors {
     );
   }
 
-  /** @param hash absent for a draft */
+  /**
+   * Runs a wait's `accept` check on a payload, or replays its journalled verdict.
+   * @param hash the event's hash; absent for a draft that is not signed yet
+   */
   #judge(wanted: Wanted, payload: unknown, author: string, hash?: string): Awaitable<Verdict> {
     const { accept, label, only } = wanted;
     const env = this.#env;
     const equivocation = this.equivocation(wanted.label);
     if (equivocation !== undefined) throw equivocation;
     if (only !== undefined && only !== author) {
-      // No proof of a fault: an honest author may have computed another selection.
+      // Do not blame the author, which may honestly have computed another selection.
       return { accepted: false };
     }
     if (accept === undefined) return { accepted: true };
@@ -315,7 +335,7 @@ export class Collectors {
     const block = blockAt(env, label);
     const isAccepted = wasAccepted(journal, hash);
     const replay = isAccepted || wasUncounted(journal, hash) ? replayOf(env.secret) : undefined;
-    if (replay === undefined) return lastingVerdict(journal, hash, run(), block !== undefined);
+    if (replay === undefined) return journalVerdict(journal, hash, run(), block !== undefined);
     const stops = [this.#signal, ...(block?.signals ?? [])];
     const rerun = rerunCheck({ env, replay, label, use }, run, stops);
     return andThen(rerun, () => (isAccepted ? accepted : uncounted));
@@ -333,7 +353,8 @@ export class Collectors {
   ): Awaitable<Verdict> {
     const { performed } = wanted;
     const { rules, computed } = this.#env;
-    // Reads the wait's own iteration: a later one may have begun by the time a late event is judged.
+    // Read the wait's own iteration, because a later one may have begun by the time a late event is
+    // judged.
     const written = (label: string): unknown => {
       const key = slotKey({ label, iteration: iterationOf(performed, "wait", label) - 1 });
       return (this.#byKey.get(key) ?? (this.#base && this.#base.#byKey.get(key)))?.written(author);
@@ -344,7 +365,8 @@ export class Collectors {
       call: `accept ${slotKey(wanted)} ${author}`,
       onDeviceRead,
     };
-    // `earlier` is synchronous, so asynchronous schemas parse the earlier collects first.
+    // Parse the earlier collects first, because `earlier` is synchronous and their schemas may not
+    // be.
     const collects = Object.keys(wanted.facts).filter((label) =>
       Array.isArray(wanted.facts[label]),
     );
@@ -378,7 +400,10 @@ export class Collectors {
     });
   }
 
-  /** The verdict on an event that the group is asked to sign; `undefined` if the role has not reached its step. */
+  /**
+   * Judges an event that the group is asked to sign. Returns `undefined` if the role has not
+   * reached its step.
+   */
   *judgeDraft({ step, iteration, author, type, payload }: GroupEvent): Task<Verdict | undefined> {
     const wanted = this.#wanted.get(slotKey({ label: labelOf(step), iteration }));
     if (wanted === undefined || this.#stepOf(wanted) !== step) return undefined;
@@ -391,7 +416,7 @@ export class Collectors {
     return yield* settled(this.#judge(wanted, reading.value, author));
   }
 
-  /** This device's verdict on a pinned contribution. */
+  /** Returns this device's verdict on a pinned contribution. */
   #recheck({ author, payload, hash }: Contribution<unknown>, collect: Wanted): Awaitable<Verdict> {
     const key = slotKey(collect);
     const counted = this.#byKey.get(key)?.accepted() ?? [];

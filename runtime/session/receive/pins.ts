@@ -16,12 +16,15 @@ import type { CollectorOptions } from "./step-collector.ts";
 import type { Readings } from "../journal/readings.ts";
 
 interface Pinning {
-  /** From the latest wait. A branch that was not taken is waited for again in a later iteration. */
+  /**
+   * Returns the pinnable collect of the latest wait. A branch that was not taken is waited for
+   * again in a later iteration.
+   */
   readonly pins: () => Pinnable;
   readonly session: Session;
   readonly readings: Readings;
   readonly place: ErrorPlace;
-  /** This device's `accept` of the collect. */
+  /** Runs this device's `accept` of the collect on a contribution. */
   readonly check: (contribution: Contribution<unknown>, pins: Pinnable) => Awaitable<Verdict>;
 }
 
@@ -62,7 +65,8 @@ export function asPin(
           }));
     },
     judge: (value, author, hash) => {
-      // No blame: honest devices of earlier releases pin whatever arrived.
+      // A pin below its quorum blames nobody, because honest devices of earlier releases pin
+      // whatever has arrived.
       const explanation = pinShortfall(value, pins());
       if (explanation !== undefined) return { accepted: false, explanation };
       const open = isCollected(value) ? value.map(require).filter(isPromise) : [];

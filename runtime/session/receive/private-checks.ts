@@ -1,6 +1,7 @@
 /**
- * A collector's passed `accept` can leave out a contribution that the other roles count, so their own quorum does not show
- * that the step is over. Such a collector lists these steps in a record when it starts, and writes a tally after each.
+ * Coordinates quorums that a role checks privately. A passed `accept` can reject a contribution
+ * that other roles count, so their own quorum does not show that the step is over. Such a role
+ * lists these steps in a record when it starts, and writes a tally after each.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { isComputedPayload } from "../../event/computed.ts";
@@ -23,10 +24,16 @@ import type { EventWriter } from "../send/write.ts";
 import { quorumWatch } from "./quorum.ts";
 import type { QuorumWait } from "./quorum.ts";
 
-/** The record's name among a role's tallies. A label begins with a capital letter, so none can be the same. */
+/**
+ * The name of the announcement among a role's tallies. It cannot collide with a label, which begins
+ * with a capital letter.
+ */
 const CHECKS = "checks";
 
-/** Call when the outermost role starts. The record covers its calls, which other roles may enter long before it does. */
+/**
+ * Records which quorums this role checks privately. Call it when the outermost role starts: the
+ * record covers its calls, which other roles may enter much earlier.
+ */
 export function announceChecks(env: RoleEnv, writer: EventWriter): void {
   const { ledger, session, script, device } = env;
   const checked = checkedSteps(script);
@@ -36,7 +43,10 @@ export function announceChecks(env: RoleEnv, writer: EventWriter): void {
   if (!isWritten && allReadComputed(ledger, session)) writeEntries({ env, writer }, step, checked);
 }
 
-/** The quorums of other roles that have a passed `accept`: each one's path, such as `Stay.Bid`, and the role that collects there. */
+/**
+ * Lists the quorums of other roles that have a passed `accept`, each as its path, such as
+ * `Stay.Bid`, and the collecting role.
+ */
 function checkedSteps(script: Script, prefix = ""): readonly (readonly [string, string])[] {
   return scriptFacts(script).nodes.flatMap((node) => {
     if (node.instruction === "RunSubProtocol")
@@ -48,7 +58,7 @@ function checkedSteps(script: Script, prefix = ""): readonly (readonly [string, 
   });
 }
 
-/** The collectors that have announced a passed `accept` for this step. */
+/** Returns the collecting roles that have announced a passed `accept` for this step. */
 function checkersOf(env: RoleEnv, label: string): readonly Receiver[] {
   let root = env;
   let path = label;
@@ -70,14 +80,17 @@ function checkersOf(env: RoleEnv, label: string): readonly Receiver[] {
     });
 }
 
-/** Whether other roles wait for this role's tally of the step. */
+/** Checks whether other roles wait for this role's tally of the step. */
 export function owesTally(env: RoleEnv, label: string): boolean {
   return checkersOf(env, label).some(
     ({ role, device }) => role === env.script.role && device === env.device.id,
   );
 }
 
-/** The collectors of other roles that may still need contributions, whatever this role has counted. */
+/**
+ * Returns the other collecting roles that may still need contributions, whatever this role has
+ * counted.
+ */
 export function stillCollecting(env: RoleEnv, { label, iteration }: Wanted): readonly Receiver[] {
   return checkersOf(env, label).filter(
     (each) =>
@@ -87,7 +100,7 @@ export function stillCollecting(env: RoleEnv, { label, iteration }: Wanted): rea
   );
 }
 
-/** Ends when a member's contribution is no longer needed. */
+/** Returns a watch that ends when a member's contribution is not needed any more. */
 export function contributionWatch(
   env: RoleEnv,
   wanted: Wanted,
@@ -107,13 +120,13 @@ export function contributionWatch(
 interface Collected {
   readonly wait: EventsWait;
   readonly state: InterpreterState;
-  /** When this role began to wait for the contributions. */
+  /** The epoch at which this role began to wait for the contributions. */
   readonly since: number;
 }
 
 /**
- * Keeps a role in the step while a collector whose message it awaits next is still there. Otherwise the deadline of that
- * message would run while the collector waits for further members.
+ * Keeps a role in the step while a collecting role whose message it awaits next is still there.
+ * Otherwise that message's deadline would run while its sender waits for further members.
  */
 export function* awaitCollectors(
   env: RoleEnv,

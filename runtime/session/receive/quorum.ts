@@ -1,4 +1,7 @@
-/** Waits for a step's events: until the quorum is reached, until it can no longer be, or until the deadline. */
+/**
+ * Waits for a step's events until the quorum is reached or becomes impossible, or until the
+ * deadline.
+ */
 import type { Contribution } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { waitStatus } from "../../interpreter/wait-rule.ts";
@@ -31,20 +34,25 @@ export interface QuorumWait extends Quorum {
   readonly collector: Judging;
   readonly deadline: number;
   readonly awaited?: Awaited | undefined;
-  /** The devices that a timeout names, given the missing authors. */
+  /** Returns the devices that a timeout names, given the missing authors. */
   readonly silent: (missing: readonly string[]) => readonly string[];
-  /** The error, if a peer has equivocated on an agreed value that this wait builds on. */
+  /** Returns an error if a peer has equivocated on an agreed value that this wait builds on. */
   readonly equivocation: () => ProtocolError | undefined;
 }
 
 type QuorumEnd = Contributions | ProtocolError;
 
-/** Ends with the contributions that the role continues with, or with the reason why it cannot. */
+/**
+ * Returns a watch that ends with the contributions that the role continues with, or with the error
+ * that stops it.
+ */
 export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
   const { collector, need, deadline, awaited } = wait;
-  // Not spread: on Node 20 that makes a message cost about 11% more (`npm run bench -- message`).
+  // Copy the fields by name, because spreading makes a message cost about 11% more on Node 20
+  // (`npm run bench -- message`).
   const { ledger, sessions, time, signals, place, backlog, onWaiting } = wait.scope;
-  // A host asks many times between two checks, and does so for each member of a family.
+  // Cache the missing authors between checks, because a host reads them many times, for each member
+  // of a family.
   let missing: readonly string[] | undefined;
   return {
     ledger,
@@ -69,7 +77,10 @@ export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
   };
 }
 
-/** The order of the checks decides which cause an error names: this device's own findings come before peers' aborts. */
+/**
+ * Decides whether a wait below its quorum is over. The order of the checks decides which cause an
+ * error names: this device's own findings come before peers' aborts.
+ */
 function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
   const { authors, collector, scope, deadline, awaited, isOptional } = wait;
   const { place, time, backlog } = scope;
@@ -78,7 +89,8 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
   const { faulty, uncounted } = notCounted(wait);
   const tally = { counted: collector.count, declined: uncounted.size, absent: faulty.size };
   if (!isOptional && waitStatus(wait, tally) === "short") return tooFew(wait, tally);
-  // Peers with the same deadline may have aborted a moment earlier.
+  // Report the timeout before any abort, because peers with the same deadline may have aborted a
+  // moment earlier.
   if (!isOptional && isDue({ time, deadline, awaited, backlog })) return timedOut(wait);
   const aborts = scope.aborts(isOptional);
   if (aborts.decided) return abortedError(aborts, place, collector.blamed());
@@ -93,12 +105,18 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
     : abortedError(aborts, place, collector.blamed());
 }
 
-/** In a race, an uncounted event is like one that never comes: the session fails only if the wait would be over without it. */
+/**
+ * Checks whether a failed wait only loses its race block. In a race, an uncounted event is like one
+ * that never comes, so the session fails only if the wait would be over without it.
+ */
 function onlyLosesBlock(wait: QuorumWait, tally: Tally): boolean {
   return wait.scope.isInRace === true && waitStatus(wait, { ...tally, declined: 0 }) === "open";
 }
 
-/** The awaited authors whose events do not count. With `only`, the collector also sees the rest of the family. */
+/**
+ * Returns the awaited authors whose events do not count. It filters, because with `only` the
+ * collector also sees the rest of the family.
+ */
 function notCounted({
   authors,
   collector: { faulty, uncounted },
@@ -120,7 +138,7 @@ function tooFew(wait: QuorumWait, tally: Tally): ProtocolError {
   const few = `only ${able} of ${authors.length} devices can still contribute, and ${need} are needed`;
   const { explanation, differs = false, isSealed = false } = collector.explanation ?? {};
   const note = explanation === undefined ? "" : ` (${explanation})`;
-  // The abort record quotes `what`, but not the advice.
+  // Put a sealed step's explanation into the advice, because the abort record quotes `what`.
   const [why, local] = isSealed ? ["", note] : [note, ""];
   const declined = `what ${[...uncounted].sort().join(", ")} wrote does not count${why}`;
   const refused = authors.length === 1 ? `the event of ${authors.join("")} was refused` : few;

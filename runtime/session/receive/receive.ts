@@ -26,7 +26,10 @@ interface ReceiverHooks {
 
 const entryShape = v.object({
   hashes: v.array(v.string()),
-  /** The clock and the ledger when the role continued without some of the events. */
+  /**
+   * The clock and the ledger's heads at the moment when the role continued without some of the
+   * events.
+   */
   at: v.optional(v.object({ epoch: v.number(), heads: v.array(v.string()) })),
 });
 
@@ -35,7 +38,7 @@ type Entry = v.InferOutput<typeof entryShape>;
 export class Receiver {
   readonly #env: RoleEnv;
   readonly #hooks: ReceiverHooks;
-  /** How often each `check` step has run. */
+  /** The number of times that each `check` step has run. */
   readonly #checks = new Map<string, number>();
 
   constructor(env: RoleEnv, hooks: ReceiverHooks) {
@@ -68,7 +71,7 @@ export class Receiver {
     return events;
   }
 
-  /** The events that a `check` step finds, without waiting. */
+  /** Returns the events that a `check` step finds, without waiting. */
   *check({ label: step, wanted, isPerformed }: Check): Task<Contributions> {
     const label = countedName(this.#env, step);
     const { collectors } = this.#hooks;
@@ -85,7 +88,10 @@ export class Receiver {
     return events;
   }
 
-  /** A crash can lose received events or set the clock back. Continuing early would then look like a violation. */
+  /**
+   * Checks that the clock and ledger have reached the journalled state. A crash can lose events or
+   * set the clock back, and continuing early would look like a violation.
+   */
   #isReached({ at }: Entry): boolean {
     const { ledger, time } = this.#env;
     if (at === undefined || time.epoch() < at.epoch) return false;
@@ -109,13 +115,14 @@ export class Receiver {
   }
 }
 
-/** The journalled events, if all of them still count. */
+/** Returns the journalled events, if all of them still count. */
 function* sameEvents(
   env: RoleEnv,
   collector: StepCollector,
   { hashes }: Entry,
 ): Task<Contributions | undefined> {
-  // An event that came too late must not stall a step that the role has passed.
+  // On a host that can stall, judge only the journalled events, so that a late one cannot stall a
+  // step that the role has passed.
   yield* collector.judge(({ hash }) => hashes.includes(hash) || !mayStall(env));
   const events = collector.accepted().filter(({ hash }) => hashes.includes(hash));
   return events.length === hashes.length ? events : undefined;

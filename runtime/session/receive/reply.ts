@@ -10,11 +10,11 @@ import type { Watch } from "../../wait/watch.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 export interface ReplyLimit {
-  /** The name under which the deadline is kept. */
+  /** The name under which the deadline is journalled. */
   readonly slot: string;
   readonly deadline: number;
   readonly within: number;
-  /** A timeout would fail the role. */
+  /** True if a timeout would fail the role. */
   readonly isRequired?: boolean | undefined;
 }
 

@@ -1,13 +1,15 @@
 /** Keeps a sealed payload out of the blame, whose reason every device can read. */
 import type { Verdict } from "../../../dsl/model/action.ts";
 
-/** A shorter word, such as `id`, is part of too many fixed reasons. */
+/**
+ * The shortest payload word that counts as quoted. A shorter word, such as `id`, is part of too
+ * many fixed reasons.
+ */
 const MIN_WORD = 4;
 
 /**
- * The verdict, with the reason `Rejected` in place of one that may quote the payload. Only a name that shares
- * nothing with the payload stays.
- *
+ * Replaces a rejection's reason with `Rejected` if it may quote the payload. Only a plain name that
+ * shares no word with the payload stays.
  * @param text the payload as text
  */
 export function withPublicReason(

@@ -1,4 +1,6 @@
-/** Finds the devices that hold a step up. Its author may only be waiting for another. */
+/**
+ * Finds the devices that really delay a step, whose author may only be waiting for another device.
+ */
 import type { RoleEnv } from "../role/role-env.ts";
 
 /** Replaces each missing author that cannot have reached its next write by the devices that it waits for. */

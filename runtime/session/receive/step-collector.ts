@@ -1,7 +1,8 @@
 /**
- * Judges the events of one step: which of them count, and whom to blame. Each event is judged once, and only when its
- * causal past has arrived; otherwise a reveal could be judged before its commitment. The cost of an event does not grow
- * with their number, because lists are built and sorted only on request.
+ * Judges the events of one step: which of them count, and which devices to blame. Each event is
+ * judged once, and only when its causal past has arrived, or else a reveal could be judged before
+ * its commitment. The cost per event is constant, because lists are built and sorted only on
+ * request.
  */
 import { rejected } from "../../../dsl/model/action.ts";
 import type { Awaitable, Contribution, Rejection, Verdict } from "../../../dsl/model/action.ts";
@@ -19,10 +20,10 @@ import type { Explained } from "../actions/views.ts";
 import type { CausalPast } from "../role/causal-past.ts";
 import type { Parser } from "../../value/parse.ts";
 
-/** A parsed payload. `uncounted` is set if its author reads it differently. */
+/** A parsed payload. `uncounted` is set if its author parsed it differently. */
 export type Reading = Validation & { readonly uncounted?: Explained | undefined };
 
-/** Why an event does not count. A sealed step's explanation may quote its payload. */
+/** The reason why an event does not count. A sealed step's explanation may quote its payload. */
 export type Explanation = Omit<Explained, "accepted"> & { readonly isSealed: boolean };
 
 /** Validates a payload with its schema, after decrypting it if it is sealed. */
@@ -66,21 +67,24 @@ interface Judged {
 interface Equivocation {
   /** The hashes of the two events. */
   readonly evidence: readonly string[];
-  /** The past of one of them is complete. Until then, this device's next event could name neither as an ancestor. */
+  /**
+   * True once the causal past of one of the two events is complete. Until then, this device's next
+   * event could name neither as an ancestor.
+   */
   isProvable: boolean;
 }
 
 export class StepCollector {
   readonly #options: CollectorOptions;
   readonly #authors: ReadonlySet<string>;
-  /** Events to judge: they have arrived, or their past has. */
+  /** The events to judge, which have just arrived or whose causal past has. */
   readonly #pending = new Map<string, SignedEvent>();
   /** Each author's first event in causal order, with its verdict. Later ones are ignored. */
   readonly #firsts = new Map<string, Judged>();
   readonly #equivocations = new Map<string, Equivocation>();
   readonly #faulty = new Set<string>();
   readonly #uncounted = new Set<string>();
-  /** Hashes of all events that were ever accepted, or left uncounted without blame. */
+  /** The hashes of all events that were ever accepted, or left uncounted without blame. */
   readonly #counted = new Set<string>();
   #count = 0;
   #accepted: readonly Contribution<unknown>[] | undefined;
@@ -91,17 +95,17 @@ export class StepCollector {
     for (const event of this.events()) this.take(event);
   }
 
-  /** How many contributions count. */
+  /** The number of contributions that count. */
   get count(): number {
     return this.#count;
   }
 
-  /** Whether no event is waiting to be judged. */
+  /** True if no event is waiting to be judged. */
   get isJudged(): boolean {
     return this.#pending.size === 0;
   }
 
-  /** Whether a contribution of the author counts. */
+  /** Checks whether the author has a contribution that counts. */
   has(author: string): boolean {
     return this.#firsts.get(author)?.verdict.accepted === true;
   }
@@ -116,7 +120,7 @@ export class StepCollector {
     return this.#uncounted;
   }
 
-  /** Why the runtime left an event uncounted, or refused a sealed one. */
+  /** The reason why the runtime left an event uncounted, or rejected a sealed one. */
   get explanation(): Explanation | undefined {
     const { isSealed = false } = this.#options;
     return [...this.#firsts.values()].flatMap(({ verdict }) =>
@@ -124,13 +128,16 @@ export class StepCollector {
     )[0];
   }
 
-  /** Whether there is nobody to blame. */
+  /** True if there is no device to blame. */
   get isClean(): boolean {
     const inOrder = this.#count + this.uncounted.size;
     return inOrder === this.#firsts.size && this.#equivocations.size === 0;
   }
 
-  /** Call for each admitted event of the step. Equivocation is detected at once; everything else in `judge`. */
+  /**
+   * Queues an admitted event of the step. Equivocation is detected at once, and everything else in
+   * `judge`.
+   */
   take(event: SignedEvent): void {
     const { ledger, past } = this.#options;
     const { author, hash } = event;
@@ -162,12 +169,12 @@ export class StepCollector {
     for (const event of this.events()) if (authors.has(event.author)) this.take(event);
   }
 
-  /** Judges the pending events that are due. Returns whether there were any. */
+  /** Judges the pending events that are due. Returns true if there were any. */
   judge(isDue: (event: SignedEvent) => boolean = () => true): Task<boolean> {
     return this.#judgePending(isDue, this.#options.awaitVerdict);
   }
 
-  /** Judges events that the role has continued without. They never stall it. */
+  /** Judges the events that the role has continued without. Their checks never stall the role. */
   judgeLate(): Task<boolean> {
     return this.#judgePending(() => true);
   }
@@ -193,7 +200,7 @@ export class StepCollector {
     return isNew;
   }
 
-  /** One contribution per author, ordered by author. */
+  /** Returns the accepted contributions, one per author, ordered by author. */
   accepted(): readonly Contribution<unknown>[] {
     if (this.#count === 0) return [];
     this.#accepted ??= [...this.#firsts.values()]
@@ -203,20 +210,23 @@ export class StepCollector {
     return this.#accepted;
   }
 
-  /** Hashes of the events that this device has acted on, even if their author has equivocated since. */
+  /**
+   * The hashes of the events that this device has acted on, even if their author has equivocated
+   * since.
+   */
   get counted(): ReadonlySet<string> {
     return this.#counted;
   }
 
-  /** The step's events, in causal order. */
+  /** Returns the step's events, in causal order. */
   events(): readonly SignedEvent[] {
     const { ledger, session, step, iteration } = this.#options;
     return ledger.events({ session, step, iteration });
   }
 
   /**
-   * The author's payload, whether or not it counts; `undefined` if it wrote none or two. A promise if the schema is
-   * asynchronous.
+   * Returns the author's payload even if it does not count, or `undefined` if the author wrote none
+   * or two. It is a promise if the schema is asynchronous.
    */
   written(author: string): unknown {
     const { ledger, event, session, step, iteration } = this.#options;
@@ -230,17 +240,20 @@ export class StepCollector {
     );
   }
 
-  /** The blame, with evidence. */
+  /** Returns the blame for rejected events and equivocations, with evidence. */
   blamed(): readonly Blame[] {
     return this.isClean ? [] : [...this.#refused(), ...this.#allEquivocators()];
   }
 
-  /** The blame of those among the step's authors that equivocated. */
+  /** Returns the blame of the step's legitimate authors that equivocated. */
   equivocators(): readonly Blame[] {
     return this.#allEquivocators().filter(({ device }) => this.#authors.has(device));
   }
 
-  /** Whether the event is its author's first and can be judged now. Otherwise it leaves the pending set. */
+  /**
+   * Checks that the event is its author's first and can be judged at this point. Otherwise it
+   * removes the event from the pending set.
+   */
   #isNext(event: SignedEvent): boolean {
     const { ledger, past, session } = this.#options;
     const { author, hash } = event;
@@ -276,7 +289,7 @@ export class StepCollector {
     this.#options.onChange?.(this);
   }
 
-  /** In causal order. */
+  /** Returns the blame for rejected events, in causal order. */
   #refused(): readonly Blame[] {
     const { ledger, session } = this.#options;
     const refused = [...this.#firsts.values()].filter((judged) => rejectionIn(judged));
@@ -315,7 +328,8 @@ export class StepCollector {
       return { event: signed, verdict: { ...verdict, ...local } };
     }
     const { value, uncounted } = reading;
-    // Before the monitor, whose deadlines and quorums follow from this device's reading of the params.
+    // Return before the monitor runs, because its deadlines and quorums follow from this device's
+    // own reading of the params.
     if (uncounted !== undefined) return { event: signed, verdict: uncounted, value };
     const conformance = monitor.judge(signed);
     if (conformance.status === "violates") {
@@ -328,7 +342,7 @@ export class StepCollector {
   }
 }
 
-/** The rejection, if the verdict blames the author. */
+/** Returns the rejection, if the verdict blames the author. */
 function rejectionIn({ verdict }: Judged): Rejection | undefined {
   return verdict.accepted || verdict.reason === undefined ? undefined : verdict;
 }

@@ -1,4 +1,7 @@
-/** The waits that a script asks for, with their deadlines: for events, for a branch, for an abort and for time. */
+/**
+ * Implements the waits that a script asks for, with their deadlines: for events, for a branch, for
+ * an abort and for time.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 
@@ -32,15 +35,21 @@ import { silentBehind } from "./silent.ts";
 interface StepWaitsHooks {
   readonly collectors: Collectors;
   readonly notices: Notices;
-  /** What ends a wait at this step, for events of the role `from`. */
+  /** Returns the options of a wait at this step, for events of the role `from`. */
   readonly waitAt: (label: string, from?: string) => SessionWait;
-  /** The aborts of `family` that count against this role's cooldown. */
+  /** Returns the aborts of `family` that count against this role's cooldown. */
   readonly vetoes: (label: string, family: string) => Aborts;
-  /** The role continues with events that all devices must agree on. Peers can object until `deadline`. */
+  /**
+   * Called when the role continues with events that all devices must agree on. Peers can object
+   * until `deadline`.
+   */
   readonly onAgreed: (events: Contributions, deadline: number) => void;
 }
 
-/** Epochs in which peers can object to an event whose wait has no length of its own: it lasts as long as a stream or a race, or until a date. */
+/**
+ * The epochs in which peers can object to an event whose wait has no fixed length, because it lasts
+ * as long as a stream or a race, or until a date.
+ */
 const OBJECT_WITHIN = 60;
 
 type Of<Kind extends Instruction["kind"]> = Extract<Instruction, { readonly kind: Kind }>;
@@ -48,13 +57,19 @@ type Of<Kind extends Instruction["kind"]> = Extract<Instruction, { readonly kind
 export class StepWaits {
   readonly #env: RoleEnv;
   readonly #hooks: StepWaitsHooks;
-  /** Deadlines that began while this role's action computed its own contribution to the step. */
+  /**
+   * The deadlines of waits that began while this role's action computed its own contribution to the
+   * step.
+   */
   readonly #deadlines = new Map<string, number>();
-  /** How many sleeps this role has begun, by label. */
+  /** The number of sleeps that this role has begun, by label. */
   readonly #sleeps = new Map<string, number>();
-  /** The epochs of those sleeps, and of the optional waits that ended short. Peers check that they have passed. */
+  /**
+   * The total epochs of this role's sleeps, and of its optional waits that ended short. Peers'
+   * monitors check that this time has passed.
+   */
   #spent = 0;
-  /** The latest date among them. */
+  /** The latest date that one of this role's sleeps or optional waits has waited out. */
   #passedDate = 0;
 
   constructor(env: RoleEnv, hooks: StepWaitsHooks) {
@@ -80,7 +95,9 @@ export class StepWaits {
     return events;
   }
 
-  /** The arbiter's record of a race's winner, on which all roles of the race must agree. */
+  /**
+   * Waits for the arbiter's record of a race's winner, on which all roles of the race must agree.
+   */
   *record(instruction: EventsWait, race: string): Task<Contributions> {
     const { collectors, onAgreed, waitAt } = this.#hooks;
     const { wanted, within } = instruction;
@@ -92,7 +109,10 @@ export class StepWaits {
     return events;
   }
 
-  /** The branch that the decider took. The branch's own first wait then finds its event. */
+  /**
+   * Waits for another role's choice, and returns its branch. The branch's own first wait then finds
+   * the event.
+   */
   *branch(instruction: Of<"AwaitBranch">): Task<string> {
     const { label, from, alternatives } = instruction;
     const { collectors, waitAt } = this.#hooks;
@@ -152,14 +172,17 @@ export class StepWaits {
     });
   }
 
-  /** @throws ProtocolError `Aborted` if the session is aborted or vetoed meanwhile */
+  /**
+   * Sleeps for a number of epochs, or until a date.
+   * @throws ProtocolError `Aborted` if the session is aborted or vetoed meanwhile
+   */
   *sleep({ label, epochs, date, veto }: Of<"WaitEpochs">): Task<void> {
     const { time, session, secret, sleepsSince, timeline } = this.#env;
     const counted = countedName(this.#env, label);
     const count = (this.#sleeps.get(counted) ?? 0) + 1;
     this.#sleeps.set(counted, count);
     this.#spent += epochs;
-    // The end is stored, so that a restart does not begin the sleep again.
+    // Store the sleep's end, so that a restart does not begin it again.
     const name = `${session.id} ${counted} ${count}`;
     const start = Math.min(nowOf(time), sleepsSince?.() ?? Infinity);
     const deadline = yield* secret.pause(
@@ -178,7 +201,8 @@ export class StepWaits {
         isDecisive: block.winsAfter(session.id, label),
       });
     try {
-      // After a restart the clock may have gone back. A member who has left since the sleep's end has not vetoed.
+      // Repeat a finished sleep only if the clock has gone back, and then without vetoes: a member
+      // that left after its end has not vetoed.
       if (!isOver || nowOf(time) < deadline)
         yield* this.#sleepUntil(label, { deadline, awaited }, isOver ? undefined : veto);
     } finally {
@@ -193,7 +217,7 @@ export class StepWaits {
     });
   }
 
-  /** Evaluates a date that the role waits out. */
+  /** Evaluates a date that the role waits out, and records it in `#passedDate`. */
   #passing(date: () => number): number {
     const epoch = date();
     this.#passedDate = Math.max(this.#passedDate, epoch);
@@ -221,10 +245,10 @@ export class StepWaits {
   }
 
   /**
-   * Ends when an action's answer is no longer needed: when the session is aborted, or its step is over without it.
-   *
+   * Returns a watch that ends when an action's answer is not needed any more: when the session is
+   * aborted, or its step is over without it.
    * @param open the step, if it can end without this device's event
-   * @param isWritten whether an earlier run has written that event
+   * @param isWritten true if an earlier run has written that event
    */
   answerWatch(
     label: string,
@@ -242,7 +266,7 @@ export class StepWaits {
       const roles = typeof receivers === "object" ? receivers.map(({ role }) => role) : [];
       const { deadline, awaited } = deadlineFor(this.#env, open, {
         slot,
-        // A caller's delays are for the receivers.
+        // No labels, because a caller's delays apply only to the receivers' waits.
         labels: [],
         lastsUntilMinDeadline: false,
         known: this.#deadlines.get(slot),
@@ -257,7 +281,9 @@ export class StepWaits {
     return contributionWatch(this.#env, wait.wanted, quorum);
   }
 
-  /** Whether the collect that this device is about to contribute to has its quorum already. */
+  /**
+   * Checks whether the collect that this device is about to contribute to already has its quorum.
+   */
   *hasQuorum({ wait }: OpenStep): Task<boolean> {
     if (wait === undefined) return false;
     const collector = this.#hooks.collectors.of(wait.wanted);
@@ -265,7 +291,7 @@ export class StepWaits {
     return collector.count >= wait.count && stillCollecting(this.#env, wait.wanted).length === 0;
   }
 
-  /** Call when a wait has ended with these events. */
+  /** Records that a wait has ended with these events, and advances the time of its race block. */
   ended(wait: EventsWait, events: Contributions): void {
     const { ledger, timeline } = this.#env;
     const isShort = events.length < (wait.kind === "AwaitThreshold" ? wait.count : 1);
@@ -282,12 +308,15 @@ export class StepWaits {
     );
   }
 
-  /** The others have left the collect, so this role waits there only as long as their monitors require. */
+  /**
+   * Shortens this role's wait in a collect that the other roles have left, to the minimum that
+   * their monitors require.
+   */
   hurry({ wait }: OpenStep): void {
     if (wait?.onTimeout === undefined || wait.date !== undefined) return;
     const { ledger, session, device } = this.#env;
     const own = ledger.events({ session: session.id, authors: [device.id] });
-    // Only labels begin with a capital letter.
+    // Find the role's last message. Only labels begin with a capital letter, and records do not.
     const since = own.findLast(({ step }) => /^[A-Z]/.test(step))?.epoch ?? 0;
     const { deadline } = this.quorumWait(wait);
     this.#deadlines.set(
@@ -336,7 +365,10 @@ export class StepWaits {
     return end;
   }
 
-  /** When a wait for one of these steps ends, and whom it then reports. */
+  /**
+   * Computes the deadline of a wait for one of these steps, and the devices that its timeout
+   * reports.
+   */
   #limit(
     slot: string,
     wait: EventsWait | Of<"AwaitBranch" | "AwaitAbort">,
@@ -359,7 +391,8 @@ export class StepWaits {
     });
     return {
       slot,
-      // The other contributions to its own step are no reply to this role.
+      // Do not postpone a wait for the other contributions to this role's own step, which are not
+      // replies.
       within: known === undefined ? within : 0,
       deadline,
       isRequired,

@@ -1,14 +1,16 @@
 /**
- * Binary consensus among a family with a crashed minority: does the leader's event count? It is Ben-Or's protocol
- * ("Another advantage of free choice", PODC 1983) with a fixed coin, which lets both of its phases follow one rule.
+ * Binary consensus among a family with a crashed minority, on whether the leader's event counts. It
+ * is Ben-Or's protocol ("Another advantage of free choice", PODC 1983) with a fixed coin, which
+ * lets both of its phases follow one rule.
  *
- * Each round favours one value: even rounds `true`, odd rounds `false`. A majority for the favoured value decides it.
- * Otherwise a member that has heard a majority votes for the favoured value in the next round, unless a majority voted
- * against it. Once a value is decided, no majority against it exists in that round, so all later votes are for it.
+ * Each round favours one value: even rounds `true`, odd rounds `false`. A majority for the favoured
+ * value decides it. Otherwise a member that has the votes of a majority votes for the favoured
+ * value in the next round, unless a majority voted against it. Once a value is decided, no majority
+ * against it exists in that round, so all later votes are for it.
  */
 
 export type Standing =
-  /** Every device that learns an outcome learns this one. */
+  /** The vote is decided. Every device that learns an outcome learns the same one. */
   | { readonly outcome: boolean }
   /** No majority has voted yet. */
   | { readonly round: 0 }
@@ -16,7 +18,7 @@ export type Standing =
       /** The round after the latest one in which a majority has voted. */
       readonly round: number;
       readonly vote: boolean;
-      /** Whether the votes that are still missing could change this one, or decide. */
+      /** True if the missing votes could still change `vote`, or decide the outcome. */
       readonly isSplit: boolean;
     };
 
@@ -26,13 +28,14 @@ export interface Electorate {
 }
 
 /**
- * A vote counts only if the votes of the round before can justify it (Bracha, "Asynchronous Byzantine agreement
- * protocols", 1987), so a member that lies without equivocating does no more harm than one that is silent.
- *
- * @param votesIn the votes of a round that this device holds, at most one for each member
- * @param hasEvent whether this device has accepted the leader's event, which justifies a first vote for it
+ * Computes the state of the consensus from the votes so far. A vote counts only if the previous
+ * round's votes can justify it (Bracha, "Asynchronous Byzantine agreement protocols", 1987). So a
+ * Byzantine member that does not equivocate does no more harm than a silent one.
+ * @param votesIn returns the votes of a round that this device holds, at most one for each member
+ * @param hasEvent true if this device has accepted the leader's event, which justifies a first vote
+ * for it
  */
-export function standingOf(
+export function consensusState(
   votesIn: (round: number) => readonly boolean[],
   hasEvent: boolean,
   { size, majority }: Electorate,

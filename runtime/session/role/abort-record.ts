@@ -22,7 +22,10 @@ type Reading = Omit<AbortCause, "author"> & {
   readonly hasUndo: boolean;
 };
 
-/** The payload that tells the other devices of a failure. Errors hold no secrets. */
+/**
+ * Builds the payload of an abort record, which reports a failure to the other devices. The error
+ * must hold no secrets.
+ */
 export function abortRecord(
   error: ProtocolError,
   blamed: readonly Blame[],
@@ -38,10 +41,13 @@ export function abortRecord(
   };
 }
 
-/** Every wait looks at all of its session's aborts after each event. */
+/**
+ * Parsed abort records are cached, because every wait reads all of its session's aborts after each
+ * event.
+ */
 const causes = new WeakMap<SignedEvent, (AbortCause & Reading) | undefined>();
 
-/** Why the event's author aborted; `undefined` if it is not an abort record. */
+/** Returns the cause of an abort record, or `undefined` for any other event. */
 export function abortCauseOf(event: SignedEvent): (AbortCause & Reading) | undefined {
   if (!causes.has(event)) {
     const record = readRecord(event);
@@ -50,7 +56,10 @@ export function abortCauseOf(event: SignedEvent): (AbortCause & Reading) | undef
   return causes.get(event);
 }
 
-/** The detail of a rejection is the word that `accept` gave, so that the sender can tell its user. */
+/**
+ * Parses an abort's payload. The detail of a rejection is the reason that `accept` gave, so that
+ * the sender can show it to its user.
+ */
 function causeIn({ reason, blamed: [blame] }: AbortPayload, author: string): AbortCause & Reading {
   const reading = readAbort(reason);
   const isRejection = reading.reason === "Rejected" && blame !== undefined;
@@ -58,9 +67,9 @@ function causeIn({ reason, blamed: [blame] }: AbortPayload, author: string): Abo
 }
 
 /**
- * Reads the text of an abort record from any release. The returned `sentence` has no tag, and it and `detail` are safe to print.
- *
- * @param outerName the name in the tag of a record that quotes this one
+ * Parses the text of an abort record from any release. The returned `sentence` has no tag, and it
+ * and `detail` are safe to print.
+ * @param outerName the reason in the tag of a record that quotes this one
  */
 export function readAbort(recorded: string, outerName?: string): Reading {
   const text = peerText(recorded);
@@ -76,7 +85,7 @@ export function readAbort(recorded: string, outerName?: string): Reading {
     return { ...readAbort(quoted, name), code, sentence, hasUndo, isPassedOn: true };
   const translation = translateRecord(sentence);
   const named = reasonNamed(name ?? translation.reason ?? code);
-  // An aborted session never resumes, whatever its record claims.
+  // Do not trust the reason `Paused`, because an aborted session never resumes.
   const reason = named === undefined || named === "Paused" ? "Failed" : named;
   const detail = reason === "AbortStep" ? sentence.slice(code.length + 2) : translation.detail;
   return { code, reason, detail, sentence, hasUndo };

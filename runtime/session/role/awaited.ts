@@ -1,11 +1,11 @@
-/** Marks the waits whose deadlines stalls and the server's lateness extend. */
+/** Marks the waits whose deadlines are extended by stalls and by the server's lateness. */
 import { membersOf } from "../../event/session.ts";
 import type { Awaited } from "../../wait/lateness.ts";
 import type { RoleEnv } from "./role-env.ts";
 
 /**
- * Lateness extends the wait only if a server plays both this role and all of `peers`.
- *
+ * Marks a wait as extended by stalls. The server's lateness extends it too if the server plays both
+ * this role and all of `peers`.
  * @param since the epoch at which the wait began
  */
 export function awaitedOnServer(
@@ -22,7 +22,7 @@ export function awaitedOnServer(
     : pausedByStalls({ session }, since);
 }
 
-/** For a timer that only stalls extend. */
+/** Marks a timer as extended by stalls, but not by the server's lateness. */
 export function pausedByStalls(
   { session }: Pick<RoleEnv, "session">,
   since: number,

@@ -1,4 +1,4 @@
-/** Finds the sessions of a call on the ledger, also those in which this device has no role. */
+/** Finds the sessions of a call on the ledger, including those in which this device has no role. */
 import type { SignedEvent } from "../../event/envelope.ts";
 import { openedStep } from "../../event/record.ts";
 import { callSiteOf } from "../../event/session.ts";
@@ -15,7 +15,10 @@ interface Callee {
   readonly iteration: number;
 }
 
-/** By opening record, because each look at a session reads all of them. */
+/**
+ * The parsed callees by opening record. They are cached, because every search reads all recent
+ * sessions.
+ */
 const calls = new WeakMap<SignedEvent, readonly Callee[]>();
 
 export function calleesOf(ledger: Ledger, parent: string, label: string): readonly Callee[] {

@@ -1,6 +1,6 @@
 /**
- * The causal past of events: what their authors had seen. An event can arrive before its parents, and a Byzantine
- * author can name a parent that does not exist.
+ * Queries the causal past of events: the events that their authors had seen. An event can arrive
+ * before its parents, and a Byzantine author can name a parent that does not exist.
  */
 import { boundedCache } from "../../bounded-cache.ts";
 import { MAX_PARENTS } from "../../event/envelope.ts";
@@ -15,14 +15,17 @@ interface Search {
 }
 
 export class CausalPast {
-  /** Only for events whose past is complete, which hashes make immutable. */
+  /**
+   * Resumable ancestor searches, cached only for events whose past is complete and therefore
+   * immutable.
+   */
   readonly #searches = boundedCache<Search>(32);
   readonly #ledger: Ledger;
-  /** Events that the ledger has, along with all their ancestors. */
+  /** The hashes of the events that the ledger has together with all their ancestors. */
   readonly #complete = new Set<string>();
-  /** Callbacks, by the hash of the missing event that they wait for. */
+  /** The pending callbacks, by the hash of the missing event that they wait for. */
   readonly #awaited = new Map<string, (() => void)[]>();
-  /** How to unsubscribe, by session. */
+  /** The unsubscribe function of each watched session. */
   readonly #stops = new Map<string, () => void>();
 
   constructor(ledger: Ledger) {
@@ -30,8 +33,8 @@ export class CausalPast {
   }
 
   /**
-   * Whether the ledger has all ancestors of the event. A parent in another session counts as missing: honest devices
-   * name none.
+   * Checks that the ledger has all ancestors of the event. A parent in another session counts as
+   * missing, because honest devices name none.
    */
   isComplete(event: SignedEvent): boolean {
     return this.#missingAncestor(event) === undefined;
@@ -57,7 +60,7 @@ export class CausalPast {
     for (const stop of this.#stops.values()) stop();
   }
 
-  /** The hash of an ancestor that the ledger lacks, if there is one. */
+  /** Returns the hash of an ancestor that the ledger lacks, if there is one. */
   #missingAncestor(event: SignedEvent): string | undefined {
     if (this.#complete.has(event.hash)) return undefined;
     const open = [event];
@@ -82,24 +85,33 @@ export class CausalPast {
     for (const retry of waiting) retry();
   }
 
-  /** Call when an event is retracted. Returns whether a cached result depended on it. */
+  /**
+   * Clears the cache after an event is retracted. Returns true if a cached result depended on it.
+   */
   forget(hash: string): boolean {
     const isPast = this.#complete.has(hash);
     if (isPast) this.#complete.clear();
     return isPast;
   }
 
-  /** Whether `first` is an ancestor of `second`, as far as the ledger has the events between them. */
+  /**
+   * Checks whether `first` is an ancestor of `second`, as far as the ledger has the events between
+   * them.
+   */
   isBefore(first: string, second: string): boolean {
     const one = this.#ledger.get(first);
     const other = this.#ledger.get(second);
     if (other === undefined) return false;
-    // The order has no cycles, and a search that succeeds stops early.
+    // Try the likelier direction first: a search that succeeds stops early, and the order has no
+    // cycles.
     if (one !== undefined && one.nonce > other.nonce && this.#follows(one, second)) return false;
     return this.#follows(other, first);
   }
 
-  /** A breadth-first search that resumes: a loop's exit is compared with each of its iterations. */
+  /**
+   * Searches an event's ancestors breadth first. The search is resumable, because a loop's exit is
+   * compared with each of its iterations.
+   */
   #follows(event: SignedEvent, ancestor: string): boolean {
     const start = (): Search => ({ found: new Set(), queue: [event.hash], at: 0 });
     const search = this.isComplete(event) ? this.#searches.getOrMake(event.hash, start) : start();
@@ -114,12 +126,13 @@ export class CausalPast {
   }
 
   /**
-   * The parents of the author's next event: the session's latest events whose past is complete. An honest event would
-   * inherit a gap in its parents' past and could never be judged, so one invented parent would stall everyone.
-   *
-   * @param counted hashes of the events that the author has acted on
-   * @returns at most as many hashes as an envelope holds. So that a flood of events cannot crowd out the ones that
-   *   matter, the author's own last event comes first, then each device's latest event that it acted on, then the rest
+   * Returns the parents for the author's next event: the session's latest events whose past is
+   * complete. An event inherits any gap in its parents' past and could then never be judged, so one
+   * invented parent would stall everyone.
+   * @param counted returns the hashes of the events that the author has acted on
+   * @returns at most as many hashes as an envelope holds. So that a flood of events cannot crowd
+   * out the ones that matter, the author's own last event comes first, then each device's latest
+   * event that it acted on, then the rest
    */
   parentsFor(
     author: string,
@@ -134,7 +147,7 @@ export class CausalPast {
       if (event?.session !== session) continue;
       if (this.isComplete(event)) {
         parents.add(hash);
-        // Too many to name: the priorities below decide.
+        // There are too many parents to name, so the priorities below select them.
         if (parents.size > MAX_PARENTS) break;
         continue;
       }

@@ -1,11 +1,17 @@
-/** The branches that a role took at choices by everyone, in its session and its calls. No event shows them. */
+/**
+ * Remembers the branches that a role took at choices by everyone, in its session and its calls,
+ * because no event shows them.
+ */
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { hasStream } from "../../monitor/local-types.ts";
 import type { Hosting } from "../journal/hosting.ts";
 
-/** Without a role on a server, all devices must decide alike, from the ledger. A stream's choices have no bound. */
+/**
+ * Returns a record of choices if the server has a role. Otherwise all devices must decide alike
+ * from the ledger. A stream gets none, because its choices are unbounded.
+ */
 export function choicesFor(
   script: Script,
   { participants }: Session,
@@ -22,7 +28,7 @@ export class SharedChoices {
     getOrMake(this.#taken, `${session} ${choice}`, (): string[] => []).push(branch);
   }
 
-  /** One branch for each iteration so far. */
+  /** Returns the branch taken in each iteration of a choice so far. */
   at(session: string, choice: string): readonly string[] {
     return this.#taken.get(`${session} ${choice}`) ?? [];
   }

@@ -1,7 +1,7 @@
 /**
- * Tracks which of a role's values its device computed, instead of reading them from the ledger: those of steps at
- * everyone, the results of calls, and payloads and params that a schema transformed. Another device may hold others, for
- * example in another time zone.
+ * Tracks which of a role's values its device computed instead of reading them from the ledger:
+ * steps at everyone, results of calls, and payloads and params that a schema transformed. Another
+ * device may compute different values, for example in another time zone.
  */
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
@@ -14,7 +14,10 @@ import type { Describer, Description } from "../../value/exact.ts";
 import { isCopyOf } from "../../value/plain.ts";
 import { fromWire } from "../../value/wire.ts";
 
-/** A value under the name that it has in a record: its label, `last.` and its label, `params` or `payload`. */
+/**
+ * A value with its name in a commitment record: its label, `last.` and its label, `params` or
+ * `payload`.
+ */
 export interface NamedValue {
   readonly name: string;
   readonly label: string;
@@ -24,18 +27,24 @@ export interface NamedValue {
 export type Comparison = "same" | "differs" | "unknown";
 
 export class ComputedValues {
-  /** Shared with the role's callers, whose values pass through this session. */
+  /**
+   * Describes values for hashing. It is shared with the role's callers, whose values pass through
+   * this session.
+   */
   readonly describer: Describer;
   readonly labels = new Set<string>();
   /** The role's own steps whose actions read a computed value. */
   readonly derived = new Set<string>();
-  /** The role's own steps whose schemas changed a payload before it was sent. A receiver's may change it again. */
+  /**
+   * The role's own steps whose schemas changed a payload before it was sent. A receiver's schema
+   * may change it again.
+   */
   readonly normalized = new Set<string>();
   /** The steps whose payloads this device's schema transformed, without a commitment from their author. */
   readonly uncompared = new Set<string>();
-  /** What the role knew when it last computed each of its payloads. */
+  /** The values that the role had when it last computed each of its payloads, by label. */
   readonly writing = new Map<string, Knowledge>();
-  /** Whether the role has committed to its params since it started. */
+  /** True if the role has committed to its params since it started. */
   hasSentParams = false;
   readonly #session: Session;
   readonly #nodes: readonly ScriptNode[];
@@ -53,7 +62,10 @@ export class ComputedValues {
     describer.describe(session.params);
   }
 
-  /** Call for each parsed payload, before a user's function gets it. Returns whether its schema transformed it. */
+  /**
+   * Records a parsed payload, before a user's function gets it. Returns true if its schema
+   * transformed it.
+   */
   noteParsed(label: string, value: unknown, wire: unknown): boolean {
     if (isCopyOf(value, fromWire(wire))) return false;
     this.describer.describe(value);
@@ -65,13 +77,16 @@ export class ComputedValues {
     return true;
   }
 
-  /** Call before a step at everyone, so that a role's changes to its own instances do not count as that step's. */
+  /**
+   * Notes the state of class instances before a step at everyone, so that the role's own changes
+   * are not attributed to that step.
+   */
   beforeSharedStep(known: Knowledge): void {
     if (!this.describer.hasInstances) return;
     for (const { value } of this.valuesIn(known)) this.describer.describe(value, "before");
   }
 
-  /** All values in the context of a step. */
+  /** Returns all values in the context of a step. */
   valuesIn({ facts, turns }: Knowledge): readonly NamedValue[] {
     const named = (prefix: string, values: Facts): readonly NamedValue[] =>
       Object.entries(values).map(([label, value]) => ({ name: prefix + label, label, value }));
@@ -85,7 +100,10 @@ export class ComputedValues {
     return hex(text) + (detail === "" ? "" : hex(detail));
   }
 
-  /** @param hash a peer's hash of the same value, if it committed to one */
+  /**
+   * Compares a value of this device with a peer's commitment.
+   * @param hash the peer's hash of the same value, if it committed to one
+   */
   compare(own: Omit<Description, "isPlain">, hash: unknown): Comparison {
     if (typeof hash !== "string") return "unknown";
     const expected = this.hashOf(own);
@@ -94,7 +112,7 @@ export class ComputedValues {
   }
 }
 
-/** The steps of a script that have this label. */
+/** Returns the nodes of a script that have this label. */
 export function nodesOf(script: Script | undefined, label: string): readonly ScriptNode[] {
   return script === undefined
     ? []

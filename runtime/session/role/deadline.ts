@@ -1,4 +1,4 @@
-/** When a role stops waiting for a message: after a length of time, or at a date. */
+/** Computes the deadline of a wait for a message, from a duration or a date. */
 import type { WaitTimes } from "../../interpreter/instruction.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -7,25 +7,28 @@ import type { RoleEnv } from "./role-env.ts";
 
 export interface Deadline {
   readonly deadline: number;
-  /** The wait's own length, with its delays. 0 for a date. */
+  /** The wait's own length in epochs, including its delays. It is 0 for a date. */
   readonly within: number;
-  /** Marks the wait with the epoch from which stalls and the server's lateness extend it. */
+  /** Set if stalls or the server's lateness extend the deadline. */
   readonly awaited: Awaited | undefined;
 }
 
 export interface WaitFor {
-  /** The name under which the deadline is kept. */
+  /** The name under which the deadline is journalled. */
   readonly slot: string;
-  /** The steps that can end the wait. */
+  /** The labels of the steps that can end the wait. */
   readonly labels: readonly string[];
-  /** Only a date ends it before the role's `minDeadline`. */
+  /** If true, the wait lasts at least until the role's `minDeadline`, unless it has a date. */
   readonly lastsUntilMinDeadline: boolean;
   readonly awaitedSince: (since: number) => Awaited | undefined;
-  /** The deadline, if the wait has begun already. */
+  /** The deadline, if the wait has already begun. */
   readonly known?: number | undefined;
 }
 
-/** Seconds after an outage in which the server's roles take the steps that it has held up. */
+/**
+ * The seconds after an outage in which the server's roles may catch up on the steps that it
+ * delayed.
+ */
 const CATCH_UP = 60;
 
 export function deadlineFor(env: RoleEnv, times: WaitTimes, wait: WaitFor): Deadline {
@@ -45,7 +48,10 @@ export function deadlineFor(env: RoleEnv, times: WaitTimes, wait: WaitFor): Dead
   return { deadline, within, awaited: awaitedSince(deadline - within) };
 }
 
-/** The end of a sleep or a wait whose date may have passed. A host that is late keeps the order of such dates. */
+/**
+ * Returns the end of a sleep or wait whose date may have passed. On a host that is catching up,
+ * such dates keep their order.
+ */
 export function dueAt({ time, timeline }: RoleEnv, date: number): number {
   return Math.max(date, Math.min(nowOf(time), timeline.position));
 }

@@ -1,4 +1,7 @@
-/** Deadlines for waits that the runtime adds, which have no `within` of their own. */
+/**
+ * Estimates how long a session can take, for the deadlines of runtime waits that have no `within`
+ * of their own.
+ */
 import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
@@ -9,16 +12,22 @@ import type { InterpreterState, ScriptSession } from "../../interpreter/instruct
 import { isInterrupt } from "../../interpreter/race.ts";
 import type { RoleEnv } from "./role-env.ts";
 
-/** Epochs allowed for actions and message delivery. */
+/** The epochs allowed for actions and message delivery. */
 const MARGIN = 60;
 
-/** Epochs allowed for a wait or a loop whose length is a callee's parameter. */
+/** The epochs allowed for a wait or a loop whose length is a callee's parameter. */
 const UNKNOWN_SPAN = 30 * 86_400;
 
-/** Epochs allowed for a date that is not known here: a callee's, or any before the roles run. */
+/**
+ * The epochs allowed for a date that is not known here: a callee's, or any date before the roles
+ * run.
+ */
 const UNKNOWN_DATE = 2 * 365 * 86_400;
 
-/** Call at each step. The values that a date reads may be gone later, or be known only in a block of a race. */
+/**
+ * Records the script's dates that can currently be evaluated. Call it at each step, because the
+ * values that a date reads may be gone later, or exist only in a race's block.
+ */
 export function noteDates({ script, dates }: RoleEnv, state: InterpreterState): void {
   if (script.dates === undefined) return;
   for (const name of Object.keys(script.dates))
@@ -27,14 +36,17 @@ export function noteDates({ script, dates }: RoleEnv, state: InterpreterState): 
 
 type Dated = Partial<Pick<RoleEnv, "dates" | "time">>;
 
-/** Epochs from now to the last of the role's dates. */
+/** Returns the epochs from the present to the last of the role's dates. */
 function untilLastDate({ dates, time }: Dated, scripts: RoleEnv["scripts"]): number {
   if (dates !== undefined && time !== undefined)
     return Math.max(time.epoch(), ...dates.values()) - time.epoch();
   return Object.values(scripts).some((script) => script.dates) ? UNKNOWN_DATE : 0;
 }
 
-/** Epochs that the slowest role needs if all its waits reach their deadlines, plus a margin. */
+/**
+ * Returns the epochs that the slowest role needs if all its waits reach their deadlines, plus a
+ * margin.
+ */
 export function sessionDuration(
   {
     script,
@@ -52,7 +64,10 @@ export function sessionDuration(
   return untilLastDate(dated, scripts) + Math.max(...roles) + margin * (session.pace ?? 1);
 }
 
-/** An upper bound for the whole session, in which the roles may wait for each other in turn. */
+/**
+ * Returns an upper bound in epochs for the whole session, in which the roles may wait for each
+ * other one after another.
+ */
 export function longestRun({
   scripts,
   session,
@@ -64,7 +79,10 @@ export function longestRun({
   );
 }
 
-/** A callee's params are unknown here: spans that need them count as `unknown`, and loops as one iteration. */
+/**
+ * Sums the deadlines and sleeps in a list of steps. A callee's params are unknown here, so spans
+ * that need them count as `unknown`, and such loops as one iteration.
+ */
 function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0, unknown = 0): number {
   const amountsAt = (node: ScriptNode): Omit<Amounts, "atLeast"> => ({
     within: unknown,
@@ -98,7 +116,7 @@ function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0, unk
     },
     Branch: slowest,
     Fork: slowest,
-    // An interrupt can come at the last moment of the other blocks.
+    // Count the race twice, because an interrupt can come at the last moment of the other blocks.
     Race: (node, total) =>
       Object.values(node.blocks).some(isInterrupt)
         ? slowest(node, slowest(node, total))
@@ -113,7 +131,10 @@ function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0, unk
   });
 }
 
-/** A sleep as long as the node's wait. A callee's quorum cannot be resolved in the caller's session. */
+/**
+ * Converts a wait into a sleep of the same length, because a callee's quorum cannot be resolved in
+ * the caller's session.
+ */
 function withoutQuorum(node: ScriptNode): ScriptNode {
   const epochs = "epochs" in node ? node.epochs : "within" in node ? node.within : 0;
   return { instruction: "WaitEpochs", label: "", epochs };

@@ -7,7 +7,10 @@ import { awaitedOnServer } from "./awaited.ts";
 import { nodesOf } from "./computed.ts";
 import type { RoleEnv } from "./role-env.ts";
 
-/** Whether a failure of this role stalls the session. In an optional call, the choreography handles the failure itself. */
+/**
+ * Checks whether a failure of this role stalls the session. In an optional call it does not,
+ * because the choreography handles the failure itself.
+ */
 export function mayStall({ hosting, call }: RoleEnv): boolean {
   if (hosting.settings.onFailure !== "stall") return false;
   if (call?.from === undefined) return true;
@@ -24,7 +27,10 @@ export function pathOf({ script, call }: RoleEnv, label: string): Work["path"] {
   return [...(call?.from ? pathOf(call.from.env, call.from.label) : []), { script, label }];
 }
 
-/** As `awaitedOnServer`, for a wait that fails unless the role `from` performs one of these steps. */
+/**
+ * Like `awaitedOnServer`, for a wait that fails unless the role `from` performs one of these steps.
+ * At its deadline, it stalls that role's overdue action.
+ */
 export function requiredOnServer(
   env: RoleEnv,
   from: string,
@@ -38,7 +44,8 @@ export function requiredOnServer(
     const late = stalls.all.filter((work) =>
       labels.some((label) => delays(work, env, from, label)),
     );
-    // The wait must also outlast an action that answers at this very moment.
+    // Record the wait as an outage, so that it also outlasts an action that answers at this very
+    // moment.
     if (late.length > 0) env.backlog?.lateness?.begin(since)();
     for (const work of late) stalls.set(work, { status: "overdue" });
     return late.length > 0;
@@ -46,7 +53,10 @@ export function requiredOnServer(
   return { ...awaited, stallAuthor, isRequired: true };
 }
 
-/** For the deadline of a member's contribution. The member stalls only if a role of the server still lacks its quorum. */
+/**
+ * Marks the deadline of a member's contribution, so that the member stalls only if a role of the
+ * server still lacks its quorum.
+ */
 export function contributedOnServer(
   env: RoleEnv,
   label: string,
@@ -60,7 +70,10 @@ export function contributedOnServer(
   return { ...awaited, stallAuthor };
 }
 
-/** Whether the work keeps the role `from` from this step. They are compared in the innermost call that contains both. */
+/**
+ * Checks whether a running action keeps the role `from` from reaching this step. The two are
+ * compared in the innermost call that contains both.
+ */
 function delays(work: Work, env: RoleEnv, from: string, label: string): boolean {
   const calls = pathOf(env, label).slice(0, -1);
   const own = work.path[calls.length];

@@ -1,4 +1,7 @@
-/** The value of a pin, for its author and its receivers alike: the contributions that it names. */
+/**
+ * Computes the value of a pin, for its author and its receivers alike: the contributions that it
+ * names.
+ */
 import type { Awaitable, Contribution } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -10,7 +13,11 @@ import { awaited } from "../../value/parse.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";
 import type { RoleEnv } from "./role-env.ts";
 
-/** @throws ProtocolError `Aborted` if an asynchronous schema refuses one on this device: a pin is adopted whole or not at all */
+/**
+ * Reads and parses the contributions that a pin names.
+ * @throws ProtocolError `Aborted` if an asynchronous schema rejects one on this device, because a
+ * pin is adopted whole or not at all
+ */
 export function pinnedContributions(
   pin: unknown,
   pins: Pinnable,

@@ -1,11 +1,11 @@
-/** One block of a running race, as the stages see it. They find it by a step's label. */
+/** The state of one block of a running race. The runtime's stages look it up by a step's label. */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { InterpreterState, Wanted } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import { fire } from "../../wait/fire.ts";
 import type { BlockId } from "../journal/lost-blocks.ts";
 
-/** The block is about to start an action, or to abort the session. */
+/** The reason why a block asks to proceed: to start an action, or to abort the session. */
 export type Occasion = "action" | "abort";
 
 interface RaceBlockOptions {
@@ -15,21 +15,27 @@ interface RaceBlockOptions {
   readonly isArbiter: boolean;
   /** The label of the role's last step in the block. */
   readonly lastStep: string | undefined;
-  /** Called when the role comes to a step of the block, or to its end. */
+  /** Called when the role reaches a step of the block, or its end. */
   readonly onStep: (state: InterpreterState) => void;
-  /** Waits until the block may go on. */
+  /** Waits until the block may proceed. */
   readonly awaitTurn: (occasion: Occasion) => Task<void>;
-  /** Suspends the block after a timeout or an uncounted message. Returns true if it wins all the same, or the arbiter sends an awaited event after all. */
+  /**
+   * Suspends the block after a timeout or an uncounted message. Returns true if it wins
+   * nevertheless, or the arbiter sends an awaited event after all.
+   */
   readonly suspend: (failure: ProtocolError, awaited?: readonly Wanted[]) => Task<boolean>;
 }
 
 export class RaceBlock {
   readonly options: RaceBlockOptions;
-  /** Of this block and of those around it. */
+  /** The ids of this block and of the blocks around it. */
   readonly ids: readonly BlockId[];
-  /** Each fires when one of them loses. */
+  /** Signals that fire when this block or one around it loses. */
   readonly signals: readonly AbortSignal[];
-  /** The epoch of its latest event or sleep. It decides between blocks that the arbiter finds ended together. */
+  /**
+   * The epoch of the block's latest event or sleep. It breaks the tie between blocks that the
+   * arbiter finds ended together.
+   */
   epoch = 0;
   readonly #start: number;
   readonly #lost = new AbortController();
@@ -46,7 +52,10 @@ export class RaceBlock {
     return this.signals.some(({ aborted }) => aborted);
   }
 
-  /** Devices stop at different points of a block that loses, so each stage forgets what it has noted in it. */
+  /**
+   * Registers a cleanup for when the block loses. Devices stop at different points of a losing
+   * block, so each stage must forget its state from it.
+   */
   onLoss(cleanup: () => void): void {
     this.#cleanups.push(cleanup);
   }
@@ -56,12 +65,12 @@ export class RaceBlock {
     for (const cleanup of this.#cleanups.splice(0).toReversed()) cleanup();
   }
 
-  /** The epoch at which its next step became due. */
+  /** The epoch at which the block's next step became due. */
   get due(): number {
     return Math.max(this.epoch, this.#start);
   }
 
-  /** Whether the block wins when the role has performed this step. */
+  /** Checks whether the block wins once the role has performed this step. */
   winsAfter(session: string, label: string): boolean {
     const { id, isArbiter, lastStep } = this.options;
     return isArbiter && id.session === session && lastStep === label;

@@ -1,4 +1,7 @@
-/** Who decides whether an optional message, or a contribution to a quorum, counts. */
+/**
+ * Finds the receivers that decide whether an optional message, or a contribution to a quorum,
+ * counts.
+ */
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { membersOf } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
@@ -10,12 +13,18 @@ export interface Receiver {
   readonly device: string;
 }
 
-/** The roles that decide, each with a device, or a vote of the author's family. Absent if the message always counts. */
+/**
+ * The deciding roles with their devices, or `"vote"` for a vote of the author's family. `undefined`
+ * if the message always counts.
+ */
 export type Receivers = readonly Receiver[] | "vote" | undefined;
 
 const known = new WeakMap<RoleEnv, Map<string, Receivers>>();
 
-/** @param to the addressee, if each member of a family gets its own event */
+/**
+ * Returns the receivers that decide whether a step's message counts.
+ * @param to the addressee, if each member of a family gets its own event
+ */
 export function receiversOf(env: RoleEnv, label: string, to?: string): Receivers {
   const byLabel = getOrMake(known, env, () => new Map<string, Receivers>());
   if (!byLabel.has(label)) byLabel.set(label, findReceivers(env, label));
@@ -31,21 +40,26 @@ function findReceivers(
   const nodes = Object.values(scripts).flatMap(({ role, steps }) =>
     scriptFacts({ steps }).nodes.map((node) => ({ role, node })),
   );
-  // A `check` can find the message at any later time.
+  // A message that a `check` looks for always counts, because the check can find it at any later
+  // time.
   if (nodes.some(({ node }) => "of" in node && node.of === label)) return undefined;
   const waits = nodes.filter(({ node }) => node.label === label && isWait(node));
   if (waits.length === 0 || !waits.every(({ node }) => isPartial(node))) return undefined;
   if (waits.some(({ node }) => "failover" in node)) return "vote";
   const isPinned = nodes.some(({ role, node }) => role === own.role && isPin(node, label));
   const others = waits.filter(({ role }) => role !== own.role);
-  // A member nearly always counts its own contribution, so its family decides only if it has to.
+  // A member nearly always counts its own contribution, so its family decides only if it pins the
+  // step or no other role waits.
   const roles = new Set((isPinned || others.length === 0 ? waits : others).map(({ role }) => role));
   return [...roles].flatMap((role) =>
     membersOf(participants, role).map((device) => ({ role, device })),
   );
 }
 
-/** With `only`, the other members of the author's family wait at the write node. */
+/**
+ * Checks whether a node waits for a message. With `only`, the other members of the author's family
+ * wait at the write node.
+ */
 function isWait(node: ScriptNode): boolean {
   if (node.instruction === "WriteToLedger") return "only" in node && "within" in node;
   return node.instruction === "AwaitEvent" || node.instruction === "AwaitThreshold";

@@ -1,6 +1,7 @@
 /**
- * Which roles a session needs. A role is *required* if one device plays it and no step can continue without it. The other functions
- * name the cases that need a wider or narrower set. Released peers compute the same sets, so none of them may change.
+ * Defines which roles a session needs. A role is *required* if one device plays it and no step can
+ * continue without it. The other functions cover the cases that need a wider or narrower set.
+ * Released peers compute the same sets, so none of them may change.
  */
 import type { Script, Stream } from "../../../dsl/projection/script.ts";
 import type { Session } from "../../event/session.ts";
@@ -13,7 +14,10 @@ interface Cast {
   readonly session: Pick<Session, "participants">;
 }
 
-/** Whether some step can continue without the role. If this device lacks any role's script, it must assume so. */
+/**
+ * Checks whether some step can continue without the role. If this device lacks any role's script,
+ * it must assume so.
+ */
 export function isOptionalRole({ scripts, session }: Cast, role: string): boolean {
   const { awaitedSteps, sometimesSkipped } = protocolFacts(scripts);
   const isKnown = [role, ...Object.keys(session.participants)].every((each) =>
@@ -22,22 +26,28 @@ export function isOptionalRole({ scripts, session }: Cast, role: string): boolea
   return !isKnown || sometimesSkipped.has(role);
 }
 
-/** Whether every step that waits for the role can continue without it, and there is such a step. */
+/** Checks that some step waits for the role, and that every such step can continue without it. */
 export function isDispensableRole({ scripts }: Cast, role: string): boolean {
   return protocolFacts(scripts).alwaysSkippable.has(role);
 }
 
-/** The records of these roles decide whether side effects are kept. */
+/** Returns the required roles, whose records decide whether side effects are kept. */
 export function requiredRoles(cast: Cast): readonly string[] {
   return singleRoles(cast).filter((role) => !isOptionalRole(cast, role));
 }
 
-/** The roles whose abort ends the session for all others: also those that only some steps can do without. */
+/**
+ * Returns the roles whose abort ends the session for all others. They include the single-device
+ * roles that only some steps can do without.
+ */
 export function decisiveRoles(cast: Cast): readonly string[] {
   return singleRoles(cast).filter((role) => !isDispensableRole(cast, role));
 }
 
-/** Whether a differing result of the role fails the others: also for a family of which every member is awaited. */
+/**
+ * Checks whether a differing result of the role fails the others. That includes a family of which
+ * every member is awaited.
+ */
 export function isRequiredToAgree(cast: Cast, role: string): boolean {
   if (isOptionalRole(cast, role)) return false;
   return (
@@ -45,12 +55,16 @@ export function isRequiredToAgree(cast: Cast, role: string): boolean {
   );
 }
 
-/** Whether a stream cannot continue without the role. Steps before the stream do not count. */
+/**
+ * Checks whether a stream cannot continue without the role. Steps before the stream do not count.
+ */
 export function isRequiredInStream(cast: Cast, stream: Stream, role: string): boolean {
   return isSingle(cast, role) && isAwaitedIn(stream, role);
 }
 
-/** The roles that some stream requires, including the streams of calls that must succeed. */
+/**
+ * Returns the roles that some stream requires, including the streams of calls that must succeed.
+ */
 export function rolesRequiredByStreams(cast: Cast): readonly string[] {
   return Object.values(cast.scripts)
     .flatMap(awaitedByStreams)

@@ -1,6 +1,6 @@
 /**
- * What every stage takes: a plain record of the role and the services that it runs on. It is built when the role
- * starts.
+ * `RoleEnv`, the plain record of a role and its services that every stage of the runtime takes. It
+ * is built when the role starts.
  */
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -47,12 +47,12 @@ export interface RoleEnv {
   readonly choices?: SharedChoices | undefined;
   /** The innermost block of a running race, by the labels of its steps. */
   readonly blocks: Map<string, RaceBlock | undefined>;
-  /** The latest epoch of each of the script's dates, as far as the role has come to know. */
+  /** The latest known epoch of each of the script's dates, by name. */
   readonly dates: Map<string, number>;
   readonly time: TimeSource;
   /** Set by `untilExpiry`. No required wait times out before this epoch, and completion skips devices that never wrote. */
   readonly minDeadline: number | undefined;
-  /** See `Joining.sleepsSince`. */
+  /** Returns the epoch from which a `wait` step counts, as in `Joining.sleepsSince`. */
   readonly sleepsSince?: (() => number | undefined) | undefined;
   readonly keepDeadline: KeepDeadline;
   /** Set if another session called this one. */
@@ -61,7 +61,7 @@ export interface RoleEnv {
 
 /** How a nested session was called. */
 export interface CallSite {
-  /** Role of the callee → role of the caller. */
+  /** Maps each role of the callee to the caller's role that plays it. */
   readonly roles: Readonly<Record<string, string>>;
   readonly hasSealedParams: boolean;
   /** The calling role, the call's label, and the caller's state there. */
@@ -70,27 +70,38 @@ export interface CallSite {
     readonly label: string;
     readonly state: InterpreterState;
   };
-  /** The block of a race that the call is in. */
+  /** The race block that contains the call. */
   readonly block?: RaceBlock | undefined;
-  /** The caller continues if it fails. */
+  /** True if the caller continues when the call fails. */
   readonly isOptional?: boolean;
-  /** Epochs that the callers add to this role's or a peer's wait for a step, because the roles enter the call at different times. */
+  /**
+   * Returns the epochs that the callers add to this role's or a peer's wait for a step, because the
+   * roles enter the call at different times.
+   */
   readonly delayAt?: (path: string, peer?: string) => number;
-  /** The epoch by which the author of that step can act, if it may be waiting for a caller's date. Otherwise 0. */
+  /**
+   * Returns the epoch by which a step's author can act, if it may be waiting for a caller's date.
+   * Otherwise returns 0.
+   */
   readonly afterDatesAt?: (path: string, peer?: string) => number;
 }
 
-/** The location of an error in this step. */
+/** Returns the location of a step, for an error. */
 export function placeOf({ script, device }: RoleEnv, step: string): ErrorPlace {
   return { protocol: script.protocol, step, role: script.role, device: device.id };
 }
 
-/** The block of a race that this step is in, or that its session was called in. */
+/**
+ * Returns the race block that contains this step, or else the one that contains its session's call.
+ */
 export function blockAt({ blocks, call }: RoleEnv, label: string): RaceBlock | undefined {
   return blocks.get(label) ?? call?.block;
 }
 
-/** The name under which a step's calls are counted. A replay skips the blocks that have lost, so each run of a race counts anew. */
+/**
+ * Returns the name under which a step's calls are counted. A replay skips the blocks that have
+ * lost, so each run of a race counts from zero.
+ */
 export function countedName({ blocks }: RoleEnv, label: string): string {
   const block = blocks.get(label);
   return block === undefined ? label : `${label}@${block.options.id.iteration}`;

@@ -3,7 +3,10 @@ import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
 import { isOnceInContract, nodesWithin } from "../../monitor/local-types.ts";
 
-/** Whether the server's scripts sleep in a stream, and have a `once` step or a commit point there. */
+/**
+ * Checks whether the server's scripts sleep in a stream, and have a `once` step or a commit point
+ * there.
+ */
 export function isScheduled(scripts: readonly Script[]): boolean {
   const nodes = scripts.flatMap(streamNodes);
   return (

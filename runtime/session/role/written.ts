@@ -1,4 +1,7 @@
-/** What this device has already written in a session. A role that resumes must stay consistent with it. */
+/**
+ * Queries the events that this device has already written in a session. A role that resumes must
+ * stay consistent with them.
+ */
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Session } from "../../event/session.ts";
@@ -12,13 +15,13 @@ import type { RoleEnv } from "./role-env.ts";
 
 type Author = Pick<RoleEnv, "ledger" | "session" | "device">;
 
-/** The epoch of the device's last event in a session, or 0. */
+/** Returns the epoch of the device's last event in a session, or 0. */
 export function lastEpoch(ledger: Ledger, author: string, session: string): number {
   const own = recentEvents(ledger, { session, authors: [author] });
   return own.reduce((last, { epoch }) => Math.max(last, epoch), 0);
 }
 
-/** The clock, advanced if necessary so that it shows at least `epoch`. */
+/** Returns the clock, shifted forward if necessary so that it shows at least `epoch`. */
 export function clockFrom(time: TimeSource, epoch: number): TimeSource {
   const ahead = epoch - time.epoch();
   if (ahead <= 0) return time;
@@ -31,8 +34,8 @@ export function clockFrom(time: TimeSource, epoch: number): TimeSource {
 }
 
 /**
- * The branch whose first event this device has written. A replay may see events that the first run lacked, and deciding
- * differently then would take two branches.
+ * Returns the branch whose first event this device has written. A replay may see events that the
+ * first run lacked, and deciding differently would then take two branches.
  */
 export function branchWritten(
   { ledger, session, device }: Author,
@@ -55,8 +58,8 @@ export function branchWritten(
 }
 
 /**
- * The state of this device's event in a step that can end without it. `"passed"` means that an earlier run skipped the
- * step and wrote later ones, so that writing it now would be out of order.
+ * Returns the state of this device's event in a step that can end without it. `"passed"` means that
+ * an earlier run skipped the step and wrote later ones, so that the event would be out of order.
  */
 export function contributionState(
   { ledger, session, device, script }: RoleEnv,
@@ -80,10 +83,15 @@ interface Progress {
   nextNonce: number;
 }
 
-/** Kept up incrementally, because a loop asks in every iteration. */
+/**
+ * The cache for `latestIterations`. It is updated incrementally, because a loop reads it in every
+ * iteration.
+ */
 const known = new WeakMap<Ledger, WeakMap<Session, Progress>>();
 
-/** The author's highest iteration of each step, by its full name and by its label. */
+/**
+ * Returns the author's highest iteration of each step, by the step's full name and by its label.
+ */
 function latestIterations(
   ledger: Ledger,
   session: Session,

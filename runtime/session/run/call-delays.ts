@@ -1,4 +1,7 @@
-/** The epochs that the callers add to the waits inside a call, because its roles enter it at different times. */
+/**
+ * Computes the epochs that callers add to the waits inside a call, because its roles enter it at
+ * different times.
+ */
 import type { CallingNode } from "../../../dsl/projection/script.ts";
 import { delaysOf } from "../../interpreter/amount.ts";
 import { afterDates } from "../../interpreter/dates.ts";
@@ -9,7 +12,10 @@ import type { CallSite, RoleEnv } from "../role/role-env.ts";
 
 type Call = Extract<Instruction, { readonly kind: "RunSubProtocol" }>;
 
-/** Each function is for this role's wait, or for that of another role of the callee. */
+/**
+ * Returns a call's delay functions. Each applies to this role's wait, or with `peer` to that of
+ * another role of the callee.
+ */
 export function callDelays(
   caller: RoleEnv,
   { label, roles, delays }: Pick<Call, "label" | "roles" | "delays">,

@@ -51,7 +51,10 @@ export function* runWithOptions(
   return end.kind === "Failed" ? end : { kind: "SubProtocol", result: undefined };
 }
 
-/** Each member's functions run under a step of their own, so that all devices give them the same `idempotencyKey`. */
+/**
+ * Returns the step name and extra facts for a call's functions. Each member has its own name, so
+ * that all devices derive the same `idempotencyKey` for it.
+ */
 function scopeOf({ label, member }: CallPlan) {
   return member === undefined
     ? { label, facts: {} }
@@ -69,7 +72,10 @@ function* withParams({ stages, node, state }: Calling, plan: CallPlan): Task<Cal
   return { ...plan, params: params.kind === "Computed" ? params.value : undefined };
 }
 
-/** As with a device's own inputs, the journal keeps their plain data, and functions come from the new answer. */
+/**
+ * Computes a callee's private inputs. As with a device's own inputs, the journal keeps their plain
+ * data, and functions come from the new answer.
+ */
 function* withInputs(
   { stages, node, state }: Calling,
   plan: CallPlan,

@@ -23,7 +23,7 @@ interface Collecting {
   readonly family: string;
 }
 
-/** The members whose sessions completed, each with its result. */
+/** Runs the members' sessions, and returns the members that completed, each with its result. */
 export function* collectCalls(
   collecting: Collecting,
   calls: readonly MemberCall[],
@@ -56,12 +56,14 @@ export function* collectCalls(
       listeners,
     };
     shortfall = yield* awaitQuorum(collecting, calls, quorum);
-    // The abort of the caller ends its callees, with its own reason.
+    // If the caller has aborted, that ends its callees with its own reason, so do not stop them
+    // here.
     if (stages.abort.aborts().decided) return;
     for (const call of calls) call.stop();
   };
   stages.step = node.label;
-  // A replay needs no supervisor: the journal says which sessions had failed, and the others complete again.
+  // A replay needs no supervisor, because the journal says which sessions had failed, and the
+  // others complete again.
   yield* sideBySide(earlier === undefined ? [...tasks, supervise()] : tasks);
   const failed = calls.find(({ end }) => end?.kind === "Failed")?.end;
   if (failed !== undefined) return failed;
@@ -82,7 +84,7 @@ interface Quorum extends ReplyLimit {
   readonly listeners: Set<() => void>;
 }
 
-/** The error, if the wait ends without a quorum. */
+/** Waits for a quorum of completed sessions. Returns an error if the wait ends without one. */
 function* awaitQuorum(
   collecting: Collecting,
   calls: readonly MemberCall[],
@@ -96,7 +98,7 @@ function* awaitQuorum(
     const aborts = wait.aborts();
     if (aborts.decided) return abortedError(aborts, wait.place, []);
     if (have() >= need) return "reached";
-    // A member that left after it had joined has ended its session itself.
+    // A member that left after joining still counts as open, because it ends its session itself.
     const open = calls.filter(
       (call) => call.end === undefined && (!aborts.left.includes(call.member) || call.hasJoined),
     );
@@ -128,7 +130,10 @@ function* awaitQuorum(
   return outcome === "reached" ? undefined : outcome;
 }
 
-/** @param within given if the deadline has passed */
+/**
+ * Builds the error for a missed quorum.
+ * @param within given if the deadline has passed
+ */
 function tooFew(
   { stages, node, family }: Collecting,
   calls: readonly MemberCall[],

@@ -9,10 +9,10 @@ import { placeOf } from "../role/role-env.ts";
 import type { RoleOptions } from "./options.ts";
 
 /**
- * `signal` aborts the role. `off` only interrupts it, so that it can resume.
- *
- * @param step the label of the role's current step
- * @returns how to stop listening
+ * Connects a role to its signals: `signal` aborts it, and `off` only interrupts it, so that it can
+ * resume.
+ * @param step returns the label of the role's current step
+ * @returns a function that removes the listeners
  */
 export function obeySignals(
   { signal, off }: Pick<RoleOptions, "signal" | "off">,
@@ -30,7 +30,9 @@ export function obeySignals(
   };
 }
 
-/** A signal's reason that only the library can make, so that no user's text passes for one. */
+/**
+ * An abort signal's reason that only the library can create, so that no user's text passes for one.
+ */
 export class Cancellation {
   readonly reason: ProtocolErrorReason;
   readonly detail: string | undefined;
@@ -50,14 +52,17 @@ export function cancelRun(
   run.cancel(new Cancellation(reason, detail));
 }
 
-/** After a commit point, a cancellation can leave money where it is, and no orphan reports that. */
+/**
+ * Returns the advice in a cancellation's error. After a commit point it warns that, for example, a
+ * payment stays, because no orphan reports that.
+ */
 export function adviceAfterCancel(scripts: ScriptsByRole): string {
   return Object.values(scripts).some(hasCommitPoint)
     ? `The steps before a commit point stay done, and no later step runs, not even a refund. ${checkBeforeRepeat}`
     : checkBeforeRepeat;
 }
 
-/** The error of a role whose signal fired with `given`. */
+/** Builds the error of a role whose signal fired with the reason `given`. */
 export function cancelled(
   given: unknown,
   where: ErrorPlace,
@@ -67,7 +72,8 @@ export function cancelled(
   const { reason, detail } = isOwn
     ? given
     : new Cancellation("Cancelled", typeof given === "string" ? given : undefined);
-  // Guardians take a sponsor that "cancelled its part" for one that was not vetoed.
+  // A veto needs its own wording, because guardians read "cancelled its part" from a recovery's
+  // sponsor as meaning that it was not vetoed.
   const ending = reason === "Vetoed" ? "the session was vetoed" : "this device cancelled its part";
   const why = detail ?? (reason === "Declined" ? "it declined the invitation" : undefined);
   return new ProtocolError({

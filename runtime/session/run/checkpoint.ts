@@ -1,4 +1,7 @@
-/** What a role carries into a segment. It is journalled, so that a restart replays only that segment. */
+/**
+ * Journals the state that a role carries into a stream's segment, so that a restart replays only
+ * that segment.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
 import type { DatesByName, Facts } from "../../interpreter/instruction.ts";
@@ -15,12 +18,15 @@ import type { Stages } from "./stages.ts";
 
 export interface Checkpoint {
   readonly index: number;
-  /** The position among the script's entries. */
+  /** The index of the stream's entry point in the script. */
   readonly entry: number;
   /** The values that the next iteration reads as `last`. */
   readonly last: Facts;
   readonly earlierDates?: DatesByName | undefined;
-  /** What everyone computed in segment 0, which a restart does not replay. Segment 1 compares it. */
+  /**
+   * The values that everyone computed in segment 0, which a restart does not replay. Segment 1
+   * compares them.
+   */
   readonly agreed: readonly string[];
   /** The steps whose values can differ between honest devices: those of `Views`, and two sets of `ComputedValues`. */
   readonly labels: readonly (readonly string[])[];
@@ -28,19 +34,27 @@ export interface Checkpoint {
   readonly past?: ThreadPast | undefined;
 }
 
-/** A value that is not plain data has `null` for its snapshot. */
+/**
+ * The journalled form of a checkpoint. A value that is not plain data has `null` for its snapshot.
+ */
 type Stored = Omit<Checkpoint, "last"> & { readonly last: Record<string, string | null> };
 
-/** Journal keys name their session, or an event of it. */
+/** Matches the session id or event hash that every journal key contains. */
 const ID = /\b[0-9a-f]{64}\b/;
-/** More segments than a journal usually has entries of. */
+/**
+ * The number of recent segments whose ids are derived directly. It is more than a journal usually
+ * has entries for.
+ */
 const LOOKBACK = 16;
 
 export function hasCheckpoint(env: RoleEnv, stream: Stream): boolean {
   return env.secret.journal.recovered(keyOf(env, stream)) !== undefined;
 }
 
-/** @throws ProtocolError `InvalidState` if a value could not be journalled */
+/**
+ * Reads a stream's checkpoint from the journal.
+ * @throws ProtocolError `InvalidState` if a value could not be journalled
+ */
 export function readCheckpoint(env: RoleEnv, stream: Stream): Checkpoint {
   const { last, ...rest } = parse(env.secret.journal.recovered(keyOf(env, stream)) ?? "");
   const values = Object.entries(last).map(([label, snapshot]) => {
@@ -61,15 +75,17 @@ export function* writeCheckpoint(env: RoleEnv, stream: Stream, checkpoint: Check
     return [label, typeof snapshot === "string" ? snapshot : null] as const;
   });
   const entry: Stored = { ...checkpoint, last: Object.fromEntries(last) };
-  // A restart does not return to the previous segment, so the role's last records there must not be lost.
+  // Flush the ledger first: a restart does not return to the previous segment, so the role's last
+  // records there must not be lost.
   yield* stored(env.effects.device.stored());
   env.secret.journal.record(keyOf(env, stream), JSON.stringify(entry));
   yield* env.secret.journal.flush();
 }
 
 /**
- * Call it on entering a segment. The peers have left all segments before the previous one, so the steps of those are
- * final, and only an `undo` still needs their entries, until a commit point follows it.
+ * Compacts the journal on entering a segment. The peers have left all segments before the previous
+ * one, so their steps are final. Only an `undo` still needs their entries, until a commit point
+ * follows it.
  */
 export function* forgetBefore(
   { env, abort, settlement }: Stages,
@@ -77,7 +93,7 @@ export function* forgetBefore(
   index: number,
 ): Task<void> {
   const { ledger, session, effects, secret } = env;
-  // Looking these up would load archived segments.
+  // Derive the recent segments' ids, because looking them up would load archived segments.
   const latest = Array.from({ length: Math.min(index, LOOKBACK) }, (_, back) => index - back);
   const known = new Map<string, number | undefined>(
     latest.map((at) => [segmentOf(session, stream, at).id, at]),
@@ -93,7 +109,7 @@ export function* forgetBefore(
     if (effect.end?.status !== "answered" || !["pending", "used"].includes(effect.use)) continue;
     const at = key.includes(session.id) && stream.steps.includes(step) ? 0 : segmentAt(key);
     if (at === undefined || at >= index) continue;
-    // A restart does not replay it.
+    // Mark the answer as used, because a restart does not replay its segment.
     if (effect.use === "pending") effects.used(key, abort.sessions);
     if (at < index - 1 && undo === undefined) effects.drop(key);
   }
@@ -113,7 +129,8 @@ function keyOf({ session }: RoleEnv, { loop }: Stream): string {
 }
 
 function parse(entry: string): Stored;
-// The journal is authenticated, and `writeCheckpoint` wrote the entry.
+// An unchecked cast, which is safe because the journal is authenticated and `writeCheckpoint` wrote
+// the entry.
 function parse(entry: string): unknown {
   const checkpoint: unknown = JSON.parse(entry);
   return checkpoint;

@@ -16,7 +16,7 @@ function refusal(
   return new ProtocolError({ ...problem, where });
 }
 
-/** A member by which each required option is recognised. */
+/** Each required option, with a member by which its type is recognised. */
 const MEMBERS = [
   ["session", "participants"],
   ["script", "steps"],
@@ -29,7 +29,11 @@ function has(value: unknown, member: string): boolean {
   return typeof value === "object" && value !== null && member in value;
 }
 
-/** @throws ProtocolError `InvalidInput` unless the device plays the role, and the script has its actions */
+/**
+ * Validates the options of a `ProtocolContext`.
+ * @throws ProtocolError `InvalidInput` unless the device plays the role, and the script has its
+ * actions
+ */
 export function requirePlayable(options: RoleOptions): void {
   const [invalid] = MEMBERS.find(([name, member]) => !has(options[name], member)) ?? [];
   if (invalid !== undefined)
@@ -53,7 +57,10 @@ export function requirePlayable(options: RoleOptions): void {
     });
 }
 
-/** @throws ProtocolError `InvalidState` if the role has completed, and has no journal left to replay */
+/**
+ * Checks that the role can still be run.
+ * @throws ProtocolError `InvalidState` if the role has completed, and has no journal left to replay
+ */
 export function requireUnfinished(options: RoleOptions, { isNew }: RoleSecret): void {
   if (isNew && ownEnd(options).isCompleted)
     throw refusal(options, {
@@ -63,12 +70,14 @@ export function requireUnfinished(options: RoleOptions, { isNew }: RoleSecret): 
     });
 }
 
-/** The roles that have a context, each with whether that has been paused. */
+/**
+ * The roles that have a context, each with a function that returns true if that context is paused.
+ */
 const claims = new WeakMap<Ledger, Map<string, () => boolean>>();
 
 /**
- * Reserves the role for one context, because two would each run its actions. Returns how to release it.
- *
+ * Reserves the role for one context, because two would each run its actions. Returns a function
+ * that releases it.
  * @throws ProtocolError `InvalidState` if another context has it, and is not paused
  */
 export function claimRole(options: RoleOptions, isPaused: () => boolean): () => void {

@@ -1,4 +1,7 @@
-/** The exported way to run one script directly, or one instruction at a time. No stage imports this file. */
+/**
+ * The public API for running one script directly, or one instruction at a time. No stage of the
+ * runtime imports this file.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Blame } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -25,7 +28,10 @@ import type { Stages } from "./stages.ts";
 import { Stepper } from "./stepper.ts";
 import type { ExecutedInstruction } from "./stepper.ts";
 
-/** @tier advanced */
+/**
+ * The options of `runScript` and `ProtocolContext.open`.
+ * @tier advanced
+ */
 export interface ContextOptions extends RoleOptions {
   /** The context of the calling session. Its abort also ends this one. */
   readonly around?: ProtocolContext;
@@ -112,7 +118,7 @@ export class ProtocolContext<Result = Outcome> {
         thenErase(options, shared.timeline.follow(options.device.id, play(breakpoint))),
       off,
     );
-    // A role that is stopped between two steps ends without another call.
+    // Run a role that is stopped between two steps to its end, without waiting for another call.
     const finish = (): void => void this.#stepper.run();
     for (const signal of stages.abort.signals) {
       if (signal.aborted) finish();
@@ -136,24 +142,26 @@ export class ProtocolContext<Result = Outcome> {
 
   /**
    * Runs the rest of the script, as `runScript` does. Every call gives the same outcome.
-   *
-   * @throws ProtocolError like `runScript`
+   * @throws ProtocolError as `runScript` does
    */
   run(): Promise<Result> {
     return this.#stepper.run();
   }
 
   /**
-   * Performs the script's next instruction. A call or a group of parallel blocks is one instruction.
-   *
+   * Performs the script's next instruction. A call or a group of parallel blocks is one
+   * instruction.
    * @returns `undefined` once the role has completed. `run` then has its outcome
-   * @throws ProtocolError like `runScript`
+   * @throws ProtocolError as `runScript` does
    */
   step(): Promise<ExecutedInstruction | undefined> {
     return this.#stepper.step();
   }
 
-  /** For a driver that replaces `run` and `step`: performs one instruction. An error becomes the result `Failed`. */
+  /**
+   * Performs one instruction, for a custom driver that replaces `run` and `step`. An error becomes
+   * the result `Failed`.
+   */
   perform(instruction: Performable): Task<InstructionResult> {
     return perform(this.#stages, instruction);
   }
@@ -177,7 +185,7 @@ export class ProtocolContext<Result = Outcome> {
    */
   abort(error: ProtocolError | Error | string): ProtocolError {
     const { abort, options, step } = this.#stages;
-    // A paused role could not undo its steps.
+    // Refuse to abort a paused role, because it could not undo its steps.
     if (options.off?.aborted === true && abort.failure === undefined)
       throw new ProtocolError({
         code: "InvalidState",
@@ -190,33 +198,32 @@ export class ProtocolContext<Result = Outcome> {
   }
 
   /**
-   * The devices that have aborted, and whether that ends the session for this role.
-   *
+   * Returns the devices that have aborted, and whether that ends the session for this role.
    * @param from the role that is awaited
-   * @param isOptional whether the wait can continue without that role
+   * @param isOptional true if the wait can continue without that role
    */
   aborts(from?: string, isOptional?: boolean): Aborts {
     return this.#stages.abort.aborts(from, isOptional);
   }
 
-  /** The blame so far, with evidence. */
+  /** Returns the blame so far, with evidence. */
   blamed(): readonly Blame[] {
     return this.#stages.notices.blamed();
   }
 
-  /** Signals that fire when this role or one of its callers aborts. */
+  /** Returns signals that fire when this role or one of its callers aborts. */
   givenUp(): readonly AbortSignal[] {
     return this.#stages.abort.signals;
   }
 
-  /** The ids of this session and its callers. */
+  /** Returns the ids of this session and its callers. */
   sessions(): readonly string[] {
     return this.#stages.abort.sessions;
   }
 
   /**
-   * Pauses an unfinished role without a record, and unsubscribes from the ledger. A new context can resume the role. One
-   * that has aborted still undoes its steps.
+   * Pauses an unfinished role without writing a record, and unsubscribes from the ledger. A new
+   * context can resume the role. A role that has aborted still undoes its steps.
    */
   close(): void {
     const { abort } = this.#stages;

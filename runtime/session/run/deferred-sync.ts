@@ -1,6 +1,7 @@
 /**
- * The answer of a `once` action is written at once, but its sync is deferred, so that the intent of a following `once`
- * action shares it. Only shared computations run meanwhile: the journal is synced before any effect and any wait.
+ * Saves a disk sync between consecutive `once` actions. An answer is written at once, but synced
+ * together with the next action's intent. Only shared computations run meanwhile: the journal is
+ * synced before any effect and any wait.
  */
 import type { Step } from "../../interpreter/instruction.ts";
 import type { Pause, Task } from "../../task.ts";
@@ -8,12 +9,15 @@ import { isAsk } from "../actions/asking.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { Stages } from "./stages.ts";
 
-/** Whether the step has no effect, or flushes the journal itself before it has one. */
+/**
+ * Checks whether a step may run before the sync, because it has no effect or flushes the journal
+ * itself first.
+ */
 export function sharesSync({ instruction: step }: Step): boolean {
   return step.kind === "Compute" && !isAsk(step.action) && (step.once || step.isCommon) === true;
 }
 
-/** Returns the step, or an abort if the journal cannot be synced. */
+/** Syncs the journal before a step. Returns the step, or an abort if the sync fails. */
 export function* syncBefore({ env, abort, step: label }: Stages, step: Step): Task<Step> {
   try {
     yield* env.secret.journal.flush();
@@ -37,7 +41,7 @@ function* watch<Result>(journal: Journal, task: Iterator<Pause, Result, void>): 
       try {
         if (journal.isUnsynced) yield* journal.flush();
       } catch {
-        // It is tried again, and reported, before the next effect.
+        // A failed sync is tried again, and reported, before the next effect.
       }
       yield next.value;
     }

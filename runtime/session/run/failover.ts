@@ -13,7 +13,7 @@ import { abortedError, checkBeforeRepeat } from "../../wait/aborts.ts";
 import { isDue, waitFor } from "../../wait/watch.ts";
 import { quorumWatch } from "../receive/quorum.ts";
 import type { QuorumWait } from "../receive/quorum.ts";
-import { standingOf } from "../receive/votes.ts";
+import { consensusState } from "../receive/votes.ts";
 import type { Standing } from "../receive/votes.ts";
 import type { Stages } from "./stages.ts";
 
@@ -157,7 +157,7 @@ class Ballot {
   }
 
   #standing(): Standing {
-    return standingOf(
+    return consensusState(
       (round) => this.#votesIn(round).map(({ payload }) => payload === true),
       this.#leader.collector.count > 0,
       { size: this.#family.length, majority: majorityOf(this.#family) },

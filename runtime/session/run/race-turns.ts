@@ -8,7 +8,7 @@ import { nowOf } from "../../time/time-source.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
-import { awaitBacklog } from "../role/turns.ts";
+import { awaitBacklog } from "../role/catch-up.ts";
 
 /** Epochs that a block may stay busy, as in a slow `accept`, before the others go ahead. */
 const PATIENCE = 2;

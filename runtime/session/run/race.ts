@@ -36,7 +36,7 @@ import { requiredOnServer } from "../role/overdue.ts";
 import { RaceBlock } from "../role/race-block.ts";
 import type { Occasion } from "../role/race-block.ts";
 import { blockAt } from "../role/role-env.ts";
-import { awaitBacklog } from "../role/turns.ts";
+import { awaitBacklog } from "../role/catch-up.ts";
 import type { Track } from "./perform.ts";
 import { allBlocksLost, arbiterSilent } from "./race-error.ts";
 import { interruptedAt, keepingOpen } from "./race-interrupts.ts";

@@ -12,7 +12,7 @@ import type { Finishing } from "../finish/complete.ts";
 import { isServer } from "../finish/server-rule.ts";
 import { isDispensableRole, isOptionalRole } from "../role/required-roles.ts";
 import { placeOf } from "../role/role-env.ts";
-import { hidesAborts } from "../role/turns.ts";
+import { hidesAborts } from "../role/catch-up.ts";
 import { Cancellation, cancelled } from "./cancel.ts";
 import { expiryError } from "./expiry.ts";
 

@@ -6,7 +6,7 @@ import { majorityOf } from "../../interpreter/wait-rule.ts";
 import { allReadComputed } from "../../ledger/format-support.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import type { RoleEnd } from "../../ledger/role-records.ts";
-import { standingOf } from "../receive/votes.ts";
+import { consensusState } from "../receive/votes.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Finishing } from "../finish/complete.ts";
 import type { Site } from "../journal/effect.ts";
@@ -87,7 +87,7 @@ function voteVerdict(env: Author, { label, iteration }: Message): Verdict {
   const family = membersOf(env.session.participants, env.script.role);
   const voteOf = (member: string, round: number): unknown =>
     recordOf(env, member, voteStep(label, round), iteration)?.payload;
-  const standing = standingOf(
+  const standing = consensusState(
     (round) =>
       family.map((each) => voteOf(each, round)).filter((vote) => typeof vote === "boolean"),
     true,

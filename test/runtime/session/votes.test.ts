@@ -1,7 +1,7 @@
 /** The rule by which a family votes on a broadcast with `failover`. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { standingOf } from "../../../runtime/session/receive/votes.ts";
+import { consensusState } from "../../../runtime/session/receive/votes.ts";
 import { seedOfRun, sized } from "../../seed.ts";
 
 const parameters = { seed: seedOfRun(), numRuns: sized(2000, 200_000) };
@@ -12,7 +12,7 @@ type Votes = Map<number, boolean>[];
 function standing(votes: Votes, size: number, isHeard = (_member: number, _round: number) => true) {
   const votesIn = (round: number) =>
     [...(votes[round] ?? [])].flatMap(([member, vote]) => (isHeard(member, round) ? [vote] : []));
-  return standingOf(votesIn, true, { size, majority: Math.floor(size / 2) + 1 });
+  return consensusState(votesIn, true, { size, majority: Math.floor(size / 2) + 1 });
 }
 
 function cast(votes: Votes, round: number, member: number, vote: boolean): void {
@@ -93,12 +93,12 @@ it.each([
     { round: 1, vote: true, isSplit: true },
   ],
 ])("makes of the votes %j of three members %j", (votes, expected) => {
-  expect(standingOf((round) => votes[round] ?? [], true, { size: 3, majority: 2 })).toEqual(
+  expect(consensusState((round) => votes[round] ?? [], true, { size: 3, majority: 2 })).toEqual(
     expected,
   );
 });
 
 it("counts no vote for an event that this device has not accepted", () => {
   const votesIn = (round: number) => (round === 0 ? [true, true] : []);
-  expect(standingOf(votesIn, false, { size: 3, majority: 2 })).toEqual({ round: 0 });
+  expect(consensusState(votesIn, false, { size: 3, majority: 2 })).toEqual({ round: 0 });
 });

@@ -1,16 +1,21 @@
-/** How a role's steps take their places on its host's timeline. */
+/** Holds a role back while its host replays or reads its backlog. */
 import type { Task } from "../../task.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { RoleEnv } from "./role-env.ts";
 
-/** Whether the role must not see these aborts yet. It passed the steps that it is replaying without them. */
+/**
+ * Checks whether aborts must be hidden from a replaying role, which originally passed these steps
+ * without seeing them.
+ */
 export function hidesAborts({ timeline, device }: RoleEnv, { by }: Aborts): boolean {
   return timeline.isReplaying && timeline.stall === undefined && !by.includes(device.id);
 }
 
-/** Waits until the backlog is read, because it holds timers back, or until the session is aborted. */
+/**
+ * Waits until the backlog, which holds timers back, has been read, or until the session is aborted.
+ */
 export function* awaitBacklog(wait: SessionWait): Task<void> {
   const check = (): true | undefined =>
     wait.backlog?.isUnread() !== true || wait.aborts().decided || undefined;
