@@ -1,6 +1,7 @@
 /**
- * `aura-choreography/automerge`: for applications that have an automerge-repo `Repo`. The application brings
- * the library, so nothing here imports `@automerge/*` except for types.
+ * The entry point `aura-choreography/automerge`, for applications that have an automerge-repo
+ * `Repo`. The application provides that library, so nothing here imports `@automerge/*` except for
+ * types.
  */
 
 export { documents } from "./documents/adapter.ts";

@@ -1,4 +1,7 @@
-/** The channels of one credential, as one connection uses them in either protocol. */
+/**
+ * One connection's access to the logs and topics of its credential, shared by the log protocol and
+ * Automerge's.
+ */
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { CLOSE } from "../wire/log-frames.ts";
 import type { Outcome } from "../wire/log-frames.ts";
@@ -17,7 +20,7 @@ export interface Services {
 }
 
 export interface Reading {
-  /** Asks for the next page, after one that did not reach the end. */
+  /** Requests the next page, after a page that did not reach the end of the channel. */
   readonly more: () => void;
   readonly close: () => void;
 }

@@ -28,9 +28,12 @@ export class Clients {
   isStopping = false;
   readonly #options: ClientsOptions;
   readonly #server = new WebSocketServer(SOCKETS);
-  /** By token hash. */
+  /** The open connections, by token hash. */
   readonly #connections = new Map<string, Set<Connection>>();
-  /** By inbox address. Guests do not use up the connections of the account. */
+  /**
+   * The connections of guests (inbox senders without a token), by inbox address. They do not count
+   * against the account's connection limit.
+   */
   readonly #guests = new Map<string, Set<Connection>>();
   readonly #inboxes: Inboxes;
 
@@ -49,7 +52,8 @@ export class Clients {
       );
     };
     stream.on("error", ignore);
-    // A database that has just been restored may still accept a revoked token.
+    // Check for a restore before authenticating, since a database that has just been restored may
+    // still accept a revoked token.
     if (!(await watch.checkForRestore())) return refuse(503);
     const inbox = await this.#inboxes.find(url).catch(report);
     if (inbox !== null) {
@@ -86,7 +90,10 @@ export class Clients {
         connection.close(CLOSE.revoked, "its token was revoked");
   }
 
-  /** Makes every client check its cursors against the database, and send again what that lacks. */
+  /**
+   * Disconnects every client, so that each checks its cursors against the database on reconnecting,
+   * and resends lost messages.
+   */
   reconnectAll(): void {
     for (const connection of this.#all())
       connection.close(CLOSE.stopping, "the relay's database has changed");
@@ -139,7 +146,10 @@ export class Clients {
   }
 }
 
-/** Automerge is large, and only some clients need it. They send nothing until the greeting is answered. */
+/**
+ * Loads Automerge on demand and serves its protocol, since it is large and few clients need it. The
+ * client sends nothing more until its greeting is answered.
+ */
 async function serveAutomerge(channels: Channels, greeting: Uint8Array): Promise<void> {
   const { AutomergeSession } = await import("./automerge/session.ts");
   await (await import("../wire/automerge-wasm.ts")).loadAutomerge();
@@ -148,5 +158,8 @@ async function serveAutomerge(channels: Channels, greeting: Uint8Array): Promise
   session.receive(greeting);
 }
 
-/** A socket closes after an error, which would end the process if nothing listened. */
+/**
+ * An error listener that does nothing. The socket closes by itself, but an unhandled error would
+ * crash the process.
+ */
 function ignore(): void {}

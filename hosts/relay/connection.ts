@@ -5,12 +5,12 @@ import { isBytes } from "../../dsl/support/built-ins.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { CLOSE } from "../wire/log-frames.ts";
 
-/** The protocol spoken on a connection. */
+/** The handler of one protocol on a connection. */
 export interface Session {
   readonly receive: (bytes: Uint8Array) => void;
-  /** Sends any message, to show that the relay is alive. */
+  /** Sends some message, to show a client that is uploading that the relay is alive. */
   readonly heartbeat: () => void;
-  /** Called every few seconds while the client sends much. */
+  /** Called every few seconds during a long upload from the client. */
   readonly onBusy?: () => void;
   /** Called when the client has sent nothing for 30 seconds, and has not answered a ping. */
   readonly onSilent?: () => void;
@@ -22,20 +22,32 @@ export interface Session {
 const MIB = 1024 * 1024;
 const BURST_BYTES = 32 * MIB;
 const BYTES_PER_SECOND = 4 * MIB;
-/** A short message takes time too. */
+/**
+ * The least that a message counts against the rate limit, in bytes, since a short one takes
+ * processing time too.
+ */
 const MIN_COST = 1024;
 const MAX_UNFINISHED_BYTES = 2 * MIB;
-/** As a client's backlog grows, its pages wait, then its topic messages are dropped, then it is disconnected. */
+/**
+ * Thresholds of a client's send buffer. As it grows, first pages are delayed, then topic messages
+ * are dropped, and then the client is disconnected.
+ */
 const CONGESTED_BYTES = MIB / 8;
 const LOSSY_BYTES = 4 * MIB;
 const MAX_BACKLOG_BYTES = 8 * MIB;
 export const CHECK_SECONDS = 10;
-/** In seconds without a byte from the client, whose own ping comes after 25. A browser answers even in a hidden tab. */
+/**
+ * Seconds of client silence before the relay pings it. A client's own ping comes after 25, and a
+ * browser answers pings even in a hidden tab.
+ */
 const PING_AFTER = 27;
 const ANSWER_WITHIN = 3;
-/** In checks without a byte from the client. */
+/** The number of liveness checks without a byte from the client after which it is disconnected. */
 const DROP_AFTER = 18;
-/** An upload is acknowledged, and then announced, after so many bytes and so many seconds. */
+/**
+ * The bytes and seconds of an upload between two heartbeats to the client, and (below) between two
+ * `busy` notices to its peers.
+ */
 const HEARTBEAT = { bytes: 4096, seconds: 1 };
 const BUSY = { bytes: 16_384, seconds: 3 };
 
@@ -65,10 +77,12 @@ export class Connection {
     this.#time = time;
     this.#onError = onError;
     this.#refilledAt = this.#heardAt = time.epoch();
-    // The client's own pings and greetings are stuck behind its upload.
+    // During a long upload, the client's own pings and greetings are queued behind it, so the relay
+    // signals liveness on its behalf.
     const heartbeat = metered(HEARTBEAT, time, () => this.#session?.heartbeat());
     const announce = metered(BUSY, time, () => this.#session?.onBusy?.());
-    // Bytes count, not messages, so a slow link is not taken for a dead one.
+    // Watch raw bytes instead of whole messages, so that a slow link is not mistaken for a dead
+    // one.
     stream.on("data", ({ length }: Buffer) => {
       this.#heardAt = time.epoch();
       this.#silentChecks = 0;
@@ -103,7 +117,7 @@ export class Connection {
     if (this.isOpen) this.#socket.send(bytes);
   }
 
-  /** Whether the client's backlog is so long that messages which are not stored are dropped. */
+  /** True if the send buffer is so full that topic messages, which are not stored, are dropped. */
   get isLossy(): boolean {
     return this.#socket.bufferedAmount >= LOSSY_BYTES;
   }
@@ -122,7 +136,10 @@ export class Connection {
     this.track(0, this.#tasks);
   }
 
-  /** Stops reading from a client that has too much work in progress. */
+  /**
+   * Accounts for work in progress on behalf of the client. The socket is paused while there is too
+   * much.
+   */
   track(bytes: number, work: Promise<unknown>): void {
     const cost = Math.max(bytes, MIN_COST);
     this.#unfinishedBytes += cost;
@@ -134,7 +151,10 @@ export class Connection {
       });
   }
 
-  /** Call it every `CHECK_SECONDS`. */
+  /**
+   * Runs one liveness check, and drops a client that has been silent too long. Call it every
+   * `CHECK_SECONDS`.
+   */
   check(): void {
     this.#session?.check?.();
     if ((this.#silentChecks += 1) > DROP_AFTER) this.#socket.terminate();
@@ -155,7 +175,7 @@ export class Connection {
       if (this.#heardAt > since) return this.#watch(this.#heardAt);
       const askedAt = time.epoch();
       const judge = (): void => {
-        // A paused socket is not being read.
+        // Silence proves nothing while the relay itself has paused reading from the socket.
         if (this.#heardAt < askedAt && !this.#socket.isPaused) this.#session?.onSilent?.();
         this.#watch(askedAt);
       };
@@ -194,7 +214,10 @@ export class Connection {
   }
 }
 
-/** Returns a function that counts bytes, and runs the task whenever enough of them have come and enough time has passed. */
+/**
+ * Returns a function that counts bytes, and runs the task whenever enough bytes have arrived and
+ * enough time has passed.
+ */
 function metered(
   every: { readonly bytes: number; readonly seconds: number },
   time: TimeSource,
@@ -205,7 +228,7 @@ function metered(
   let countedAt = -Infinity;
   return (bytes) => {
     const now = time.epoch();
-    // The pings of an idle client do not add up.
+    // Restart the count after a pause, so that an idle client's pings do not add up to an upload.
     count = now > countedAt + CHECK_SECONDS ? bytes : count + bytes;
     countedAt = now;
     if (count < every.bytes || now < ranAt + every.seconds) return;

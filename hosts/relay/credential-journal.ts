@@ -20,7 +20,9 @@ import { databaseId } from "./store/settings.ts";
 
 const FILE = "credentials.jsonl";
 const VERSION = 1;
-/** The file is rewritten when it has this many lines more than twice those that count. */
+/**
+ * The file is compacted when its line count exceeds twice the number of current lines by this many.
+ */
 const SPARE_LINES = 1000;
 const sequence = v.pipe(v.number(), v.safeInteger());
 const line = v.object({
@@ -33,7 +35,10 @@ const line = v.object({
   purged: sequence,
 });
 type Line = v.InferOutput<typeof line>;
-/** The line of this name is no account's. It has the hash of the file `token`, as the relay last applied it. */
+/**
+ * The name on a special line that belongs to no account. It holds the hash of the token in the file
+ * `token`, as the relay last applied it.
+ */
 const TOKEN_FILE = "/token";
 
 export class CredentialJournal {
@@ -45,7 +50,10 @@ export class CredentialJournal {
   #tokenFile: CredentialRow | undefined;
   #isBehind = false;
 
-  /** @param onError is told of repeated changes, and of a file that cannot be used. Neither stops the caller */
+  /**
+   * @param onError receives a notice when changes were reapplied after a restore, or the file
+   * cannot be used. Neither stops the caller
+   */
   constructor(
     database: Database,
     folder: string,
@@ -58,7 +66,7 @@ export class CredentialJournal {
     this.#onError = onError;
   }
 
-  /** Whether the file could not be read or written, and `reconcile` is to be called again. */
+  /** True if the file could not be read or written, so that `reconcile` must be called again. */
   get isBehind(): boolean {
     return this.#isBehind;
   }
@@ -68,8 +76,8 @@ export class CredentialJournal {
   }
 
   /**
-   * Repeats the changes that the database lacks, and records those that the file lacks. Only the relay repeats a purge.
-   *
+   * Reapplies the changes that the database lacks, and records those that the file lacks. Only the
+   * serving relay reapplies a purge.
    * @throws ProtocolError `Storage` if the database fails, `Outdated` if a newer release wrote the file
    */
   async reconcile(): Promise<void> {
@@ -83,16 +91,22 @@ export class CredentialJournal {
     if (repeated > 0) this.#onError(olderThan(this.#path, repeated));
     const missing = [...stored.accounts.values()]
       .map((row) => this.#lineOf(row, stored.purges.get(row.name)))
-      .filter((each) => isNews(each, known));
+      .filter((each) => isUnrecorded(each, known));
     if (this.#append([...missing, ...tokenLines])) this.#isBehind = false;
   }
 
-  /** Call it once the change is committed. `purged` is the sequence number below which messages are to be deleted. */
+  /**
+   * Appends a credential change, once it is committed. `purged` is the sequence number below which
+   * messages are to be deleted.
+   */
   record(row: CredentialRow, purged?: number): void {
     this.#append([this.#lineOf(row, purged)]);
   }
 
-  /** Returns the line to append, if the relay has applied another token since. */
+  /**
+   * Restores the record of the applied default token if the database is older than the file.
+   * Returns a line to append if the relay has applied a different token since.
+   */
   async #reconcileToken(known: Credentials, stored: Credentials): Promise<readonly Line[]> {
     const { token_hash: recorded, last_seq = 0 } = this.#tokenFile ?? {};
     const [later = 0, copy = 0] = [known, stored].map(
@@ -115,7 +129,8 @@ export class CredentialJournal {
     );
     if (texts === undefined) return undefined;
     const latest = latestLines(this.#path, texts);
-    // A line that a command appends meanwhile is lost, and recorded again from the database.
+    // Compact the file. A line that a command appends meanwhile is lost, but is recorded again from
+    // the database.
     if (this.#use === "serve" && texts.length > 2 * latest.length + SPARE_LINES)
       this.#attempt("written", () =>
         writeWhole(nodeFiles, this.#folder, FILE, utf8ToBytes(textOf(latest))),
@@ -127,9 +142,10 @@ export class CredentialJournal {
     return { accounts, purges: new Map(own.map(({ name, purged }) => [name, purged])) };
   }
 
-  /** Returns whether nothing failed. */
+  /** Appends lines to the file and flushes it. Returns false if that fails. */
   #append(lines: readonly Line[]): boolean {
-    // A command may run as another user, whose file the relay could not write.
+    // A command never creates the file. It may run as another user, whose file the relay could not
+    // write.
     if (lines.length === 0 || (this.#use === "manage" && !existsSync(this.#path))) return true;
     const append = (): true => {
       const file = openSync(this.#path, "a", 0o600);
@@ -157,12 +173,18 @@ export class CredentialJournal {
   }
 }
 
-/** Each line begins with its line break, so that one which a crash has cut off does not run into the next. */
+/**
+ * Serializes lines. Each begins with a line break, so that a line torn by a crash does not run into
+ * the next.
+ */
 function textOf(lines: readonly Line[]): string {
   return lines.map((each) => `\n${JSON.stringify(each)}`).join("");
 }
 
-/** One line for each account of each database, with its highest purge. */
+/**
+ * Returns the latest line for each account of each database, with the highest purge recorded for
+ * it.
+ */
 function latestLines(path: string, texts: readonly string[]): readonly Line[] {
   const latest = new Map<string, Line>();
   for (const record of texts.flatMap(parseLine)) {
@@ -184,8 +206,11 @@ function parseLine(text: string): readonly unknown[] {
   }
 }
 
-/** Messages raise the sequence number too, but by less than a change does. */
-function isNews(stored: Line, { accounts, purges }: Credentials): boolean {
+/**
+ * Returns true if the database's row has a change that the journal lacks. Storing messages also
+ * raises the sequence number, but by less than `CHANGE_STEP`.
+ */
+function isUnrecorded(stored: Line, { accounts, purges }: Credentials): boolean {
   const known = accounts.get(stored.name);
   if (known === undefined || stored.purged > (purges.get(stored.name) ?? 0)) return true;
   if (stored.last_seq < known.last_seq) return false;

@@ -1,4 +1,7 @@
-/** A credential is a token in the relay URL. Each has its own channels and quota. Issued tokens are stored as hashes. */
+/**
+ * Issues, revokes and authenticates relay credentials. A credential is a token in the relay URL,
+ * with its own channels and quota. Issued tokens are stored as hashes.
+ */
 import { createHash } from "node:crypto";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
@@ -23,7 +26,7 @@ export interface RelayCredential {
   readonly name: string;
   readonly revoked: boolean;
   readonly usedBytes: number;
-  /** `Infinity` if there is no limit. */
+  /** The storage quota in bytes, or `Infinity` if there is no limit. */
   readonly quotaBytes: number;
 }
 
@@ -40,8 +43,8 @@ export interface RelayCredentials {
     options?: { readonly quotaBytes?: number | undefined },
   ) => Promise<string>;
   /**
-   * Refuses the token. Every process closes its connections within ten seconds. `purge` also deletes its messages, and
-   * gives their space back.
+   * Revokes the token. Every process closes its connections within ten seconds. `purge` also
+   * deletes its messages and frees their space.
    */
   readonly revoke: (
     name: string,
@@ -61,10 +64,13 @@ const ISSUE = `
   WHERE aura_accounts.token_hash IS NULL RETURNING *`;
 
 interface ChangeListener {
-  /** A change to a row that a restore has just made old would hide the changes that the row lacks. */
+  /**
+   * Lets the listener repair an unnoticed restore first. Changing a restored row would make it look
+   * current, and hide the changes that it lacks.
+   */
   readonly beforeChange?: () => Promise<unknown>;
   readonly onChange: (row: AccountRow) => unknown;
-  /** The messages below this sequence number are about to be deleted. */
+  /** Called just before the account's messages below this sequence number are deleted. */
   readonly onPurge: (row: AccountRow, below: number) => unknown;
 }
 
@@ -74,7 +80,7 @@ interface CredentialStore {
   readonly listener: ChangeListener | undefined;
 }
 
-/** `clock` counts milliseconds. */
+/** Returns the operations on a database's credentials. `clock` counts milliseconds. */
 export function credentialsIn(
   database: Database,
   clock: TimeSource,
@@ -104,7 +110,8 @@ export function credentialsIn(
     revoke: async (name, options = {}) => {
       const row = await update(store, name, "token_hash", null);
       if (options.purge !== true) return;
-      // The messages of a token that is issued meanwhile have higher numbers.
+      // Purge only below this number. If the name is issued again meanwhile, its new messages have
+      // higher numbers.
       const below = row.last_seq + CHANGE_STEP;
       try {
         await recordPurge(database, name, below);
@@ -133,7 +140,8 @@ async function update(
   value: number | null,
 ): Promise<AccountRow> {
   const sql = `UPDATE aura_accounts SET ${column} = $2, ${recordChange("$3")} WHERE name = $1 AND last_seq >= $4 RETURNING *`;
-  // A restore can come between any two statements. The row is changed only once it is at least as late as it was here.
+  // A restore can happen between any two statements, so update the row only once it is at least as
+  // recent as the one read here.
   const [seen] = await queryAccounts(database, FIND, [validName(name)]);
   for (const deadline = clock.epoch() + DEADLINE_MS; ; await pause(clock, RETRY_MS)) {
     await listener?.beforeChange?.();
@@ -178,7 +186,7 @@ function purgeStopped(name: string, error: unknown): unknown {
   });
 }
 
-/** The names of the valid credentials among these token hashes, by hash. */
+/** Maps each of these token hashes that belongs to a valid credential to that credential's name. */
 export async function authenticate(
   database: Database,
   hashes: readonly string[],

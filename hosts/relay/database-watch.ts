@@ -1,6 +1,7 @@
 /**
- * Notices what others do to the database: changes of credentials, and a restore or failover. After a restore it repeats
- * the changes of credentials and the purges that the copy lacks. Devices repeat the messages, once they are made to reconnect.
+ * Detects outside changes to the database: changed credentials, and a restore or failover. After a
+ * restore, it reapplies the credential changes and purges that the restored copy lacks. It also
+ * makes devices reconnect, and they resend the lost messages.
  */
 import type { CredentialJournal } from "./credential-journal.ts";
 import {
@@ -17,11 +18,11 @@ import { databaseId, initSetting, readSetting, writeSetting } from "./store/sett
 export interface WatchListener {
   readonly onChange: () => Promise<void>;
   readonly onRestore: () => void;
-  /** Takes a database failure. */
+  /** Reports a database failure. */
   readonly report: (error: unknown) => undefined;
 }
 
-/** One row that changes with any credential or purge. */
+/** A cheap query whose single row changes with any credential change or purge. */
 const SUMMARY = `
   SELECT count(*) AS accounts, count(token_hash) AS active, sum(last_seq / ${CHANGE_STEP}) AS changes,
     (SELECT sum(CAST(value AS BIGINT) / ${CHANGE_STEP}) FROM aura_settings WHERE name LIKE 'purged %') AS purges
@@ -39,7 +40,7 @@ export class DatabaseWatch {
   readonly #journal: CredentialJournal | undefined;
   readonly #listener: WatchListener;
   #seen: Snapshot | undefined;
-  /** This process's changes, until a snapshot has them. */
+  /** This process's credential changes by account name, kept until a snapshot includes them. */
   readonly #noted = new Map<string, AccountRow>();
   readonly #purgesDue = new Map<string, number>();
   #isPurging = false;
@@ -54,7 +55,7 @@ export class DatabaseWatch {
 
   async start(): Promise<void> {
     await this.#journal?.reconcile();
-    this.#seen = await this.#look();
+    this.#seen = await this.#readSnapshot();
     this.#resumePurges(this.#seen);
   }
 
@@ -63,13 +64,19 @@ export class DatabaseWatch {
     this.#journal?.record(row);
   }
 
-  /** Handles a restore that has not been noticed yet. Resolves with whether the database answered. */
+  /**
+   * Handles a restore that has not been noticed yet. Resolves with false if the database does not
+   * answer.
+   */
   async checkForRestore(): Promise<boolean> {
     const incarnation = await this.#database.incarnation().catch(this.#listener.report);
     return incarnation !== undefined && (incarnation === this.#seen?.incarnation || this.check());
   }
 
-  /** Resolves after a check that began after the call, with whether the database answered. */
+  /**
+   * Compares the database with the last snapshot, in a check that begins after this call. Resolves
+   * with false if the database does not answer.
+   */
   check(): Promise<boolean> {
     this.#next ??= this.#running.then(async () => {
       this.#next = undefined;
@@ -89,26 +96,29 @@ export class DatabaseWatch {
       await this.#compare({ ...seen, accounts: new Map([...seen.accounts, ...noted]) });
       for (const [name, row] of noted) if (this.#noted.get(name) === row) this.#noted.delete(name);
     } else if (this.#journal?.isBehind === true) await this.#journal.reconcile();
-    // A purge may take long, and nobody needs to wait for it.
+    // Run purges in the background, since they may take long and nothing depends on them.
     if (!this.#isPurging) void this.#purge();
   }
 
   async #compare(before: Snapshot): Promise<void> {
-    const now = await this.#look();
+    const now = await this.#readSnapshot();
     const isRestored =
       now.incarnation !== before.incarnation ||
       [...now.accounts].some(([name, row]) => isEarlier(row, before.accounts.get(name)));
     const isAnother = (now.id ?? before.id) !== before.id;
-    if (isRestored && !isAnother) await this.#repeat(before, now);
+    if (isRestored && !isAnother) await this.#reapply(before, now);
     await this.#journal?.reconcile();
-    this.#seen = isRestored ? { ...(await this.#look()), incarnation: now.incarnation } : now;
+    this.#seen = isRestored
+      ? { ...(await this.#readSnapshot()), incarnation: now.incarnation }
+      : now;
     if (isRestored) this.#resumePurges(this.#seen);
     await this.#listener.onChange();
     if (isRestored) this.#listener.onRestore();
   }
 
-  async #repeat(before: Snapshot, restored: Snapshot): Promise<void> {
-    // A copy from version 0.2 has no id of its own, and would change it with its token.
+  async #reapply(before: Snapshot, restored: Snapshot): Promise<void> {
+    // Store the id, since a copy from version 0.2 derives its id from the default token, which may
+    // change next.
     if (!this.#database.isShared && before.id !== undefined)
       await initSetting(this.#database, "id", before.id);
     if (before.defaultToken !== undefined && before.defaultToken !== restored.defaultToken)
@@ -116,7 +126,10 @@ export class DatabaseWatch {
     await repeatChanges(this.#database, before, restored);
   }
 
-  /** A purge may have been interrupted, or only recorded. */
+  /**
+   * Queues the purges that were interrupted, or only recorded, and whose accounts still have
+   * messages.
+   */
   #resumePurges({ accounts, purges }: Snapshot): void {
     for (const [name, below] of purges) {
       const row = accounts.get(name);
@@ -137,8 +150,11 @@ export class DatabaseWatch {
     this.#isPurging = false;
   }
 
-  /** The incarnation is read last, so rows from after a restore never come with the one from before it. */
-  async #look(): Promise<Snapshot> {
+  /**
+   * Reads a snapshot of the credentials. The incarnation is read last, so rows from after a restore
+   * are never paired with the incarnation from before it.
+   */
+  async #readSnapshot(): Promise<Snapshot> {
     return {
       summary: await this.#summary(),
       ...(await readCredentials(this.#database)),

@@ -1,4 +1,7 @@
-/** The credential in the URL that a relay prints. Any number of accounts can share it, and it starts without a quota. */
+/**
+ * The default credential, whose token is in the URL that a relay prints. Any number of accounts can
+ * share it, and it starts without a quota.
+ */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -15,9 +18,9 @@ import { databaseId, initSetting, readSetting, writeSetting } from "./store/sett
 export const DEFAULT_ACCOUNT = "default";
 
 /**
- * With SQLite the file `token` decides. A shared database keeps the token of the first process that used it.
- *
- * @returns nothing if it has been revoked
+ * Sets up the default credential and returns its token. With SQLite, the file `token` determines
+ * it. A shared database keeps the token of the first process that used it.
+ * @returns `undefined` if the credential has been revoked
  */
 export async function defaultToken(
   database: Database,
@@ -34,7 +37,7 @@ export async function defaultToken(
     "INSERT INTO aura_accounts (name, token_hash) VALUES ($1, $2) ON CONFLICT DO NOTHING",
     account,
   );
-  // On a full disk, a later start stores it.
+  // Ignore a failure to store the database's id, as on a full disk. A later start stores it.
   if (!database.isShared)
     await initSetting(database, "id", (await databaseId(database)) ?? "").catch(() => undefined);
   if (hashToken(token) !== (await appliedToken(database)))
@@ -57,7 +60,10 @@ export async function defaultToken(
   return (await authenticate(database, [hashToken(token)])).size > 0 ? token : undefined;
 }
 
-/** The hash of the token that was last taken from the file. After a restore, it may not be that of the stored token. */
+/**
+ * Returns the hash of the token that was last taken from the file `token`. After a restore, it may
+ * differ from the hash of the stored token.
+ */
 export async function appliedToken(database: Database): Promise<string> {
   return (
     (await readSetting(database, "applied")) ??
@@ -69,7 +75,10 @@ export function restoreAppliedToken(database: Database, hash: string): Promise<v
   return writeSetting(database, "applied", hash);
 }
 
-/** The token in the folder, or an empty text, and the token to use. */
+/**
+ * Returns the contents of the folder's `token` file (empty if there is none), and the token to use,
+ * which is generated if necessary.
+ */
 function localToken(folder: string, mayWrite: boolean): readonly [inFile: string, local: string] {
   const file = join(folder, "token");
   try {

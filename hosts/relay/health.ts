@@ -1,11 +1,17 @@
-/** Whether the database answers. A load balancer needs a quick reply, however long the database's own deadline is. */
+/**
+ * The database check of the `/health` endpoint. It has a short timeout of its own, since a load
+ * balancer needs a quick reply.
+ */
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import type { RelayContext } from "./logs.ts";
 import { readSetting } from "./store/settings.ts";
 
 const PATIENCE_MS = 2000;
 
-/** Requests that overlap share one query. `clock` counts milliseconds. */
+/**
+ * Returns a function that tests whether the database answers. Overlapping calls share one query.
+ * `clock` counts milliseconds.
+ */
 export function databaseProbe(
   { database, report }: RelayContext,
   clock: TimeSource,

@@ -1,19 +1,23 @@
 /**
- * Notices that another process's broadcasts are missing: it has died, is cut off, or has dropped some. Its clients'
- * notices are then missing too, and idle devices would take those clients for online.
+ * Heartbeats between relay processes, which detect that another process has died, is cut off, or
+ * has dropped broadcasts. The disconnect notices of its clients are then missing too, and idle
+ * devices would take those clients for online.
  */
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import type { Database } from "./store/database.ts";
 
-/** No account's name is empty, so version 0.2 finds no listener for a heartbeat. */
+/**
+ * The prefix of a heartbeat. It reads as an empty account name, so version 0.2 finds no listener
+ * for it.
+ */
 const PREFIX = " heartbeat ";
-const MOST_MISSED = 3;
+const MAX_MISSED = 3;
 
 export class Heartbeats {
   readonly #database: Pick<Database, "broadcast">;
   readonly #onGap: () => void;
-  /** By the other processes' names, this process's beats since their last. */
+  /** For each other process, the number of this process's heartbeats since its last one. */
   readonly #missed = new Map<string, number>();
   #name = newName();
 
@@ -22,32 +26,42 @@ export class Heartbeats {
     this.#onGap = onGap;
   }
 
-  /** Call it every two seconds. */
+  /**
+   * Sends a heartbeat, and reports a gap if another process has missed too many. Call it every two
+   * seconds.
+   */
   beat(): void {
     this.broadcast(PREFIX + this.#name);
     const before = this.#missed.size;
     for (const [name, missed] of this.#missed)
-      if (missed < MOST_MISSED) this.#missed.set(name, missed + 1);
+      if (missed < MAX_MISSED) this.#missed.set(name, missed + 1);
       else this.#missed.delete(name);
     if (this.#missed.size < before) this.#onGap();
   }
 
-  /** After a loss this process takes a new name, so that the others see the old one fall silent. */
+  /**
+   * Broadcasts to the other processes. If the text is dropped, this process takes a new name, so
+   * that the others see the old one fall silent and report a gap.
+   */
   broadcast(text: string): void {
     if (!this.#database.broadcast(text)) this.#name = newName();
   }
 
-  /** Call it for each connection to the database: broadcasts may have been lost in both directions. */
+  /**
+   * Reports a gap here and to the other processes. Call it for each connection to the database,
+   * since broadcasts may have been lost in both directions.
+   */
   noteConnection(): void {
     this.#name = newName();
     this.broadcast(PREFIX + this.#name);
     this.#onGap();
   }
 
-  /** Returns whether the broadcast was a heartbeat. */
+  /** Handles a broadcast if it is a heartbeat, and returns whether it was. */
   receive(text: string): boolean {
     if (!text.startsWith(PREFIX)) return false;
-    // A new process must know of this one before their clients meet.
+    // Answer an unknown process at once, so that it monitors this one before their clients find
+    // each other.
     if (!this.#missed.has(text)) this.broadcast(PREFIX + this.#name);
     this.#missed.set(text, 0);
     return true;

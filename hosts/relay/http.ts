@@ -1,4 +1,4 @@
-/** The relay's listener, with its health and metrics endpoints. */
+/** The relay's HTTP or HTTPS server, with its health and metrics endpoints. */
 import { X509Certificate, createPrivateKey } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -23,7 +23,8 @@ export function httpServer({ tls }: RelayServerOptions): Server {
   };
   const key = parsed("key", () => createPrivateKey(Buffer.from(tls.key)));
   const certificate = parsed("certificate", () => new X509Certificate(Buffer.from(tls.cert)));
-  // OpenSSL compares them only if they are of one algorithm, and otherwise fails every handshake.
+  // Check the pair here. OpenSSL compares key and certificate only if they use the same algorithm,
+  // and otherwise fails every handshake.
   if (!certificate.checkPrivateKey(key))
     throw new ProtocolError({
       code: "InvalidInput",
@@ -34,7 +35,7 @@ export function httpServer({ tls }: RelayServerOptions): Server {
   return parsed("certificate", () => createTlsServer({ ...pem, handshakeTimeout: 10_000 }));
 }
 
-/** Returns the URL without a token. */
+/** Starts listening, and returns the relay's URL without a token. */
 export async function listen(
   server: Server,
   { host = "127.0.0.1", port = 4711, tls }: RelayServerOptions,

@@ -1,4 +1,7 @@
-/** Decides whether an inbox has space for a guest's message, and leaves a notice for its owner if not. */
+/**
+ * Decides whether an inbox has space for a message from a guest (a sender without a token), and
+ * leaves a notice for the inbox's owner if not.
+ */
 import * as v from "valibot";
 import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { ROW_BYTES } from "../database/connection.ts";
@@ -11,8 +14,9 @@ import { newMessage } from "./store/messages.ts";
 const MAX_INBOX_BYTES = 32 * 1024 * 1024;
 const MAX_INBOX_MESSAGES = 10_000;
 /**
- * Guests leave half of the quota to the account's own channels. The inboxes are added up only once the account has used
- * that much. The range lets the primary key find them in any collation.
+ * The query for `spaceFor`. Inboxes may fill only half of the quota, and are summed only once the
+ * account has used that much. The range on `channel` lets the primary key find them in any
+ * collation.
  */
 const VERDICT = `
   SELECT CASE
@@ -29,7 +33,10 @@ const FIND_NOTICE = "SELECT 1 FROM aura_messages WHERE digest = $1 AND lifetime 
 const LET_EXPIRE = "UPDATE aura_messages SET lifetime = 'retention' WHERE digest = $1";
 const verdicts = v.array(v.object({ verdict: v.picklist(["fits", ...INBOX_LIMITS]) }));
 
-/** The limit that the message would exceed, if any. */
+/**
+ * Returns the limit that the message would exceed, `fits` if there is none, or `revoked` if the
+ * token is not valid any more.
+ */
 export async function spaceFor(
   database: Database,
   { account, channel, body, digest }: NewMessage,
@@ -39,13 +46,17 @@ export async function spaceFor(
   return v.parse(verdicts, await database.query(VERDICT, parameters))[0]?.verdict ?? "revoked";
 }
 
-/** There is at most one notice per inbox and limit, until the owner deletes it or it expires. */
+/**
+ * Leaves a notice of a refusal for the inbox's owner. There is at most one per inbox and limit,
+ * until the owner deletes it or it expires.
+ */
 export async function noteRefusal(
   { database, logs }: { readonly database: Database; readonly logs: Logs },
   { account, channel }: NewMessage,
   limit: InboxLimit,
 ): Promise<void> {
-  // Only a permanent message may use the reserve of a full account.
+  // Store the notice as permanent, since only those may use a full account's reserve, and then let
+  // it expire.
   const notice = newMessage(account, refusalChannel(channel), utf8ToBytes(limit), "permanent");
   if ((await database.query(FIND_NOTICE, [notice.digest])).length > 0) return;
   await logs.append(notice);

@@ -1,4 +1,6 @@
-/** Guests: clients without a token, who can append to one inbox and do nothing else. */
+/**
+ * Serves guests, the clients without a token, which can append to one inbox and do nothing else.
+ */
 import * as v from "valibot";
 import { equalBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { CLOSE, LOG_VERSION, encodeFrame, readClientFrame } from "../wire/log-frames.ts";
@@ -15,23 +17,29 @@ export interface Inbox {
   readonly channel: string;
 }
 
-/** A guest that has sent nothing for this long is only waiting to notice a restore. */
+/**
+ * A guest that has sent nothing for this many seconds is only watching for a restore, and may be
+ * disconnected to make space.
+ */
 const IDLE_SECONDS = 10;
 const OWNERS = "SELECT name, token_hash FROM aura_accounts WHERE substr(token_hash, 1, 16) = $1";
 const owners = v.array(v.object({ name: v.string(), token_hash: v.string() }));
 
 export class Inboxes {
   readonly #context: RelayContext & { readonly logs: Logs };
-  /** The last append to each account's inboxes. They take turns, so that each sees the size that the one before has left. */
+  /**
+   * The latest append to each account's inboxes. Appends run one at a time, so that each space
+   * check sees the previous append.
+   */
   readonly #appending = new Map<string, Promise<Outcome>>();
-  /** When each guest's last message was answered. */
+  /** The time at which each guest's last message was answered. */
   readonly #answeredAt = new WeakMap<Connection, number>();
 
   constructor(context: RelayContext & { readonly logs: Logs }) {
     this.#context = context;
   }
 
-  /** The inbox at this URL path, if the path is a valid address. */
+  /** Returns the inbox at this URL path, or `null` if the path is not a valid inbox address. */
   async find(path: string): Promise<Inbox | null> {
     const [, prefix, id] = INBOX_PATH.exec(path) ?? [];
     if (prefix === undefined || id === undefined) return null;
@@ -43,7 +51,10 @@ export class Inboxes {
       : { tokenHash: owner.token_hash, account: owner.name, channel: inboxChannel(id) };
   }
 
-  /** Closes one idle connection, so that waiting senders cannot keep a new one out. Returns whether there was one. */
+  /**
+   * Closes one idle guest connection, so that idle senders cannot keep a new one out. Returns false
+   * if there is none.
+   */
   closeIdle(guests: Iterable<Connection> = []): boolean {
     const before = this.#context.time.epoch() - IDLE_SECONDS;
     const idle = [...guests].find(
@@ -91,10 +102,10 @@ export class Inboxes {
         await noteRefusal(this.#context, message, space === "fits" ? "quota" : space).catch(report);
       return outcome;
     };
-    const turn = this.#appending.get(account)?.then(append) ?? append();
-    this.#appending.set(account, turn);
-    await turn;
-    if (this.#appending.get(account) === turn) this.#appending.delete(account);
-    return turn;
+    const appended = this.#appending.get(account)?.then(append) ?? append();
+    this.#appending.set(account, appended);
+    await appended;
+    if (this.#appending.get(account) === appended) this.#appending.delete(account);
+    return appended;
   }
 }

@@ -6,15 +6,23 @@ import type { Notices, RelayTopic } from "../wire/relay-client.ts";
 import type { Channels, Reading } from "./channels.ts";
 import type { Session } from "./connection.ts";
 
-/** At 32 kbit/s, a piece takes two seconds. */
+/**
+ * Longer frames are sent in pieces of this size, so that a slow client sees progress. At 32 kbit/s,
+ * a piece takes two seconds.
+ */
 const PIECE_BYTES = 8192;
 
 export class LogSession implements Session {
   readonly #channels: Channels;
   readonly #subscriptions = new Map<number, Partial<Reading & RelayTopic>>();
-  /** By the id of a subscription to a topic. */
+  /**
+   * The presence notices to publish on the client's behalf, by the id of its topic subscription.
+   */
   readonly #notices = new Map<number, Notices>();
-  /** The subscriptions that have been told of a gap since the last forwarded message. */
+  /**
+   * The ids of the subscriptions that have been told of dropped messages since the last forwarded
+   * one.
+   */
   readonly #gaps = new Set<number>();
   readonly #takesPieces: boolean;
 
@@ -41,7 +49,8 @@ export class LogSession implements Session {
 
   onSilent(): void {
     this.#publish("silent");
-    // If the client was only suspended, it learns that the others have given it up.
+    // Send the `silent` notice to the client too. If it was only suspended, it learns that its
+    // peers consider it gone.
     for (const [id, { silent }] of this.#notices) this.#forward(id, silent);
   }
 
@@ -104,7 +113,8 @@ export class LogSession implements Session {
       this.#gaps.clear();
       this.#send({ type: "message", id, message });
     } else if (this.#notices.has(id) && !this.#gaps.has(id)) {
-      // The dropped message may be a notice, which nobody repeats.
+      // Signal the gap with an empty message, since the dropped one may be a presence notice, which
+      // nobody repeats.
       this.#gaps.add(id);
       this.#send({ type: "message", id, message: new Uint8Array() });
     }

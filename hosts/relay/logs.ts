@@ -13,7 +13,7 @@ export interface RelayContext {
   readonly database: Database;
   readonly metrics: Metrics;
   readonly time: TimeSource;
-  /** Takes a database failure. */
+  /** Reports a database failure. */
   readonly report: (error: unknown) => undefined;
 }
 
@@ -24,10 +24,13 @@ interface Queued {
 
 const GROUP_MESSAGES = 256;
 const GROUP_BYTES = 4 * 1024 * 1024;
-/** Devices try again every second. */
+/**
+ * Seconds for which the relay counts as failing after a failed commit. Devices retry every second,
+ * so a lasting failure keeps renewing it.
+ */
 const FAILING_SECONDS = 4;
 
-/** How many of the first messages make one commit. */
+/** Returns how many of the leading queued messages fit in one commit. */
 export function groupLength<T>(queue: readonly T[], messageOf: (item: T) => NewMessage): number {
   let bytes = 0;
   const end = queue.findIndex(
@@ -48,18 +51,20 @@ export class Logs {
     this.#context = context;
   }
 
-  /** Whether the last commit failed, and is recent or being tried again. */
+  /** True if the last commit failed, and is recent or is being retried. */
   get isFailing(): boolean {
     return this.#context.time.epoch() < this.#failedAt + FAILING_SECONDS || this.#isRetrying;
   }
 
-  /** Resolves with `done` only after the commit. */
+  /**
+   * Queues a message for the next group commit. Resolves with `done` only after it is committed.
+   */
   append(message: NewMessage): Promise<Outcome> {
     this.#committing ??= this.#commitAll();
     return new Promise((resolve) => this.#queue.push({ message, resolve }));
   }
 
-  /** Resolves with nothing if the database fails. */
+  /** Reads the page after a cursor. Resolves with `undefined` if the database fails. */
   read(account: string, channel: string, cursor: string): Promise<LogPage | undefined> {
     return readPage(this.#context.database, account, channel, cursor).catch(this.#context.report);
   }
@@ -88,7 +93,10 @@ export class Logs {
     this.#committing = undefined;
   }
 
-  /** Sorted, so that all processes lock accounts in the same order. */
+  /**
+   * Takes the next group from the queue, sorted by account so that all processes lock accounts in
+   * the same order.
+   */
   #nextGroup(): readonly Queued[] {
     return this.#queue
       .splice(
@@ -116,7 +124,8 @@ export class Logs {
     this.#failedAt = results === undefined ? time.epoch() : -Infinity;
     for (const [at, { message, resolve }] of group.entries())
       resolve(this.#announce(message, results?.[at]));
-    // Otherwise each waiting group would take its own deadline to fail.
+    // After a failure, fail the whole queue. Otherwise each waiting group would take a full
+    // deadline to fail.
     if (results === undefined)
       for (const { message, resolve } of this.#queue.splice(0))
         resolve(this.#announce(message, undefined));
@@ -126,12 +135,14 @@ export class Logs {
     const { metrics } = this.#context;
     metrics.appends.inc({ status: result?.status ?? "failed" });
     if (result?.status === "quota") return "quota";
-    // Its connection is about to be closed with the reason.
+    // A revoked credential gets no outcome of its own, since its connection is about to be closed
+    // with that reason.
     if (result?.status === "revoked") return "unavailable";
     if (result?.status === "stored") metrics.storedBytes.inc(message.body.length);
     for (const reader of this.readers.of(message.account, message.channel)) {
       if (result?.status === "stored") reader.offer(message, result);
-      // A commit may have succeeded although its answer was lost.
+      // Wake the readers even after a failure or a duplicate, since a commit may have succeeded
+      // although its answer was lost.
       else reader.wake();
     }
     return result === undefined ? "unavailable" : "done";

@@ -8,7 +8,10 @@ import { expireSome } from "./store/messages.ts";
 
 const WATCH_SECONDS = 2;
 
-/** Returns how to stop. Work in progress ends when the database is closed. */
+/**
+ * Starts the periodic tasks, and returns a function that stops their timers. Work in progress ends
+ * when the database is closed.
+ */
 export function maintain(
   { database, metrics, time, report }: RelayContext,
   clients: Clients,
@@ -23,7 +26,8 @@ export function maintain(
     while (!clients.isStopping) {
       const checksBefore = checks;
       const count = await expireSome(database, time.epoch() - retentionSeconds);
-      // A check that fell due during the query has a later cutoff, and relies on this loop.
+      // Loop again if a check fell due during the query. It has a later cutoff, and starts no loop
+      // of its own.
       if (count === 0 && checks === checksBefore) return;
       metrics.expired.inc(count);
     }

@@ -6,13 +6,19 @@ import type { TimeSource } from "../../runtime/time/time-source.ts";
 
 /** @tier everyday */
 export interface RelayServerOptions {
-  /** Defaults to 127.0.0.1. */
+  /** The address to listen on. Defaults to 127.0.0.1. */
   readonly host?: string | undefined;
-  /** Defaults to 4711. Port 0 picks a free one. */
+  /** The port to listen on. Defaults to 4711. Port 0 picks a free one. */
   readonly port?: number | undefined;
-  /** Holds the SQLite database and the default token. Defaults to `.aura/relay`. With `database` it is only read. */
+  /**
+   * The folder for the SQLite database and the default token. Defaults to `.aura/relay`. With
+   * `database`, it is only read.
+   */
   readonly folder?: string | undefined;
-  /** A `postgres://` URL. Any number of relay processes can share the database. */
+  /**
+   * A `postgres://` URL, to use instead of SQLite. Any number of relay processes can share the
+   * database.
+   */
   readonly database?: string | undefined;
   /** The certificate chain and private key, as PEM. The relay then serves `wss://`. */
   readonly tls?:
@@ -22,7 +28,7 @@ export interface RelayServerOptions {
   readonly retention?: number | Duration | undefined;
   /** @deprecated Use `retention`. */
   readonly retentionSeconds?: number | Duration | undefined;
-  /** Connections per issued credential and process. Defaults to 256. */
+  /** The most connections for each issued credential, in each process. Defaults to 256. */
   readonly maxConnections?: number | undefined;
   /** Receives database failures, during which the relay keeps running. Defaults to a process warning. */
   readonly onError?: ((error: Error) => void) | undefined;
@@ -30,7 +36,7 @@ export interface RelayServerOptions {
   readonly time?: TimeSource | undefined;
 }
 
-/** The retention in epochs of the relay's clock. */
+/** Returns the retention option in epochs of the relay's clock. */
 export function retentionOf(
   { retention, retentionSeconds }: RelayServerOptions,
   time: TimeSource,

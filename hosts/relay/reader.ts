@@ -1,4 +1,7 @@
-/** One subscription to a channel. It holds only a cursor: a slow client's backlog stays in the database. */
+/**
+ * One client's subscription to a channel. It holds only a cursor, so a slow client's backlog stays
+ * in the database.
+ */
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import type { LogPage } from "../wire/log-client.ts";
 import type { Connection } from "./connection.ts";
@@ -15,7 +18,10 @@ interface ReaderOptions {
 export class ChannelReader {
   readonly #options: ReaderOptions;
   #cursor: string;
-  /** `paused`: the last page did not reach the end, and the client has yet to ask for more. */
+  /**
+   * The subscription's state. `paused` means that the last page did not reach the end, and the
+   * client has yet to ask for more.
+   */
   #state: "current" | "loading" | "paused" | "closed" = "paused";
   #wakes = 0;
   #owesPage = true;
@@ -30,13 +36,16 @@ export class ChannelReader {
     if (this.#state === "paused") this.#schedule();
   }
 
-  /** The channel may have new messages. */
+  /** Signals that the channel may have new messages. */
   wake(): void {
     this.#wakes += 1;
     if (this.#state === "current") this.#schedule();
   }
 
-  /** The channel's last message has this sequence number. */
+  /**
+   * Takes the polled sequence number of the channel's last message, and reads if it differs from
+   * the cursor's.
+   */
   hear(seq: number): void {
     if (seq !== seqOf(this.#cursor)) this.wake();
   }

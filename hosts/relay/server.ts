@@ -1,4 +1,7 @@
-/** A relay stores and forwards encrypted messages. It acknowledges after the commit, and all its state is in the database. */
+/**
+ * `startRelay`, which assembles the relay server. A relay stores and forwards encrypted messages.
+ * It acknowledges a message only after committing it, and keeps all its state in the database.
+ */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { isError } from "../../dsl/support/built-ins.ts";
@@ -55,7 +58,7 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
   const retention = retentionOf(options, time);
   requirePositive("maxConnections", maxConnections);
   const http = httpServer(options);
-  // Deadlines on the database are in real time, whatever clock the retention follows.
+  // Database deadlines use real time, whatever clock the retention follows.
   const clock = wallClock({ epochMs: 1 });
   const database = await openDatabase(folder, options.database, clock, "serve");
   let isClosed = false;
@@ -95,7 +98,8 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
       http.close();
       stopMaintenance();
       const cancel = clock.at(clock.epoch() + DEADLINE_MS, () => void closeDatabase());
-      // Only this process may know what a restore has just undone.
+      // Check for a restore once more, since this process may be the only one that knows the
+      // credential changes that it undid.
       await Promise.all([clients.close(), watch.checkForRestore()]);
       cancel();
       http.closeAllConnections();

@@ -1,10 +1,12 @@
-/** Subscribers by account and channel. A channel without subscribers takes no memory. */
+/**
+ * A registry of subscribers by account and channel. A channel without subscribers takes no memory.
+ */
 import { getOrMake } from "../../runtime/get-or-make.ts";
 
 export class Subscribers<T> {
   readonly #sets = new Map<string, Set<T>>();
 
-  /** Returns how to unsubscribe. */
+  /** Adds a subscriber, and returns a function that removes it. */
   add(account: string, channel: string, subscriber: T): () => void {
     const key = `${account} ${channel}`;
     const set = getOrMake(this.#sets, key, () => new Set<T>()).add(subscriber);

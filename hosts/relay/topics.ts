@@ -6,10 +6,16 @@ import { Subscribers } from "./subscribers.ts";
 import type { RelayTopic } from "../wire/relay-client.ts";
 
 interface Listener {
-  /** Empty for a client that filters messages itself, as Automerge clients do. */
+  /**
+   * The address at which this listener gets directed messages. Empty for a client that filters
+   * messages itself, as Automerge clients do.
+   */
   readonly address: string;
   readonly deliver: (message: Uint8Array) => void;
-  /** Its address last published through another process, so this connection may be half-open. */
+  /**
+   * True if this listener's address last published through another process, so that this connection
+   * may be half-open.
+   */
   hasMoved: boolean;
 }
 
@@ -45,7 +51,7 @@ export class Topics {
     };
   }
 
-  /** Takes a message that another process has broadcast. */
+  /** Delivers a message that another process has broadcast. */
   receive(text: string): void {
     if (this.heartbeats.receive(text)) return;
     const [account = "", channel = "", from, to = "", base64 = ""] = text.split(" ");
@@ -54,13 +60,19 @@ export class Topics {
     if (listeners.length > 0) this.#deliver(listeners, Buffer.from(base64, "base64"), to);
   }
 
-  /** Tells the listeners, by an empty message, that broadcasts may have been lost. Idle devices would not notice. */
+  /**
+   * Sends the listeners an empty message, which means that broadcasts may have been lost. Idle
+   * devices would not notice otherwise.
+   */
   #reportGap(): void {
     for (const { address, deliver } of this.#listeners.all())
       if (address !== "") deliver(new Uint8Array());
   }
 
-  /** Returns whether the message has reached its only recipient. */
+  /**
+   * Delivers a message to the matching local listeners. Returns true if it has reached its only
+   * recipient, so that it need not be broadcast.
+   */
   #deliver(listeners: readonly Listener[], message: Uint8Array, to: string): boolean {
     const named = listeners.filter(({ address }) => to === "" || address === to);
     const recipients = named.length > 0 ? named : listeners.filter(({ address }) => address === "");

@@ -1,4 +1,4 @@
-/** What a client is told to do after a session without a result. */
+/** Advice in the errors that a client gets when its session ends without a result. */
 
 export const CONNECT_AGAIN = "Call connect again to start a new session";
 

@@ -1,7 +1,9 @@
-/** What either side keeps of a credential, to notice that it has changed. */
 import { labelled, toHex } from "../../runtime/crypto/hash.ts";
 
-/** It is salted with the session's token, which the server does not store. */
+/**
+ * Hashes a client's credential, so that either side can notice that it has changed without storing
+ * it. The hash is salted with the session's token, which the server does not store.
+ */
 export function credentialHash(greeting: {
   readonly token: Uint8Array;
   readonly credential?: string | undefined;

@@ -1,10 +1,10 @@
-/** Reads versioned CBOR that another party wrote. */
+/** Decodes and validates versioned CBOR that another party wrote. */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { readCbor } from "../../runtime/value/cbor.ts";
 import { refuseNewer } from "../../runtime/format.ts";
 
-/** Of cards, messages and stored sessions. */
+/** The format version of contact cards, messages between parties and stored sessions. */
 export const VERSION = 2;
 
 export function binary(length?: number): v.GenericSchema<Uint8Array> {
@@ -14,8 +14,7 @@ export function binary(length?: number): v.GenericSchema<Uint8Array> {
 }
 
 /**
- * Returns nothing for malformed bytes.
- *
+ * Decodes CBOR and validates it against a schema. Returns `undefined` if the bytes are malformed.
  * @throws ProtocolError `Outdated` for a newer version
  */
 export function readAs<Value>(

@@ -1,6 +1,9 @@
 /**
- * An inbox is a relay channel that anyone with its address can append to, and only its owner can read. The address holds
- * a prefix of the token's hash, to find the credential, and a MAC under the whole hash, which only owner and relay know.
+ * The addresses of inboxes. An inbox is a relay channel that anyone with its address can append to,
+ * and only its owner can read.
+ *
+ * The address holds a prefix of the hash of the owner's token, to find the credential, and a MAC
+ * under the whole hash, which only the owner and the relay know.
  */
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
@@ -13,7 +16,10 @@ export function inboxPath(tokenHash: string, id: string): string {
   return `/inbox-${tokenHash.slice(0, 16)}-${id}-${toHex(mac.subarray(0, 16))}`;
 }
 
-/** Keeps a reverse proxy's path prefix, and drops the token, user name, password and query. */
+/**
+ * Builds an inbox's URL from its owner's relay URL. It keeps a reverse proxy's path prefix, and
+ * drops the token, user name, password and query.
+ */
 export function inboxUrl(relayUrl: string, id: string): string {
   const { origin, pathname } = new URL(relayUrl);
   const at = pathname.lastIndexOf("/");
@@ -30,11 +36,17 @@ export function inboxChannel(id: string): string {
   return `inbox-${id}`;
 }
 
-/** Why an inbox refuses a message: its own size, the inboxes' half of the quota, or the whole quota. */
+/**
+ * The limit for which an inbox refuses a message: its own size, the half of the quota that all
+ * inboxes may use, or the whole quota.
+ */
 export type InboxLimit = "inbox" | "half" | "quota";
 export const INBOX_LIMITS: readonly InboxLimit[] = ["inbox", "half", "quota"];
 
-/** The relay names the limit in this channel when it refuses a message. Only the owner can read it, and none has to. */
+/**
+ * Returns the channel in which the relay names the limit when an inbox refuses a message. Only the
+ * owner can read it, and need not.
+ */
 export function refusalChannel(inbox: string): string {
   return `refused-${inbox}`;
 }

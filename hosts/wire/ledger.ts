@@ -1,4 +1,7 @@
-/** The private ledger of one session between parties. Its roster is fixed, and it holds no account events. */
+/**
+ * The private ledger of one session between parties that share no account, such as a client and a
+ * server. Its roster is fixed, and it holds no account events.
+ */
 import * as v from "valibot";
 import { byName } from "../../runtime/event/by-name.ts";
 import { CONTINUED } from "../../runtime/event/continued.ts";
@@ -14,32 +17,38 @@ import { fixSealingKeys } from "../../runtime/session/parties/sealing.ts";
 import { rosterOf } from "../../runtime/session/parties/roster.ts";
 import type { Party } from "../../runtime/session/parties/roster.ts";
 
-/** What a ledger knows of the stream segments that it has dropped. */
+/** The summary that a ledger keeps of the stream segments that it has dropped. */
 export const droppedShape = v.object({
-  /** By author: how many events, and the hash of the last. */
+  /**
+   * The number of dropped events by author. `last` has the hash of each author's last dropped
+   * event.
+   */
   counts: byName(v.number()),
   last: byName(v.string()),
-  /** The sessions of the latest drops. A peer may send their events again. */
+  /**
+   * The session ids of the most recent drops, kept to recognise their events if a peer sends them
+   * again.
+   */
   sessions: v.array(v.array(v.string())),
 });
 
 export type Dropped = v.InferOutput<typeof droppedShape>;
 
-/** More than a peer keeps. */
+/** The number of recent drops to remember, which exceeds the segments that a peer keeps. */
 const REMEMBERED_DROPS = 40;
 
 export class PartyLedger {
   readonly ledger: FixedLedger;
-  /** In the order of admission. */
+  /** The ledger's events, in the order of admission. */
   readonly events: SignedEvent[] = [];
-  /** Set by the first opening event. */
+  /** The root session, set by its opening event. */
   session: OpenedSession | undefined;
-  /** If set, no other session can be opened. */
+  /** The id of the only session that may be opened, if it is known in advance. */
   expected: string | undefined;
   readonly #parties: readonly Party[];
   readonly #self: string;
   #dropped: Dropped | undefined;
-  /** A role has left a segment since the last look. */
+  /** True if a role has finished a stream segment since the last `dropPassed`. */
   #mayDrop = false;
 
   /** @param store makes events durable before anything acts on them */
@@ -67,9 +76,8 @@ export class PartyLedger {
 
   /**
    * Drops the segments of streams that no party needs any more.
-   *
-   * @param delivered the number of events, from the first, that need not be sent any more
-   * @returns the positions that the dropped events had
+   * @param delivered returns the number of leading events that need not be sent any more
+   * @returns the indexes that the dropped events had
    */
   dropPassed(delivered: () => number = () => Infinity): readonly number[] {
     if (!this.#mayDrop) return [];
@@ -91,7 +99,7 @@ export class PartyLedger {
     return positions;
   }
 
-  /** Whether the event is here, or no longer needed. */
+  /** Returns true if the ledger has the event, or has dropped its session. */
   knows({ hash, session }: SignedEvent): boolean {
     return this.ledger.get(hash) !== undefined || this.ledger.hasExpired(session);
   }
@@ -101,13 +109,16 @@ export class PartyLedger {
     if (admission.status === "admitted") this.#add(admission.event);
   }
 
-  /** Like `receive`, for events that may be malformed. */
+  /** Like `receive`, for encoded events. Returns false, admitting none, if any is malformed. */
   receiveBytes(encoded: readonly Uint8Array[]): boolean {
     const read = readEvents(encoded);
     return read.length === encoded.length && this.receive(read);
   }
 
-  /** Admits the other parties' events of this session and its calls. Returns whether the ledger now has them all. */
+  /**
+   * Admits the other parties' events of this session and its nested sessions. Returns true if the
+   * ledger now has them all.
+   */
   receive(events: readonly SignedEvent[]): boolean {
     const batches = this.session === undefined ? [events.slice(0, 1), events.slice(1)] : [events];
     for (const batch of batches) this.ledger.receive(batch.filter((event) => this.#belongs(event)));
@@ -128,13 +139,14 @@ export class PartyLedger {
     const opened = rootOpenedBy(event);
     if (this.session !== undefined) return opened === undefined || session === this.session.id;
     if (session !== (this.expected ?? session)) return false;
-    // No member of the roster may read along without a role.
+    // The opening must give every member of the roster a role, so that nobody can read the session
+    // without taking part.
     const players = new Set(Object.values(opened?.participants ?? {}).flat());
     return players.size === ids.length && ids.every((id) => players.has(id));
   }
 }
 
-/** The number of events of each author, added to earlier counts. */
+/** Counts the events of each author, adding to earlier counts. */
 export function countsOf(
   events: readonly SignedEvent[],
   earlier: Readonly<Record<string, number>> = {},
@@ -144,7 +156,7 @@ export function countsOf(
   return Object.fromEntries(counts);
 }
 
-/** Leaves out malformed events. */
+/** Decodes events, omitting malformed ones. */
 export function readEvents(encoded: readonly Uint8Array[]): readonly SignedEvent[] {
   return encoded.flatMap((bytes) => {
     const reading = readEvent(bytes, EVENT_LIMITS);
@@ -152,7 +164,7 @@ export function readEvents(encoded: readonly Uint8Array[]): readonly SignedEvent
   });
 }
 
-/** The bytes of the first events that fit into one message. */
+/** Returns the bytes of as many leading events as fit in one message. */
 export function firstBatch(
   events: readonly Pick<SignedEvent, "bytes">[],
   maxBytes: number = 2 * EVENT_LIMITS.maxBytes,

@@ -1,10 +1,13 @@
-/** Whether more of the peer's events may be on their way. Until they are read, the role starts no action. */
+/**
+ * Tracks whether more of the peer's events may be in flight between a client and a server. Until
+ * they are read, the local role starts no action.
+ */
 import { Notifier } from "../../runtime/time/notifier.ts";
 import { nowOf } from "../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { soon } from "../../runtime/time/wall-clock.ts";
 
-/** The longest that a peer can delay this side at a time. */
+/** The longest time, in seconds, for which a peer can delay this side at once. */
 const MAX_SECONDS = 5;
 
 export class LinkBacklog {
@@ -14,16 +17,22 @@ export class LinkBacklog {
   readonly #isOpen: () => boolean;
   #cancelTimer: (() => void) | undefined;
   #expectations = 0;
-  /** The expectation of a drain that began with nothing unread, until it ends. */
+  /**
+   * The value of `#expectations` for a `drain` that began with nothing unread, until that drain
+   * ends.
+   */
   #polled: number | undefined;
 
-  /** @param isOpen false from the moment that the peer's close frame is read */
+  /** @param isOpen returns false from the moment that the peer's close frame is read */
   constructor(time: TimeSource, isOpen: () => boolean) {
     this.#time = time;
     this.#isOpen = isOpen;
   }
 
-  /** `polling` ends without a message or a timer, and with a notification. */
+  /**
+   * The state of the backlog. `polling` is a brief check of the socket, which ends by itself and
+   * notifies the watchers.
+   */
   get status(): "read" | "polling" | "unread" {
     if (!this.isUnread()) return "read";
     return this.#polled === undefined ? "unread" : "polling";
@@ -33,13 +42,19 @@ export class LinkBacklog {
     return this.#cancelTimer !== undefined;
   }
 
-  /** The connection was lost or replaced, or the peer has announced more events. */
+  /**
+   * Marks events as unread, because the connection was lost or replaced, or the peer has announced
+   * more.
+   */
   expect(): void {
     this.#expectations += 1;
     this.#cancelTimer ??= this.#time.at(nowOf(this.#time) + MAX_SECONDS, () => this.clear());
   }
 
-  /** The peer has announced nothing more. Its next message may still be in the socket's buffer, so that is polled first. */
+  /**
+   * Clears the backlog after the peer has announced nothing more. Its next message may still be in
+   * the socket's buffer, so the socket is polled first.
+   */
   drain(): void {
     const isFirst = !this.isUnread();
     this.expect();
@@ -50,7 +65,7 @@ export class LinkBacklog {
       if (last === this.#expectations && this.#isOpen()) this.clear();
       else if (isFirst) this.#changes.notify();
     };
-    // The event loop polls its sockets between these two tasks.
+    // Wait for two tasks, since the event loop polls its sockets between them.
     soon(() => soon(end));
   }
 

@@ -1,4 +1,7 @@
-/** Exchanges the events of a private ledger with one peer, over one connection after another. */
+/**
+ * Exchanges the events of a private ledger with one peer, with acknowledgements, and resumes on
+ * each new connection.
+ */
 import { EVENT_LIMITS } from "../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { firstBatch } from "./ledger.ts";
@@ -7,12 +10,15 @@ import type { Frame } from "./web-frames.ts";
 
 export class Link {
   readonly backlog: LinkBacklog;
-  /** How many of the peer's events this side has, and so acknowledges. */
+  /** The number of the peer's events that this side has, and so acknowledges. */
   received = 0;
   isDone = false;
   isPeerDone = false;
   #outbound: Pick<SignedEvent, "bytes">[] = [];
-  /** How many events were dropped. All positions count them as if they had been the first. */
+  /**
+   * The number of outbound events that were dropped from a stream. All positions count them as if
+   * they had come first.
+   */
   #base = 0;
   #send: ((frame: Frame<"events">) => void) | undefined;
   #sent = 0;
@@ -20,7 +26,7 @@ export class Link {
   #isFlushDue = false;
   #wasAttached: boolean;
 
-  /** @param isResumed whether the peer may have written events before the first connection */
+  /** @param isResumed true if the peer may have written events before the first connection */
   constructor(backlog: LinkBacklog, isResumed = false) {
     this.backlog = backlog;
     this.#wasAttached = isResumed;
@@ -30,12 +36,12 @@ export class Link {
     return this.undelivered === 0;
   }
 
-  /** How many of the latest events the peer has not acknowledged. */
+  /** The number of offered events that the peer has not acknowledged. */
   get undelivered(): number {
     return this.offered - this.#acknowledged;
   }
 
-  /** How many events have been offered. */
+  /** The total number of events offered to the peer, including dropped ones. */
   get offered(): number {
     return this.#base + this.#outbound.length;
   }
@@ -46,32 +52,39 @@ export class Link {
     if (events.length > 0) this.flush();
   }
 
-  /** Replaces the offered events after a drop. A peer that lacks a dropped one may get some others twice. */
+  /**
+   * Replaces the offered events after old stream segments were dropped. A peer that lacks a dropped
+   * event may get some others twice.
+   */
   rebase(dropped: number, kept: readonly Pick<SignedEvent, "bytes">[]): void {
     this.#base = dropped;
     this.#outbound = [];
     this.offer(kept);
   }
 
-  /** Continues on a new connection, after the events that the peer has. */
+  /** Continues on a new connection, starting after the `have` events that the peer already has. */
   attach(send: (frame: Frame<"events">) => void, have: number): void {
     this.#send = send;
     this.#sent = Math.min(have, this.offered);
     if (this.#wasAttached) {
-      // Each side learns from the other's first message whether it has missed anything.
+      // On a reconnection, send a message at once and wait for the peer's, from which each side
+      // learns whether it has missed anything.
       this.backlog.expect();
       this.flush();
     }
     this.#wasAttached = true;
   }
 
-  /** The connection is lost. The peer may be writing events meanwhile. */
+  /**
+   * Records that the connection is lost. The peer may write events meanwhile, so they count as
+   * unread.
+   */
   detach(): void {
     if (this.#send !== undefined) this.backlog.expect();
     this.#send = undefined;
   }
 
-  /** Takes note of a message. Its events are for the caller to admit. */
+  /** Records a frame's acknowledgement and flags. The caller must admit its events. */
   receive({ have, isDone, hasMore }: Frame<"events">): void {
     if (hasMore === true) this.backlog.expect();
     else this.backlog.drain();
@@ -79,13 +92,13 @@ export class Link {
     this.isPeerDone = isDone;
   }
 
-  /** This side will write no more events. */
+  /** Tells the peer that this side will write no more events. */
   finish(): void {
     this.isDone = true;
     this.flush();
   }
 
-  /** Sends the unsent events, or else an acknowledgement. */
+  /** Schedules sending the unsent events, or a bare acknowledgement if there are none. */
   flush(): void {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
@@ -95,7 +108,8 @@ export class Link {
   sendNow(): void {
     this.#isFlushDue = false;
     do {
-      // No longer than one event can be: on a slow link, a browser hears nothing until a message is whole.
+      // Keep each message within the maximum size of one event, since on a slow link a browser sees
+      // nothing until a message is complete.
       const from = Math.max(this.#sent, this.#base);
       const events = firstBatch(this.#outbound.slice(from - this.#base), EVENT_LIMITS.maxBytes);
       this.#sent = from + events.length;

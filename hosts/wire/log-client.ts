@@ -1,12 +1,16 @@
-/** The relay as an append-only log per channel. Callers encrypt their messages and choose unguessable channel ids. */
+/**
+ * The client interface of the relay's log protocol, in which each channel is an append-only log.
+ * Callers encrypt their messages and choose unguessable channel ids.
+ */
 import type { RelayClient } from "./relay-client.ts";
 
-/** How long the relay stores a message: for its retention period, until `truncate`, or in spite of both. */
+/** How long the relay stores a message: for its retention period, until `truncate`, or forever. */
 export type Lifetime = "retention" | "until-truncated" | "permanent";
 
 /**
- * `headroom` is for a message that lets the client delete others. It may take the account to twice its quota. A relay of
- * version 0.3 or earlier has no headroom.
+ * The storage that an append may use. `headroom` is for a message that lets the client delete
+ * others, and may take the account to twice its quota. A relay of version 0.3 or earlier has no
+ * headroom.
  */
 export type Budget = "quota" | "headroom";
 
@@ -18,14 +22,18 @@ export interface LogRange {
 
 export interface LogPage {
   readonly messages: readonly Uint8Array[];
-  /** Pass it to `read` to continue after this page. Opaque; the empty string is the start of the channel. */
+  /**
+   * An opaque position, to pass to `read` to continue after this page. The empty string is the
+   * start of the channel.
+   */
   readonly cursor: string;
   /**
-   * The relay no longer has the message at the previous cursor, so others may be missing too: it expired, was truncated,
-   * or the database was replaced. This page starts again at the oldest stored message.
+   * True if the relay lacks the message at the previous cursor, so others may be missing too: it
+   * expired, was truncated, or the database was replaced. This page then starts again at the oldest
+   * stored message.
    */
   readonly isGap: boolean;
-  /** Whether the page reaches the end of the channel. */
+  /** True if the page reaches the end of the channel. */
   readonly isCurrent: boolean;
 }
 
@@ -43,8 +51,9 @@ export interface LogClient extends Pick<RelayClient, "isConnected" | "topic" | "
     budget?: Budget,
   ) => Promise<void>;
   /**
-   * Delivers the messages after `cursor` in order, and later ones as they are committed, including this client's. Each
-   * (re)connection delivers at least one page. Returns how to stop.
+   * Delivers the messages after `cursor` in order, and later ones as they are committed, including
+   * this client's. Each (re)connection delivers at least one page. Returns a function that stops
+   * reading.
    */
   readonly read: (channel: string, cursor: string, onPage: (page: LogPage) => void) => () => void;
   /** Deletes the messages up to and including `cursor`, except permanent ones. */
@@ -54,22 +63,28 @@ export interface LogClient extends Pick<RelayClient, "isConnected" | "topic" | "
    * 0.3 or earlier deletes nothing.
    */
   readonly erase: (channel: string, range: LogRange) => Promise<void>;
-  /** Calls back after each (re)connection. Returns how to unsubscribe. */
+  /** Calls back after each (re)connection. Returns a function that unsubscribes. */
   readonly onConnect: (listener: () => void) => () => void;
   /** Connects again at once if the connection is down or silent. Call it when an answer is overdue. */
   readonly revive: () => void;
-  /** Whether the connection carries data, and answers wait behind it. Their absence then means nothing. */
+  /**
+   * Returns true if the connection is busy with data and answers are queued behind it. A missing
+   * answer then does not mean that it is dead.
+   */
   readonly isCongested: () => boolean;
 }
 
 /** A client that also offers the log protocol, unless the server turns out to be an Automerge sync server. */
 export interface NegotiatedClient extends RelayClient {
   readonly logs?: () => LogClient | undefined;
-  /** Calls back when `logs` stops being available. Returns how to unsubscribe. */
+  /** Calls back when `logs` stops being available. Returns a function that unsubscribes. */
   readonly onFallback?: (listener: () => void) => () => void;
 }
 
-/** The relay puts a message in this channel when an Automerge client opens the document of that id. */
+/**
+ * Returns the id of the channel in which the relay puts a marker when an Automerge client opens the
+ * document `id`.
+ */
 export function automergeMarker(id: string): string {
   return `${id}-automerge`;
 }

@@ -1,4 +1,7 @@
-/** The log protocol: one CBOR map per WebSocket message. The client chooses the `id` of each request and subscription. */
+/**
+ * The frames of the relay's log protocol, one CBOR map per WebSocket message. The client chooses
+ * the `id` of each request and subscription.
+ */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
@@ -23,10 +26,13 @@ const notice = v.pipe(
   v.check(({ length }) => length <= MAX_NOTICE_BYTES),
 );
 const notices = v.optional(v.object({ busy: notice, closed: notice, silent: notice }));
-/** Version 0.2 sends none of these, and ignores them. */
+/** The schema of an optional boolean field. Version 0.2 neither sends nor reads such fields. */
 const flag = v.optional(v.boolean());
 const lifetime = v.picklist(["retention", "until-truncated", "permanent"]);
-/** Version 0.3 ignores these two. A range therefore comes with an empty cursor, up to which there is nothing to delete. */
+/**
+ * Version 0.3 ignores `budget` and `range`. A range is therefore sent with an empty cursor, so that
+ * an old relay deletes nothing.
+ */
 const budget = v.optional(v.picklist(["quota", "headroom"]));
 const range = v.optional(v.object({ after: cursor, upTo: cursor }));
 
@@ -39,7 +45,8 @@ const clientFrame = v.variant("type", [
   v.object({ type: v.literal("listen"), id, channel: name, address: v.optional(name), notices }),
   v.object({ type: v.literal("stop"), id }),
   v.object({ type: v.literal("truncate"), id, channel: name, cursor, range }),
-  // Also a valid greeting for an Automerge sync server, which answers `peer` instead of `welcome`.
+  // The client's greeting. It is also valid for an Automerge sync server, which answers `peer`
+  // instead of `welcome`.
   v.object({ type: v.literal("join"), senderId: name, logVersion: id, takesPieces: flag }),
 ]);
 
@@ -58,11 +65,13 @@ const serverFrame = v.variant("type", [
     outcome: v.picklist(["done", "quota", "unavailable"]),
   }),
   v.object({ type: v.literal("message"), id, message }),
-  // Part of a long frame, for a client that takes pieces.
+  // Part of a long frame, for a client that has set `takesPieces`.
   v.object({ type: v.literal("piece"), message }),
-  // An unasked one says that an upload is arriving.
+  // The answer to a ping. With `isUnasked`, it is a heartbeat which says that the client's upload
+  // is arriving.
   v.object({ type: v.literal("pong"), isUnasked: flag }),
-  // A relay that watches publishes notices, and shows the progress of every long frame.
+  // The relay's greeting. With `watches`, it publishes presence notices for its clients, and shows
+  // the progress of every long frame.
   v.object({ type: v.literal("welcome"), version: id, watches: flag }),
   v.object({ type: v.literal("peer") }),
 ]);
@@ -95,7 +104,7 @@ function read<Frame>(
   bytes: Uint8Array,
 ): Frame | undefined {
   try {
-    // Earlier releases and Automerge sync servers do not write canonical frames.
+    // Accept non-canonical CBOR, which earlier releases and Automerge sync servers write.
     return v.parse(schema, new CborReader(bytes, false).read(MAX_DEPTH));
   } catch {
     return undefined;

@@ -1,4 +1,7 @@
-/** The session that follows from a roster. Each party computes it alone, so none can open another. */
+/**
+ * Derives a client-server session from its roster. Each party computes the session by itself, so
+ * none can open a different one.
+ */
 import type { Participants } from "../../dsl/model/role.ts";
 import { labelled } from "../../runtime/crypto/hash.ts";
 import { EVENT_LIMITS } from "../../runtime/event/envelope.ts";
@@ -16,17 +19,23 @@ import type { Frame } from "./web-frames.ts";
 
 export type Roster = Omit<Frame<"roster">, "type">;
 
-/** @throws ProtocolError `InvalidInput` for params that the schema refuses or that cannot be sent */
+/**
+ * Validates a session's params and encodes them for the roster.
+ * @throws ProtocolError `InvalidInput` for params that the schema refuses or that cannot be sent
+ */
 export function encodeParams(protocol: AnyProtocol, params: unknown): Uint8Array {
   return encode(paramsToWire(scriptHeaderOf(protocol), openingParams(protocol, params)));
 }
 
-/** @throws ProtocolError for malformed bytes */
+/**
+ * Decodes the params of a roster.
+ * @throws ProtocolError for malformed bytes
+ */
 export function decodeParams(bytes: Uint8Array): CborValue {
   return decode(bytes, { maxBytes: EVENT_LIMITS.maxBytes, maxDepth: 32 });
 }
 
-/** A family's members are in the order of `parties`. */
+/** Maps each role to the parties that play it. A family's members are in the order of `parties`. */
 export function castOf(
   { roles }: AnyProtocol,
   parties: readonly { readonly id: string; readonly roles: readonly string[] }[],
@@ -40,11 +49,12 @@ export function castOf(
 }
 
 /**
- * The session's id covers the params and each party's roles and keys, so parties that compare it compare those.
- *
- * @param ledger of the roster's parties
- * @param roster needs a random `nonce` if it has no client, whose id would be fresh
- * @param isJoined whether this party has accepted the params before
+ * Computes the session for a roster. Its id covers the params and each party's roles and keys, so
+ * parties with the same id agree on all of those.
+ * @param ledger the private ledger of the roster's parties
+ * @param roster needs a random `nonce` if it has no client, whose fresh id would otherwise make the
+ * session unique
+ * @param isJoined true if this party has accepted the params before
  * @throws ProtocolError `InvalidInput` for params that the schema refuses
  */
 export function sessionOf(

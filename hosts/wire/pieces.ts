@@ -1,41 +1,50 @@
-/** A WebSocket shows nothing of a message until it is whole, so on a slow link a long one looks like silence. */
+/**
+ * Splits long messages into pieces and joins them again. A WebSocket delivers nothing of a message
+ * until it is complete, so on a slow link a long one would look like silence.
+ */
 
-/** The piece's offset, and the length of the whole message. */
-const HEAD_BYTES = 8;
-/** No message is longer, and no peer is to fill this device's memory. */
+/**
+ * The length of a piece's header, which holds the piece's offset and the length of the whole
+ * message.
+ */
+const HEADER_BYTES = 8;
+/** The longest message that is reassembled, so that a peer cannot exhaust this device's memory. */
 const MAX_BYTES = 2 * 1024 * 1024;
 
 export function piecesOf(message: Uint8Array, size: number): readonly Uint8Array[] {
   return Array.from({ length: Math.ceil(message.length / size) }, (_, index) => {
     const part = message.subarray(index * size, (index + 1) * size);
-    const piece = new Uint8Array(HEAD_BYTES + part.length);
-    const head = new DataView(piece.buffer);
-    head.setUint32(0, index * size);
-    head.setUint32(4, message.length);
-    piece.set(part, HEAD_BYTES);
+    const piece = new Uint8Array(HEADER_BYTES + part.length);
+    const header = new DataView(piece.buffer);
+    header.setUint32(0, index * size);
+    header.setUint32(4, message.length);
+    piece.set(part, HEADER_BYTES);
     return piece;
   });
 }
 
-/** Joins the pieces of one message after another. A message that lacks a piece is lost. */
+/**
+ * Reassembles one message at a time from its pieces, which must arrive in order. A message that
+ * lacks a piece is dropped.
+ */
 export class Assembler {
   #message: Uint8Array | undefined;
   #length = 0;
 
-  /** Returns the message that this piece completes. */
+  /** Adds a piece. Returns the whole message if this piece completes it. */
   add(piece: Uint8Array): Uint8Array | undefined {
-    if (piece.length <= HEAD_BYTES) return undefined;
-    const head = new DataView(piece.buffer, piece.byteOffset);
-    const offset = head.getUint32(0);
-    const total = head.getUint32(4);
+    if (piece.length <= HEADER_BYTES) return undefined;
+    const header = new DataView(piece.buffer, piece.byteOffset);
+    const offset = header.getUint32(0);
+    const total = header.getUint32(4);
     if (offset === 0 && total <= MAX_BYTES) {
       this.#message = new Uint8Array(total);
       this.#length = 0;
     }
     const message = this.#message;
-    const end = offset + piece.length - HEAD_BYTES;
+    const end = offset + piece.length - HEADER_BYTES;
     const isNext = offset === this.#length && total === message?.length && end <= total;
-    if (isNext) message.set(piece.subarray(HEAD_BYTES), offset);
+    if (isNext) message.set(piece.subarray(HEADER_BYTES), offset);
     this.#message = isNext && end < total ? message : undefined;
     this.#length = end;
     return isNext && end === total ? message : undefined;

@@ -5,46 +5,64 @@ import { isArrayBuffer } from "../../dsl/support/built-ins.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 
 export interface ConnectionLoss {
-  /** Browsers give no cause for a socket error. */
+  /** The socket's error message. Browsers give none. */
   readonly cause: string | undefined;
   /** The close event. Absent if the connection timed out. */
   readonly closed?: { readonly code: number; readonly reason: string };
 }
 
-/** More than keep-alive frames add up to in an interval. */
+/**
+ * This many bytes within one ping interval count as progress. Keep-alive frames alone add up to
+ * less.
+ */
 const PROGRESS_BYTES = 2048;
 
 type Send = (bytes: Uint8Array) => void;
 
-/** Durations are in epochs of `time`. */
+/** Options of `ReconnectingSocket`. Durations are in epochs of `time`. */
 export interface ReconnectingSocketOptions {
   readonly url: string;
   readonly subprotocols?: string[];
-  /** Browsers ignore these. */
+  /** Options for Node's `ws` client, which browsers ignore. */
   readonly settings?: WebSocket.ClientOptions;
   readonly time: TimeSource;
   readonly pingInterval: number;
   /**
-   * The number of ping intervals without a valid message or progress that ends a connection, open or not. Silence is counted in
-   * intervals, so a throttled or suspended timer closes nothing.
+   * Returns the number of ping intervals without a valid message or progress that ends a
+   * connection, open or not. Silence is counted in intervals, so a throttled or suspended timer
+   * closes nothing.
    */
   readonly patience: () => number;
-  /** The delay before the next attempt, given the value of `failures` before this failure. */
+  /**
+   * Returns the delay before the next attempt, given the value of `failures` before this failure.
+   */
   readonly backoff: (failures: number) => number;
-  /** The first message on each connection. It can instead be sent later, with `reply`. */
+  /**
+   * Returns the first message on each connection. It can instead return `undefined`, and send it
+   * later with `reply`.
+   */
   readonly greeting: (reply: Send) => Uint8Array | undefined;
-  /** Called in each interval, with the number of silent ones so far. */
+  /** Called once per ping interval, with the number of consecutive silent intervals. */
   readonly ping: (silentIntervals: number) => void;
   /** Called for every few kilobytes that arrive within an interval. */
   readonly onProgress?: () => void;
-  /** Returns whether the message was valid. `reply` writes only to the connection that the message came on. */
+  /**
+   * Handles a message, and returns whether it was valid. `reply` writes only to the connection that
+   * the message came on.
+   */
   readonly onMessage: (bytes: Uint8Array, reply: Send) => boolean;
-  /** The next attempt is already scheduled: call `close` to give up. */
+  /**
+   * Called when a connection is lost. The next attempt is already scheduled, so call `close` to
+   * stop reconnecting.
+   */
   readonly onLoss: (loss: ConnectionLoss) => void;
 }
 
 export class ReconnectingSocket {
-  /** Connections lost in a row. The owner resets it once one has proved useful: a server may accept and then close. */
+  /**
+   * The number of connections lost in a row. The owner resets it once a connection has proved
+   * useful, since a server may accept one and then close it.
+   */
   failures = 0;
   readonly #options: ReconnectingSocketOptions;
   #socket: WebSocket | undefined;
@@ -65,7 +83,7 @@ export class ReconnectingSocket {
     return this.#socket?.bufferedAmount ?? 0;
   }
 
-  /** The message is dropped unless a connection is open. */
+  /** Sends a message, or drops it if no connection is open. */
   send(bytes: Uint8Array): void {
     if (this.isOpen) this.#socket?.send(bytes);
   }
@@ -94,7 +112,8 @@ export class ReconnectingSocket {
     this.#socket = socket;
     this.#silentIntervals = 0;
     socket.binaryType = "arraybuffer";
-    // Node shows the bytes of a message that is not whole yet. A browser's WebSocket has no `once`, and Bun's no stream.
+    // In Node, count the raw bytes of incomplete messages as progress. A browser's WebSocket has no
+    // `once`, and Bun's has no stream.
     if ("once" in socket)
       socket.once("upgrade", ({ socket: stream }: { socket: Readable | null }) =>
         socket.once("open", () =>

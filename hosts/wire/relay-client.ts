@@ -1,4 +1,7 @@
-/** What a device needs from a relay. Every message is encrypted before it gets here. */
+/**
+ * The interface that a device needs from any kind of relay. Callers encrypt every message before
+ * passing it in.
+ */
 
 export interface RelayClient {
   readonly isConnected: () => boolean;
@@ -10,7 +13,10 @@ export interface RelayClient {
 }
 
 export interface RelayLog {
-  /** Delivers the known messages at once and later ones as they arrive, including this client's. Returns how to stop. */
+  /**
+   * Delivers the known messages at once and later ones as they arrive, including this client's.
+   * Returns a function that stops reading.
+   */
   readonly read: (onMessages: (messages: readonly Uint8Array[]) => void) => () => void;
   /** Adds a message. It reaches the relay when there is a connection. */
   readonly append: (message: Uint8Array) => void;
@@ -21,31 +27,49 @@ export interface RelayLog {
 export interface TopicListener {
   /** The name under which others can publish to this listener alone. */
   readonly address?: string;
-  /** An empty message comes from the relay, and says that others may have been lost. */
+  /**
+   * Receives each message. An empty one comes from the relay, and means that other messages may
+   * have been lost.
+   */
   readonly onMessage: (message: Uint8Array) => void;
   /** Called after each (re)connection. Messages published while disconnected are lost. */
   readonly onConnect: () => void;
   readonly notices?: Notices | undefined;
-  /** Called when a relay that publishes notices has stopped answering, with the milliseconds since its last word. */
+  /**
+   * Called when a relay that publishes notices has stopped answering, with the milliseconds since
+   * its last message.
+   */
   readonly onSilence?: (ms: number) => void;
 }
 
-/** Messages that the relay publishes for a listener, which then need not keep saying that it is there. */
+/**
+ * Presence messages that the relay publishes on a listener's behalf, so that the listener need not
+ * send heartbeats.
+ */
 export interface Notices {
-  /** Every few seconds of a long upload, behind which its own messages wait. */
+  /**
+   * Published every few seconds during a long upload by the listener, behind which its own messages
+   * wait.
+   */
   readonly busy: Uint8Array;
-  /** When its connection has closed. */
+  /** Published when the listener's connection has closed. */
   readonly closed: Uint8Array;
-  /** When its connection has been silent for 30 seconds. The listener gets this one too. */
+  /**
+   * Published when the listener's connection has been silent for 30 seconds. The listener itself
+   * gets this one too.
+   */
   readonly silent: Uint8Array;
 }
 
 export interface RelayTopic {
-  /** `to` is a listener's address. An Automerge sync server ignores it and delivers to all. */
+  /**
+   * Sends a message to all listeners, or to the one with the address `to`. An Automerge sync server
+   * ignores `to` and delivers to all.
+   */
   readonly publish: (message: Uint8Array, to?: string) => void;
-  /** Whether there is a connection to a relay that publishes notices. */
+  /** Returns true if the client is connected to a relay that publishes notices. */
   readonly isWatched?: () => boolean;
-  /** See `LogClient.isCongested`. */
+  /** Returns true if messages are queued behind other data. See `LogClient.isCongested`. */
   readonly isCongested?: () => boolean;
   readonly close: () => void;
 }

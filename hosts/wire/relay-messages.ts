@@ -1,6 +1,7 @@
 /**
- * The part of automerge-repo's protocol that devices and relays speak. The library trusts its peers: a few bytes can make
- * it allocate gigabytes, or write any file. So both ends read each message here first, and pass on a checked copy.
+ * Validates the subset of automerge-repo's protocol that devices and relays use. That library
+ * trusts its peers: a few bytes can make it allocate gigabytes, or write any file. So both ends
+ * parse each message here first, and pass on a checked copy.
  */
 import * as Automerge from "@automerge/automerge/slim";
 import { cbor, isValidDocumentId } from "@automerge/automerge-repo/slim";
@@ -13,23 +14,35 @@ import { isEventChange } from "../../runtime/ledger/sync/document.ts";
 
 import { batches } from "../../runtime/ledger/sync/batches.ts";
 
-/** No message has more CBOR items. */
-const MOST_ITEMS = 64;
-/** At 128 kbit/s, a piece arrives well within the five-second keep-alive of a stock server. */
+/** The most CBOR items in a valid message. */
+const MAX_ITEMS = 64;
+/**
+ * The size of the pieces of a large sync message. At 128 kbit/s, a piece arrives well within the
+ * five-second keep-alive of a stock server.
+ */
 const PIECE_BYTES = 32 * 1024;
-/** Of the Bloom filters that Automerge makes. It runs as many probes as a peer's filter asks for. */
+/**
+ * The parameters of the Bloom filters that Automerge makes. Other filters are dropped, since
+ * Automerge runs as many probes as a peer's filter asks for.
+ */
 const BITS_PER_ENTRY = 10;
 const PROBES = 7;
 
 const name = v.pipe(v.string(), v.minLength(1), v.maxLength(200));
-/** The library uses it as a key of plain objects. */
+/**
+ * A peer id must not name a property of `Object.prototype`, since automerge-repo uses it as a key
+ * of plain objects.
+ */
 const peerId = v.custom<PeerId>((id) => v.is(name, id) && !(id in Object.prototype));
 const documentId = v.custom<DocumentId>((id) => v.is(name, id) && isValidDocumentId(id));
 const bytes = v.custom<Uint8Array>(isBytes);
 const aboutDocument = { senderId: peerId, targetId: peerId, documentId };
-const syncing = { ...aboutDocument, data: v.pipe(bytes, v.transform(withLettersOnly)) };
+const syncing = { ...aboutDocument, data: v.pipe(bytes, v.transform(withEventChangesOnly)) };
 
-/** Fields that are not named here are dropped: the library makes a file's path of `peerMetadata`. */
+/**
+ * The accepted messages. Fields that are not named here are dropped, since automerge-repo builds a
+ * file path from `peerMetadata`.
+ */
 const message = v.variant("type", [
   v.object({ type: v.literal("join"), senderId: peerId }),
   v.object({ type: v.literal("peer"), senderId: peerId }),
@@ -49,10 +62,13 @@ const message = v.variant("type", [
 
 export type RelayMessage = v.InferOutput<typeof message>;
 
-/** The protocol has no ping, but every relay answers a request for a document that it does not have. */
+/**
+ * A document id that is requested as a ping. The protocol has none, but every relay answers a
+ * request for a document that it does not have.
+ */
 export const PING_DOCUMENT: DocumentId = v.parse(documentId, bs58check.encode(new Uint8Array(16)));
 
-/** Nothing where it is malformed. */
+/** Parses and sanitizes a message. Returns `undefined` if it is malformed. */
 export function readRelayMessage(encoded: Uint8Array): RelayMessage | undefined {
   try {
     return v.parse(message, decodeSmall(encoded), { abortEarly: true });
@@ -62,8 +78,9 @@ export function readRelayMessage(encoded: Uint8Array): RelayMessage | undefined 
 }
 
 /**
- * A message as it is sent. Automerge puts all that a peer lacks into one: in pieces it fits the relay's limit, and a
- * connection that breaks has brought some. The pieces announce no capabilities, so the peer sends nothing compressed.
+ * Splits a sync message, into which Automerge puts all that a peer lacks. The pieces fit the
+ * relay's limit, and a connection that breaks has still delivered some. They announce no
+ * capabilities, so the peer sends nothing compressed.
  */
 export function inPieces<M extends Pick<Message, "type" | "data">>(whole: M): readonly M[] {
   if (whole.type !== "sync" || whole.data === undefined) return [whole];
@@ -75,19 +92,26 @@ export function inPieces<M extends Pick<Message, "type" | "data">>(whole: M): re
   }));
 }
 
-/** The library's decoder knows tags that take quadratic time, and allocates whatever length an array claims. */
+/**
+ * Decodes CBOR only if it has few items and no tags. automerge-repo's decoder supports tags that
+ * take quadratic time, and allocates whatever length an array claims.
+ */
 function decodeSmall(encoded: Uint8Array): unknown {
   const tokens = new Tokenizer(encoded);
   for (let items = 0; !tokens.done(); items += 1) {
     const token = tokens.next();
-    const isLong = !token.type.terminal && token.value > MOST_ITEMS;
-    if (items === MOST_ITEMS || token.type === Type.tag || isLong) return undefined;
+    const isLong = !token.type.terminal && token.value > MAX_ITEMS;
+    if (items === MAX_ITEMS || token.type === Type.tag || isLong) return undefined;
   }
   return cbor.decode(encoded);
 }
 
-/** Any other change, and any whole document, can be a compression bomb, or use the actor and sequence number of a letter. */
-function withLettersOnly(data: Uint8Array): Uint8Array {
+/**
+ * Rewrites a sync message to keep only the changes that carry one stored message each. Any other
+ * change, or a whole document, could be a compression bomb, or reuse such a change's actor and
+ * sequence number.
+ */
+function withEventChangesOnly(data: Uint8Array): Uint8Array {
   const { heads, need, have, changes } = Automerge.decodeSyncMessage(data);
   return Automerge.encodeSyncMessage({
     heads,
@@ -97,7 +121,10 @@ function withLettersOnly(data: Uint8Array): Uint8Array {
   });
 }
 
-/** A filter begins with three LEB128 numbers: entries, bits for each, and probes. */
+/**
+ * Returns true if a Bloom filter has Automerge's usual parameters. A filter begins with three
+ * LEB128 numbers: entries, bits per entry, and probes.
+ */
 function isUsualFilter(bloom: Uint8Array): boolean {
   const at = bloom.findIndex((byte) => byte < 0x80) + 1;
   return bloom.length === 0 || (bloom[at] === BITS_PER_ENTRY && bloom[at + 1] === PROBES);

@@ -7,13 +7,17 @@ export const SERVER = "server";
 /** The role or roles of one side. The other side plays the rest. */
 export type RolesOf<Who> = (keyof Who & string) | readonly (keyof Who & string)[];
 
-/** Infers the roles of one side, for the type of its `actions`. It checks them only for the protocol of the role `Own`. */
+/**
+ * Infers `Role` from the `role` option, to type that side's `actions`. It applies only to a
+ * protocol generated for the specific roles `Own`.
+ */
 export type Playing<Role, Own> = string extends Own
   ? unknown
   : { readonly role: Role | readonly Role[] };
 
 /**
- * @param isRoom whether the other side may have no role
+ * Returns the protocol's roles other than `role`, which the other side plays.
+ * @param isRoom true in a room, where the other side may have no role
  * @throws ProtocolError `InvalidInput` for an unknown role, or if either side would have none
  */
 export function otherRoles(

@@ -1,4 +1,7 @@
-/** Between parties an epoch is a second, whatever each one's clock counts. */
+/**
+ * Converts clocks to seconds. In sessions between separate parties an epoch is always one second,
+ * whatever each party's own clock counts.
+ */
 import { exactReadings, nowOf } from "../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 
@@ -18,7 +21,7 @@ export function inSeconds(time: TimeSource): TimeSource {
   return seconds;
 }
 
-/** The first whole second at which so many have passed. */
+/** Returns the first whole second by which `seconds` will have passed. */
 export function secondAfter(time: TimeSource, seconds: number): number {
   return seconds === 0 ? time.epoch() : Math.ceil(nowOf(time)) + seconds;
 }

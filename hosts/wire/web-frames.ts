@@ -6,24 +6,30 @@ import { encode } from "../../runtime/value/cbor.ts";
 import { VERSION, binary, readAs } from "./encoding.ts";
 
 export const MAX_FRAME_BYTES: number = 160 * 1024;
-/** How long either side keeps a session without hearing from the other. A hidden tab's timers fire once a minute. */
+/**
+ * Seconds for which either side keeps a session without hearing from the other. It allows for a
+ * hidden tab, whose timers fire once a minute.
+ */
 export const RESUME_SECONDS = 150;
-/** The `seconds` of a wait without a deadline. */
+/** The value of `waiting.seconds` for a wait without a deadline. */
 export const ENDLESS_SECONDS = 2 ** 31;
-/** The close code by which a client says that it has everything. */
+/** The WebSocket close code by which a client says that it has received all events. */
 export const FINISHED = 4000;
 
 export const REFUSAL_CODES = ["NotAdmitted", "Outdated", "InvalidInput", "Aborted"] as const;
 /** The longest name of a room, in characters. */
 export const MAX_ROOM_NAME = 256;
 
-/** How many of the receiver's events the sender has. In a room, the server's are those of all other parties. */
+/**
+ * The schema of `have`, the number of the receiver's events that the sender has. In a room, the
+ * server's events include those of all other parties.
+ */
 const have = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const keys = { key: binary(32), sealingKey: v.optional(binary(SEALING_KEY_BYTES)) };
 const token = binary(32);
 const id = v.pipe(v.string(), v.regex(DEVICE_ID));
 const names = v.array(v.string());
-/** Version 0.2 sends none of these, and ignores them. */
+/** The schema of an optional boolean field. Version 0.2 neither sends nor reads such fields. */
 const flag = v.optional(v.boolean());
 const frame = v.union([
   v.object({
@@ -31,19 +37,31 @@ const frame = v.union([
     events: v.array(binary()),
     have,
     isDone: v.boolean(),
-    /** The position of the first event, once the sender has dropped segments of a stream. */
+    /**
+     * The position of this frame's first event. Present once the sender has dropped segments of a
+     * stream.
+     */
     from: v.optional(have),
-    /** The sender has more events than fit into this message. */
+    /** True if the sender has more events than fit into this frame. */
     hasMore: flag,
-    /** From a client in a room: its latest wait. `seconds` remain until its deadline. */
+    /**
+     * Sent by a client in a room: the step and parties that it is waiting for, and the `seconds`
+     * until its deadline.
+     */
     waiting: v.optional(v.object({ step: v.string(), from: names, seconds: have })),
-    /** From the server of a room: every party has ended its roles. */
+    /** Sent by the server of a room: true once every party has ended its roles. */
     isOver: flag,
-    /** From a server with `onFailure: "stall"`: a step is stalled or may stall now, or else the seconds since the last stall. Version 0.3 ignores it. */
+    /**
+     * Sent by a server with `onFailure: "stall"`: `"now"` if a step is stalled or may stall now, or
+     * else the seconds since the last stall. Version 0.3 ignores it.
+     */
     stall: v.optional(v.union([v.literal("now"), have])),
-    /** From such a server: a step is stalled, so the session's time stands still. */
+    /**
+     * Sent by a server with `onFailure: "stall"`: true while a step is stalled, so that the
+     * session's timeouts are paused.
+     */
     isPaused: flag,
-    /** From such a server: each `StallPeriod`, in seconds before now. */
+    /** Sent by a server with `onFailure: "stall"`: each `StallPeriod`, in seconds before now. */
     stallAges: v.optional(
       v.array(v.pipe(v.tuple([v.number(), v.number(), v.number()]), v.readonly())),
     ),
@@ -55,11 +73,14 @@ const frame = v.union([
     roles: names,
     credential: v.optional(v.string()),
     room: v.optional(v.string()),
-    /** In a room, the params that this client insists on. */
+    /** The encoded params that this client requires its room to have. */
     params: v.optional(binary()),
-    /** The client has a folder, and may come back after any time. */
+    /** True if the client stores its session in a folder, and so may come back after any time. */
     isDurable: flag,
-    /** The steps that are side effects only by an `undo` that the client passes. Version 0.3 sends none, and ignores it. */
+    /**
+     * The steps that count as side effects only because the client passes an `undo` for them.
+     * Version 0.3 neither sends nor reads this field.
+     */
     passedUndos: v.optional(names),
     ...keys,
   }),
@@ -68,62 +89,93 @@ const frame = v.union([
     token,
     have,
     credential: v.optional(v.string()),
-    /** Version 0.2 sends neither this nor its credential. */
+    /**
+     * The login details of a resuming client. Version 0.2 sends neither these nor its credential.
+     */
     login: v.optional(
       v.object({
-        /** The server has admitted this run before, or this credential, or the run relies on the session's token. */
+        /**
+         * True if the server has admitted this run or this credential before, or the run relies on
+         * the session's token.
+         */
         isKnown: v.boolean(),
-        /** As in the welcome and the hello. They count only if the server no longer has the session. */
+        /**
+         * The `user` from the server's welcome. Like `room` and `roles` from the hello, it is used
+         * only if the server does not have the session any more.
+         */
         user: v.optional(v.string()),
         room: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(MAX_ROOM_NAME))),
         roles: names,
       }),
     ),
-    /** The client lacks the session's version, and will abort its roles if it is admitted. */
+    /**
+     * True if the client lacks the session's protocol version, and will abort its roles if it is
+     * admitted.
+     */
     isOutdated: flag,
-    /** The client's run is over, and it only wants to say so. */
+    /** True if the client's run is over, and it reconnects only to report that. */
     isLeaving: flag,
   }),
   v.object({
     type: v.literal("welcome"),
     client: id,
     have,
-    /** The server has a `once` step or a `save`. */
+    /** True if the server has a `once` step or a `save`. */
     hasEffects: flag,
-    /** The server has a store, and keeps the session while the client is offline. */
+    /** True if the server has a store, and keeps the session while the client is offline. */
     isDurable: flag,
-    /** A roster follows, on every connection, once the room is complete. Until then, messages have no events. */
+    /**
+     * True if the session is a room. A roster then follows on every connection, once the room is
+     * complete, and until then frames have no events.
+     */
     isRoom: flag,
-    /** Stands for the seat's user. */
+    /** An opaque id of the user that the server has authenticated for this client. */
     user: v.optional(v.string()),
-    /** An unchanged credential does not show that the user is the same. */
+    /**
+     * True if the server authenticates the client again on resuming, so that an unchanged
+     * credential does not imply the same user.
+     */
     reauthenticates: flag,
     ...keys,
   }),
   v.object({
     type: v.literal("roster"),
-    /** With the server only if it plays a role. */
+    /** The session's parties, which include the server only if it plays a role. */
     parties: v.array(v.object({ id, roles: names, ...keys })),
     params: binary(),
   }),
   v.object({
     type: v.literal("refusal"),
     code: v.picklist(REFUSAL_CODES),
-    /** A `ProtocolErrorReason`, perhaps of a newer release. Version 0.2 sends none, and ignores it. */
+    /**
+     * A `ProtocolErrorReason`, perhaps of a newer release. Version 0.2 neither sends nor reads it.
+     */
     reason: v.optional(v.string()),
     what: v.string(),
     todo: v.string(),
-    /** A `once` action or `save` has begun on the server. Absent if the server does not know. */
+    /**
+     * True if a `once` action or `save` has begun on the server. Absent if the server does not
+     * know.
+     */
     hasActed: flag,
-    /** The server's roles have no result, and will get none. A client undoes its steps only then. */
+    /**
+     * True if the server's roles have no result, and will get none. A client undoes its steps only
+     * then.
+     */
     hasFailed: flag,
-    /** Only this process refuses, and only for now. The session, if there is one, is unharmed. */
+    /**
+     * True if only this server process refuses, and only for now. The session, if there is one, is
+     * unharmed.
+     */
     isTemporary: flag,
-    /** With `isTemporary`: the same login will be refused again. */
+    /** Qualifies `isTemporary`: true if the same login will be refused again. */
     isDenied: flag,
-    /** With `isDenied`: the session is another user's. The connection stays open for another greeting. */
+    /**
+     * Qualifies `isDenied`: true if the session belongs to another user. The connection stays open
+     * for another greeting.
+     */
     isOtherUser: flag,
-    /** The version of a room that refuses another. */
+    /** The protocol digest of a room that refuses a client with a different version. */
     digest: v.optional(v.string()),
   }),
 ]);
@@ -142,7 +194,9 @@ export function readFrame(bytes: Uint8Array): Frame | undefined {
   return readAs(frame, bytes, "the peer's message");
 }
 
-/** The WebSocket subprotocol, by which several protocols share one URL. */
+/**
+ * Returns the WebSocket subprotocol for a protocol, by which several protocols can share one URL.
+ */
 export function subprotocolOf({ name }: { readonly name: string }): string {
   return `aura.${encodeURIComponent(name)}`;
 }

@@ -1,4 +1,7 @@
-/** The documents of one open `Home`, as its `Repo`s and adapters see them. */
+/**
+ * Connects one open `Home`'s document sync to the application's `Repo`s. All adapters of that
+ * `Home` share one instance.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
@@ -19,12 +22,15 @@ export class AccountDocuments {
   readonly open: OpenDevice;
   readonly sync: DocumentSync;
   status: DocumentsStatus;
-  /** Notified when `status` is another object. */
+  /** Notified when `status` has been replaced by a new object. */
   readonly changes: Notifier = new Notifier();
   readonly repos: Repos;
   #presence: Presence | undefined;
 
-  /** @throws ProtocolError `Storage` if the device's copy cannot be read, `Outdated` if a newer release wrote it */
+  /**
+   * Starts document sync on the device.
+   * @throws ProtocolError `Storage` if the device's copy cannot be read, `Outdated` if a newer release wrote it
+   */
   constructor(open: OpenDevice) {
     const sync = custodyOf(open).start();
     const repos = new Repos(open, sync.library);
@@ -72,7 +78,8 @@ export class AccountDocuments {
   async save(): Promise<void> {
     const { open, repos, sync } = this;
     open.requireOpen();
-    // Each further edit restarts a `Repo`'s timer, so only asking is sure to get a document's changes.
+    // Poll every document. Each edit restarts a `Repo`'s send timer, so waiting alone might never
+    // get its changes.
     await repos.collect(open.closing, Infinity);
     open.requireOpen();
     await sync.persist();

@@ -91,11 +91,14 @@ export function documents(home: Home): DocumentsAdapter {
 
 class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements DocumentsAdapter {
   readonly #account: AccountDocuments;
-  /** The name under which the `Repo` knows the account. */
+  /** The peer id under which the `Repo` knows this adapter. */
   readonly #name: PeerId;
   #repo: PeerId | undefined;
   #peer: RepoPeer | undefined;
-  /** A `Repo` connects its adapters a moment after it is made, even if it has been shut down by then. */
+  /**
+   * True if `disconnect` came before `connect`. A `Repo` connects its adapters a moment after it is
+   * made, even if it has been shut down by then.
+   */
   #isShutDownEarly = false;
   #isUnreadableReported = false;
   #leaving: Promise<void> = Promise.resolve();
@@ -108,7 +111,10 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     this.#name = branded(`aura-${ledger.account.slice(0, 8)}-${device.id}`);
   }
 
-  /** A `Repo` listens from its constructor on. */
+  /**
+   * Returns true if a `Repo` has taken this adapter. A `Repo` adds its listeners in its
+   * constructor, before it calls `connect`.
+   */
   readonly #isConnecting = (): boolean => this.listenerCount("peer-candidate") > 0;
 
   readonly status = (): DocumentsStatus => this.#account.status;
@@ -148,7 +154,10 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     return this.#repo !== undefined;
   }
 
-  /** Without its peer, a `Repo` would take every document that it lacks to be unavailable. */
+  /**
+   * Waits until the peer has been announced. Without it, a `Repo` would report every document that
+   * it lacks as unavailable.
+   */
   async whenReady(): Promise<void> {
     if (!this.isReady()) await new Promise((resolve) => this.once("peer-candidate", resolve));
   }
@@ -216,7 +225,7 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
   }
 }
 
-/** The library's ids are strings that differ only in their types. */
+/** Casts a string to automerge-repo's branded id types, which are plain strings at run time. */
 function branded(text: string): PeerId & DocumentId;
 function branded(text: string): string {
   return text;

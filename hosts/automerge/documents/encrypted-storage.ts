@@ -1,4 +1,7 @@
-/** Encrypts what a `Repo` stores. A value is the id of a key, and XChaCha20-Poly1305 output bound to its storage key. */
+/**
+ * Encrypts the values that a `Repo` stores. Each is a data key's id, followed by XChaCha20-Poly1305
+ * output that is bound to its storage key.
+ */
 import type { StorageAdapterInterface, StorageKey } from "@automerge/automerge-repo/slim";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { concatBytes, fromHex, lengthPrefixed, toHex } from "../../../runtime/crypto/hash.ts";
@@ -48,22 +51,32 @@ export function encryptedStorage(
       return opened.filter(({ data }) => data !== undefined);
     },
     close: async () => {
-      // The adapter does not know yet of a value that is being encrypted.
+      // Wait for values that are still being encrypted, which the wrapped adapter does not know of
+      // yet.
       await Promise.allSettled(saving);
       await inner.close?.();
     },
   };
 }
 
-/** Versions of automerge-repo after 2.5 call `close` at `shutdown`. */
+/**
+ * A storage adapter that may have `close`, which versions of automerge-repo after 2.5 call at
+ * `shutdown`.
+ */
 interface ClosableStorage extends StorageAdapterInterface {
   close?(): void | Promise<void>;
 }
 
-/** Keeps working after the `Home` has closed, because a `Repo` saves with a delay. */
+/**
+ * Encrypts and decrypts stored values. It keeps working after the `Home` has closed, because a
+ * `Repo` saves with a delay.
+ */
 class StorageCipher {
   readonly #open: OpenDevice;
-  /** For a device that has no current data key: it has just joined, or was removed. */
+  /**
+   * The fallback key, derived from the device's identity. It is used while the device has no
+   * current data key, as just after joining or after its removal.
+   */
   readonly #own: DataKey;
   #isReported = false;
 
@@ -83,7 +96,10 @@ class StorageCipher {
     );
   }
 
-  /** @throws ProtocolError `Outdated` for a value of a newer release */
+  /**
+   * Decrypts a stored value, or returns `undefined` and reports it if that fails.
+   * @throws ProtocolError `Outdated` for a value of a newer release
+   */
   async open(name: StorageKey, value: Uint8Array | undefined): Promise<Uint8Array | undefined> {
     if (value === undefined) return undefined;
     const id = toHex(value.subarray(0, KEY_ID_BYTES));
@@ -92,7 +108,8 @@ class StorageCipher {
     const keys = [this.#own, ...(await partsOf(this.#open.account).dataKeys.all())];
     const key = keys.find((one) => one.id === id);
     const data = key && tryOpening(sealed, subkey(key), lengthPrefixed(...name));
-    // The Repo replaces its random id.
+    // An unreadable storage id is not worth reporting, since the Repo replaces it with a new random
+    // one.
     if (data === undefined && name[0] !== "storage-adapter-id" && !this.#isReported) {
       this.#isReported = true;
       this.#open.options.onError(this.#unreadable());

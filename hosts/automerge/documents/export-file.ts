@@ -18,7 +18,10 @@ export interface ExportedDocument {
 }
 
 const MAGIC: Uint8Array = utf8ToBytes("AURADOCS");
-/** It fixes the cost of the key derivation too, so a file cannot ask for more. */
+/**
+ * The file format's version. It also fixes the cost of the key derivation, so a file cannot demand
+ * more.
+ */
 const VERSION = 1;
 const PLAIN = 0;
 const ENCRYPTED = 1;
@@ -26,7 +29,10 @@ const HEADER_BYTES = 10;
 const SALT_BYTES = 16;
 const CHECKSUM_BYTES = 32;
 
-/** Without the hash of a tombstone, which would remove the document. */
+/**
+ * The schema of a list of change hashes. It excludes the tombstone's all-zero hash, with which a
+ * file could remove a document.
+ */
 const hashes: Schema<readonly string[]> = list(text({ matches: /^(?!0+$)[0-9a-f]{64}$/ }));
 const parts: Schema<readonly Part[]> = list(
   record<Part>({
@@ -53,7 +59,10 @@ export function writeExport(
   return withChecksum(header, sealAtRest(plain, passphraseKey(passphrase, salt), header, random));
 }
 
-/** @throws ProtocolError `InvalidInput`, or `Outdated` if a newer release wrote the file */
+/**
+ * Verifies, decrypts and decodes an export file.
+ * @throws ProtocolError `InvalidInput`, or `Outdated` if a newer release wrote the file
+ */
 export function readExport(
   file: Uint8Array,
   passphrase: string | undefined,
@@ -80,7 +89,10 @@ export function readExport(
   throw damaged();
 }
 
-/** An encrypted file has one too, which tells damage from a wrong passphrase. */
+/**
+ * Joins header and body, and appends their SHA-256. An encrypted file has a checksum too, to
+ * distinguish damage from a wrong passphrase.
+ */
 function withChecksum(header: Uint8Array, body: Uint8Array): Uint8Array<ArrayBuffer> {
   const end = header.length + body.length;
   const file = new Uint8Array(end + CHECKSUM_BYTES);

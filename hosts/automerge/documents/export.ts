@@ -41,7 +41,8 @@ export async function importDocuments(
   const documents = readExport(bytesIn(open, file), passphraseIn(open, options));
   await catchUp(account);
   for (const document of documents) merge(library, document);
-  // A detached part is sent only after a `Repo` has found its place.
+  // Have a `Repo` open each document with detached parts, since those are uploaded only after it
+  // has found their place in the history.
   for (const { id, detached } of documents) if (detached.length > 0) repos.update(id, true);
   await sync.persist();
   await repos.collect();
@@ -55,7 +56,10 @@ export async function importDocuments(
   return { imported: urls(false), skipped: urls(true) };
 }
 
-/** Brings what the relay and the `Repo`s have into the library, as far as they answer. */
+/**
+ * Pulls the latest changes from the relay and the `Repo`s into the local library, as far as they
+ * respond.
+ */
 async function catchUp({ open, repos, sync }: AccountDocuments): Promise<void> {
   open.requireOpen();
   if (open.ledger.state.member(open.device.id)?.kind === "guardian")
@@ -64,7 +68,8 @@ async function catchUp({ open, repos, sync }: AccountDocuments): Promise<void> {
       "a guardian has no documents",
       "Export and import them on one of the account's devices",
     );
-  // Not `isCurrent`, which can wait for the user's decision or for a device that is offline.
+  // Do not wait for `isCurrent`, which can depend on the user's decision or on a device that is
+  // offline.
   await sync.whileProgressing(() => sync.hasRead && !sync.keys.isAwaited, { signal: open.closing });
   await repos.collect();
   open.requireOpen();
@@ -76,7 +81,8 @@ function merge(library: DocumentLibrary, { id, parts, detached }: ExportedDocume
   const known = hashes.filter((hash) => library.documents.get(id)?.knows([hash]) === true);
   const held = new Set(partsUpTo(parts, known));
   for (const part of parts.filter((one) => !held.has(one))) {
-    // A whole part would replace those that it claims to contain, and only Automerge can check the claim.
+    // Clear `isWhole` if the part would replace local parts that it claims to contain, since only
+    // Automerge can check that claim.
     const own = library.documents.get(id)?.parts ?? [];
     const isWhole = part.isWhole && partsUpTo(own, [...part.heads, ...part.base]).length === 0;
     library.add({ id, part: { ...part, isWhole } }, "repo");
@@ -84,7 +90,10 @@ function merge(library: DocumentLibrary, { id, parts, detached }: ExportedDocume
   for (const part of detached) library.add({ id, part: { ...part, isWhole: false } }, "relay");
 }
 
-/** A misplaced or misspelt passphrase must not give an unencrypted file. */
+/**
+ * Validates the options strictly and returns the passphrase, so that a misplaced or misspelt option
+ * cannot produce an unencrypted file.
+ */
 function passphraseIn(open: OpenDevice, options: unknown = {}): string | undefined {
   const todo = "Pass { passphrase } with some text, or no options for an unencrypted file";
   if (

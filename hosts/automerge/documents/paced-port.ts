@@ -1,13 +1,14 @@
 /**
- * Spreads a burst of messages to a `Repo` over turns of the event loop, as a socket would. A `Repo` answers in
- * microtasks, and Automerge frees its WebAssembly objects in finalizers, which run only between turns. Without turns,
- * that memory keeps growing, and above 64 MB each growth makes V8 collect the whole heap.
+ * Spreads a burst of messages to a `Repo` over several ticks of the event loop, as a socket would.
+ * A `Repo` answers in microtasks, and Automerge frees its WebAssembly objects in finalizers, which
+ * run only between ticks. Without ticks that memory keeps growing, and above 64 MB each growth
+ * makes V8 collect the whole heap.
  */
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 
-/** Messages to the `Repo`. */
+/** The messages that can be sent to a `Repo`. */
 export interface RepoPort {
   readonly sync: (id: string, message: Uint8Array) => void;
   readonly unavailable: (id: string) => void;
@@ -15,7 +16,7 @@ export interface RepoPort {
   readonly close: () => void;
 }
 
-/** A message of `handle.broadcast`, with the fields by which a `Repo` recognises a repetition. */
+/** A message of `handle.broadcast`, with the fields by which a `Repo` recognises duplicates. */
 export interface EphemeralMessage {
   readonly senderId: string;
   readonly sessionId: string;
@@ -23,18 +24,21 @@ export interface EphemeralMessage {
   readonly data: Uint8Array;
 }
 
-/** No fewer, because a hidden tab's turn can take a second, and `find` gives up after a minute. */
+/**
+ * The most messages sent per tick of the event loop. It cannot be much lower, because a hidden
+ * tab's tick can take a second, and `find` times out after a minute.
+ */
 export const MESSAGES_PER_TURN = 256;
 
 export class PacedPort implements RepoPort {
   readonly #port: RepoPort;
   readonly #clock: TimeSource;
-  /** By document, oldest first. */
+  /** The delayed message of each document, by document id, oldest first. */
   readonly #waiting = new Map<string, () => void>();
-  readonly #turns = new Notifier();
+  readonly #ticks = new Notifier();
   #sent = 0;
   #isBehind = false;
-  #cancelTurn: (() => void) | undefined;
+  #cancelTick: (() => void) | undefined;
 
   constructor(port: RepoPort, clock: TimeSource) {
     this.#port = port;
@@ -54,21 +58,24 @@ export class PacedPort implements RepoPort {
   }
 
   close(): void {
-    this.#cancelTurn?.();
+    this.#cancelTick?.();
     this.#waiting.clear();
     this.#isBehind = false;
-    this.#turns.notify();
+    this.#ticks.notify();
     this.#port.close();
   }
 
-  /** Resolves once the `Repo` has had a turn to answer the last message that had to wait. */
+  /** Resolves once every delayed message has been sent, and the `Repo` has had a tick to answer. */
   async drained(): Promise<void> {
-    await waitUntil(() => !this.#isBehind, { watch: this.#turns.watch });
+    await waitUntil(() => !this.#isBehind, { watch: this.#ticks.watch });
   }
 
-  /** A document's second message releases its first, so that one in use neither waits nor seems to stall. */
+  /**
+   * Sends a message now, or delays it if this tick's budget is spent. A document's second message
+   * releases its first, so that a document in use neither waits nor seems to stall.
+   */
   #pace(id: string, send: () => void): void {
-    this.#cancelTurn ??= this.#clock.at(this.#clock.epoch(), () => this.#turn());
+    this.#cancelTick ??= this.#clock.at(this.#clock.epoch(), () => this.#tick());
     const earlier = this.#waiting.get(id);
     if (earlier === undefined && this.#sent >= MESSAGES_PER_TURN) {
       this.#waiting.set(id, send);
@@ -81,8 +88,8 @@ export class PacedPort implements RepoPort {
     send();
   }
 
-  #turn(): void {
-    this.#cancelTurn = undefined;
+  #tick(): void {
+    this.#cancelTick = undefined;
     this.#sent = 0;
     this.#isBehind = this.#waiting.size > 0;
     for (const [id, send] of this.#waiting) {
@@ -90,6 +97,6 @@ export class PacedPort implements RepoPort {
       this.#waiting.delete(id);
       this.#pace(id, send);
     }
-    this.#turns.notify();
+    this.#ticks.notify();
   }
 }

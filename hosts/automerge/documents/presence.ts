@@ -26,7 +26,10 @@ const schema = record<{ id: string; message: EphemeralMessage }>({
   message: fields,
 });
 
-/** The fields that other devices need of a `Repo`'s message. */
+/**
+ * Extracts from a `Repo`'s ephemeral message the fields that other devices need, or returns
+ * `undefined` if they are invalid.
+ */
 export function ephemeralMessage(
   message: Partial<Record<keyof EphemeralMessage, unknown>>,
 ): EphemeralMessage | undefined {
@@ -58,7 +61,10 @@ export class Presence {
     });
   }
 
-  /** Drops a message that is too long, as ephemeral messages may be. */
+  /**
+   * Encrypts and publishes a message. One that is too long is dropped, since ephemeral messages
+   * have no delivery guarantee.
+   */
   publish(id: string, message: EphemeralMessage): void {
     if (message.data.length > PIECE_BYTES) return;
     this.#topic.publish(sealAtRest(encode({ id, message }), this.#key, AAD, this.#random));

@@ -1,6 +1,7 @@
 /**
- * The peer that one `Repo` syncs with. It answers from the library, and never opens a document itself: each message
- * claims the library's heads, so the `Repo` answers with exactly the changes that the library lacks.
+ * The sync peer that one `Repo` talks to. It answers from the device's library of document parts,
+ * and never opens a document itself. Each of its messages claims the library's heads, so the `Repo`
+ * answers with exactly the changes that the library lacks.
  */
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
@@ -18,20 +19,32 @@ import {
 import type { SyncMessage } from "./sync-message.ts";
 
 interface Session {
-  /** Parts that the `Repo` has, or has been sent. */
+  /** The document parts that the `Repo` has, or has been sent. */
   delivered: WeakSet<Part>;
-  /** The last heads of the `Repo` that the library has. */
+  /** The latest heads reported by the `Repo` that the library also has. */
   heads: readonly string[];
   claimed: string | undefined;
-  /** Changes that may be inside a snapshot. */
+  /**
+   * Hashes of the changes that the `Repo` was asked about, because they may be inside a snapshot.
+   */
   asked: readonly string[];
-  /** Consecutive messages that left the two apart. */
+  /**
+   * The number of consecutive messages after which the `Repo` and the library were still out of
+   * sync.
+   */
   stalls: number;
-  /** The `Repo` could not reach the library's heads, so a device has posted a damaged part. */
+  /**
+   * True if the `Repo` could not reach the library's heads, which means that some device has posted
+   * a damaged part.
+   */
   isDoubtful: boolean;
 }
 
-/** A few stalls are normal, because messages cross. More mean that the `Repo` has dropped the document. */
+/**
+ * The stall counts at which to resend all parts, to suspect a damaged part, and to stop answering.
+ * A few stalls are normal because messages cross. More mean that the `Repo` has dropped the
+ * document.
+ */
 const RESEND_AT = 3;
 const DOUBT_AT = 6;
 const SILENT_AT = 9;
@@ -40,7 +53,9 @@ export class RepoPeer {
   readonly port: PacedPort;
   readonly #library: DocumentLibrary;
   readonly #sessions = new Map<string, Session>();
-  /** When the `Repo` asked for each document that it does not have. */
+  /**
+   * The epoch at which the `Repo` requested each document that it does not have, by document id.
+   */
   readonly #requests = new Map<string, number>();
 
   constructor(library: DocumentLibrary, port: PacedPort) {
@@ -52,12 +67,12 @@ export class RepoPeer {
     return this.#sessions.size;
   }
 
-  /** Whether the `Repo` has the document open, or has asked for it. */
+  /** Returns true if the `Repo` has the document open, or has requested it. */
   hasOpened(id: string): boolean {
     return this.#sessions.has(id);
   }
 
-  /** The documents for which the `Repo` waits, each with the epoch of its request. */
+  /** Returns the documents that the `Repo` is waiting for, each with the epoch of its request. */
   requests(): readonly (readonly [id: string, epoch: number])[] {
     return [...this.#requests];
   }
@@ -87,7 +102,7 @@ export class RepoPeer {
     if (session.stalls < SILENT_AT) this.#send(id, session);
   }
 
-  /** Ends a request with the document, or says that there is none. */
+  /** Answers a request by sending the document, or by reporting it as unavailable. */
   answer(id: string): void {
     const session = this.#session(id);
     const history = this.#library.documents.get(id);
@@ -99,7 +114,7 @@ export class RepoPeer {
     else this.port.unavailable(id);
   }
 
-  /** Sends the parts that the `Repo` lacks. It opens the document if it has not yet. */
+  /** Sends the parts that the `Repo` lacks, which makes it open the document if it has not yet. */
   update(id: string): void {
     const session = this.#session(id);
     const history = this.#library.documents.get(id);
@@ -110,7 +125,10 @@ export class RepoPeer {
     this.#send(id, session);
   }
 
-  /** Claims these changes too. The `Repo` answers with those that it shares. */
+  /**
+   * Finds out whether the `Repo` has these changes, by claiming them as heads. It answers with
+   * those that it shares.
+   */
   ask(id: string, changes: readonly string[]): void {
     const session = this.#session(id);
     session.asked = [...session.asked, ...changes];
@@ -130,7 +148,8 @@ export class RepoPeer {
     const isKnown = history?.knows(heads) === true;
     const isSaved = isSavedDocument(chunks[0]);
     if (chunks.length === 0 && !isKnown) return;
-    // Without changes, the message can come from a document that was reloaded in an older state.
+    // Build on the previous heads only if the message has changes. Without any, it may come from a
+    // document that was reloaded in an older state.
     const before = chunks.length > 0 ? session.heads : [];
     const data = joinBytes(isKnown && !isSaved ? [] : chunks);
     const part = {
@@ -146,7 +165,10 @@ export class RepoPeer {
     if (kept !== undefined) session.delivered.add(kept);
   }
 
-  /** Acknowledges changes, and asks for a snapshot while the `Repo` has nothing unsent. */
+  /**
+   * Handles a message from a `Repo` that is in sync: acknowledges its changes, and requests a
+   * snapshot if one is due.
+   */
   #follow(id: string, history: PartHistory, session: Session, message: SyncMessage): void {
     session.stalls = 0;
     if (!session.isDoubtful) for (const part of history.parts) session.delivered.add(part);

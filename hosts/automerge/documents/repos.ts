@@ -1,4 +1,7 @@
-/** The `Repo`s that use a device's documents: when each is sent a document, and how their last changes are collected. */
+/**
+ * Manages the `Repo`s that use a device's documents: decides when each is sent a document, and
+ * collects their latest changes.
+ */
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
@@ -9,29 +12,41 @@ import { RepoPeer } from "./repo-peer.ts";
 import type { EphemeralMessage, RepoPort } from "./paced-port.ts";
 
 /**
- * Epochs that `find` waits for the relay: if the device has a copy, if it is offline without one, and if a part of the
- * document has arrived. A `Repo` gives up after a minute.
+ * Epochs that `find` waits for the relay: if the device has a copy, if it is offline without one,
+ * and if only part of the document has arrived. A `Repo` times out after a minute.
  */
 const PATIENCE = { copy: 2, offline: 5, part: 45 };
 /** Epochs that `find` waits for the next piece of an upload, and for an upload to begin after a change that may link to it. */
 const NEXT_PIECE = 30;
 const NEXT_UPLOAD = 3;
-/** The following are in milliseconds. A `Repo` loads its storage's id before it connects. */
+/**
+ * Milliseconds to wait for a new `Repo` to connect, which it does only after loading its storage's
+ * id.
+ */
 const CONNECT_WAIT_MS = 3000;
-/** A `Repo` asks its `sharePolicy` before it offers a new document, and sends a change within 100 ms. */
+/**
+ * Milliseconds to wait for a `Repo` to ask its `sharePolicy` about a new document, and (below) to
+ * send a change, which it does within 100 ms.
+ */
 const POLICY_WAIT_MS = 50;
 const CHANGE_WAIT_MS = 120;
-/** With more documents open, only `save` asks for their changes: asking blocks the thread, and reloads evicted documents. */
+/**
+ * A `Repo` with more open documents than this is polled only by `save`, since polling blocks the
+ * thread and reloads evicted documents.
+ */
 const MAX_POLLED = 32;
 
 export class Repos {
-  /** Each says whether a `Repo` has an adapter that it has not connected yet. */
+  /**
+   * One test per unconnected adapter, which returns true if a `Repo` has taken the adapter and will
+   * connect it.
+   */
   readonly connecting: Set<() => boolean> = new Set();
   readonly #open: OpenDevice;
   readonly #library: DocumentLibrary;
   readonly #peers = new Set<RepoPeer>();
   readonly #arrivals = new Notifier();
-  /** The documents that the device had before it began to read. */
+  /** The ids of the documents that the device had before it began to read the relay. */
   readonly #copies: ReadonlySet<string>;
   #wasCurrent = false;
 
@@ -56,7 +71,7 @@ export class Repos {
     return peer;
   }
 
-  /** Takes the `Repo`'s last changes first. */
+  /** Disconnects a `Repo`, after collecting its last changes. */
   async detach(peer: RepoPeer): Promise<void> {
     await this.#collectFrom([peer], MAX_POLLED);
     if (this.#peers.delete(peer)) peer.port.close();
@@ -75,14 +90,20 @@ export class Repos {
     await this.#collectFrom([...this.#peers], maxPolled);
   }
 
-  /** A document that no `Repo` has open is sent to one only if it needs a snapshot, or `isNeeded`. */
+  /**
+   * Sends a document's new parts to the `Repo`s that have it open. If none has, it is sent only if
+   * it needs a snapshot or `isNeeded` is true.
+   */
   update(id: string, isNeeded: boolean = false): void {
     const peers = [...this.#peers].filter((peer) => peer.hasOpened(id));
     const mustOpen = isNeeded || this.#library.documents.get(id)?.needsSnapshot === true;
     for (const peer of peers.length === 0 && mustOpen ? this.#peers : peers) peer.update(id);
   }
 
-  /** Returns whether a `Repo` was asked. */
+  /**
+   * Asks a `Repo` which of these changes its document has. Returns false if there is no `Repo` or
+   * no such document.
+   */
   ask(id: string, changes: readonly string[]): boolean {
     const [peer] = this.#isHeld(id) ? this.#peers : [];
     peer?.ask(id, changes);
@@ -90,11 +111,11 @@ export class Repos {
   }
 
   /**
-   * Answers the requests that need wait no longer.
-   *
-   * @param isFinal the device has read all that the relay holds
-   * @param log where other devices post
-   * @returns the epoch in which to look at the others again
+   * Answers the `Repo`s' requests for documents, except those that should wait longer for the
+   * relay.
+   * @param isFinal true if the device has read all that the relay holds
+   * @param log the log that other devices post to
+   * @returns the epoch in which to check the remaining requests again
    */
   answer(isFinal: boolean, log: DocumentLog | undefined): number {
     const { time, relay } = this.#open;
@@ -147,7 +168,10 @@ export class Repos {
   }
 }
 
-/** A link can arrive before its document. Returns the epoch until which another device may be posting that. */
+/**
+ * Returns the epoch until which another device may still be posting the document, since a link can
+ * arrive before the document that it points to.
+ */
 function expectedUntil(log: DocumentLog | undefined, id: string, requestedAt: number): number {
   if (log === undefined) return -Infinity;
   const isUnderWay = log.announced.has(id) || !log.isBetweenUploads;

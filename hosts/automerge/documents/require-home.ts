@@ -1,10 +1,12 @@
-/** Reaches the parts of a `Home` that the package does not export. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Home } from "../../device/home/home.ts";
 import { openDevices } from "../../device/home/lifecycle.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
 
-/** @throws ProtocolError `InvalidInput` for anything but a `Home` of this copy of the package */
+/**
+ * Returns the internals of a `Home`, which the package does not export.
+ * @throws ProtocolError `InvalidInput` for anything but a `Home` of this copy of the package
+ */
 export function requireHome(home: Home, caller: string): OpenDevice {
   const open = openDevices.get(home);
   if (open !== undefined) return open;

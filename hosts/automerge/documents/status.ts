@@ -1,4 +1,4 @@
-/** What `documents(home).status()` returns. */
+/** Builds the result of `documents(home).status()`. */
 import type { AutomergeUrl } from "@automerge/automerge-repo/slim";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
@@ -8,7 +8,10 @@ import type { DocumentLibrary } from "../../device/home/documents/library.ts";
 export interface DocumentsStatus {
   /** All documents of the account that this device knows, in ascending order. */
   readonly urls: readonly AutomergeUrl[];
-  /** Whether the device had read all that the relay holds when it was last connected. False until it first is. */
+  /**
+   * Whether the device had read all that the relay holds when it was last connected. False until
+   * its first complete read.
+   */
   readonly isCurrent: boolean;
   /** The number of documents with changes that the relay does not have. */
   readonly unsent: number;
@@ -20,7 +23,10 @@ type Urls = DocumentsStatus["urls"];
 
 const urlLists = new WeakMap<readonly string[], Urls>();
 
-/** Keeps the objects of `before` that have not changed, as `useSyncExternalStore` needs. */
+/**
+ * Computes the status, reusing `before` and its `urls` if they are unchanged, as
+ * `useSyncExternalStore` needs.
+ */
 export function nextStatus(
   before: DocumentsStatus | undefined,
   library: DocumentLibrary,

@@ -1,6 +1,7 @@
 /**
- * The envelope of Automerge's sync messages. The changes in it stay opaque. The library's own codec is WebAssembly, and
- * a network adapter cannot reach the instance that the application's `Repo` uses.
+ * Encodes and decodes the envelope of Automerge's sync messages, leaving the changes in it opaque.
+ * Automerge's own codec is WebAssembly, and a network adapter cannot reach the instance that the
+ * application's `Repo` uses.
  */
 import { fromHex, joinBytes } from "../../../runtime/crypto/hash.ts";
 import { BinaryReader } from "../../../runtime/ledger/automerge/binary-reader.ts";
@@ -14,13 +15,16 @@ export interface SyncMessage {
 
 const V1 = 0x42;
 const V2 = 0x43;
-/** A list of the two versions. A peer that has received it may answer with a whole saved document from then on. */
+/**
+ * The encoded list of supported message versions, 1 and 2. A peer that has received it may answer
+ * with a whole saved document from then on.
+ */
 const CAPABILITIES = Uint8Array.of(2, 1, 2);
-/** In a chunk, the type follows the magic bytes and the checksum. */
+/** The offset of a chunk's type byte, after its magic bytes and checksum. */
 const TYPE_AT = 8;
 const DOCUMENT_TYPE = 0;
 
-/** Says that the sender has exactly these heads, and asks for everything else. */
+/** Encodes a sync message that claims exactly these heads, and so asks for every other change. */
 export function encodeSync(heads: readonly string[], chunks: readonly Uint8Array[]): Uint8Array {
   const hashes = [unsigned(heads.length), ...heads.toSorted().map(fromHex)];
   const noNeeds = unsigned(0);
@@ -38,17 +42,20 @@ export function encodeSync(heads: readonly string[], chunks: readonly Uint8Array
   ]);
 }
 
-/** Says that the sender has nothing, which a peer answers with its saved document. */
+/**
+ * Encodes a sync message that claims an empty document, which a peer answers with its whole saved
+ * document.
+ */
 export function encodeSnapshotRequest(): Uint8Array {
   return joinBytes([encodeSync([], []), CAPABILITIES]);
 }
 
-/** Returns nothing for a message of an unknown version, or a malformed one. */
+/** Decodes a sync message. Returns `undefined` if it is malformed or of an unknown version. */
 export function decodeSync(bytes: Uint8Array): SyncMessage | undefined {
   const reader = new BinaryReader(bytes);
   const [version] = reader.take(1);
   const heads = reader.hashes();
-  // The changes that the sender needs.
+  // Skip the hashes of the changes that the sender needs.
   reader.hashes();
   const summaries = reader.list(() => ({ shared: reader.hashes(), bloomFilter: reader.sized() }));
   const chunks = reader.list(() => reader.sized());
@@ -56,7 +63,7 @@ export function decodeSync(bytes: Uint8Array): SyncMessage | undefined {
   return isValid ? { heads, shared: summaries[0]?.shared ?? [], chunks } : undefined;
 }
 
-/** A message may carry its changes singly or joined. */
+/** Counts the change chunks in concatenated Automerge chunks, ignoring saved documents. */
 export function countChanges(joined: Uint8Array): number {
   let count = 0;
   for (const reader = new BinaryReader(joined); reader.remaining > 0; reader.sized())
@@ -64,12 +71,12 @@ export function countChanges(joined: Uint8Array): number {
   return count;
 }
 
-/** Whether the bytes begin with a saved document rather than a change. */
+/** Returns true if the bytes begin with a saved document instead of a change. */
 export function isSavedDocument(chunk: Uint8Array | undefined): boolean {
   return chunk?.[TYPE_AT] === DOCUMENT_TYPE;
 }
 
-/** LEB128. */
+/** Encodes a number as unsigned LEB128. */
 function unsigned(value: number): Uint8Array {
   if (value < 0x80) return Uint8Array.of(value);
   return Uint8Array.of((value % 0x80) + 0x80, ...unsigned(Math.floor(value / 0x80)));

@@ -1,4 +1,7 @@
-/** The application's `DocHandle`, from whichever copy of automerge-repo. */
+/**
+ * The type and validation of the application's `DocHandle`, which may come from any copy of
+ * automerge-repo.
+ */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { valueAt } from "../../../runtime/ledger/automerge/entries.ts";
@@ -7,7 +10,11 @@ export interface HandleChange {
   readonly patches: readonly { readonly path: readonly (string | number)[] }[];
 }
 
-/** What `replicateWith` uses of a `DocHandle`. It is structural, so that a handle of any automerge-repo 2 fits. @tier advanced */
+/**
+ * The part of a `DocHandle` that `replicateWith` uses. The type is structural, so that a handle of
+ * any automerge-repo 2 fits.
+ * @tier advanced
+ */
 export interface LedgerHandle {
   isReady(): boolean;
   isDeleted(): boolean;

@@ -1,27 +1,36 @@
-/** Finds the entries that a document once had and does not show: deleted ones, and the losers of conflicts. */
+/**
+ * Searches an Automerge document's history for ledger entries that it does not show: deleted ones,
+ * and the losers of conflicts.
+ */
 
 import { BinaryReader } from "../../../runtime/ledger/automerge/binary-reader.ts";
 import type { DecodedChange, Entry } from "../../../runtime/ledger/automerge/entries.ts";
 import { entriesOf, valueAt } from "../../../runtime/ledger/automerge/entries.ts";
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 
-/** What Automerge's `getBackend` returns. */
+/** The methods used of the object that Automerge's `getBackend` returns. */
 interface Backend {
   getHeads(): string[];
   getChanges(since: string[]): readonly Uint8Array[];
   getDecodedChangeByHash(hash: string): DecodedChange | null | undefined;
 }
 
-/** Decoding takes many times a change's size in memory. `replicateWith` writes smaller ones. */
+/**
+ * Larger changes are skipped, since decoding takes many times a change's size in memory.
+ * `replicateWith` writes only smaller ones.
+ */
 const MAX_CHANGE_BYTES = 1024 * 1024;
 
-/** A change's hash covers all of it but its magic number and checksum. */
+/** The length of a change's magic number and checksum, which its hash does not cover. */
 const UNHASHED_BYTES = 8;
 
-/** Names the column of the operations' keys. */
+/** The id of the column that holds the operations' map keys, in Automerge's binary format. */
 const KEY_COLUMN = 0x15;
 
-/** The column holds its keys as text, each after its length: that of a hash reads as `@`. */
+/**
+ * Matches entry keys in the raw key column. Each key follows its length, and a hash's length of 64
+ * reads as `@`.
+ */
 const KEYS = /(?<=@)[0-9a-f]{64}|closed\/[0-9a-f]{64}/g;
 
 const latin1 = new TextDecoder("latin1");
@@ -29,7 +38,10 @@ const latin1 = new TextDecoder("latin1");
 export class DocumentHistory {
   #heads: string[] = [];
 
-  /** The wanted entries of the changes since the last call. Changes that name none are not decoded: that slows with the document's size. */
+  /**
+   * Yields the entries of the changes since the last call. Changes that name no wanted key are not
+   * decoded, since decoding gets slower as the document grows.
+   */
   *read(document: unknown, isWanted: (key: string) => boolean): Iterable<Entry> {
     const backend = backendOf(document);
     if (backend === undefined) return;
@@ -44,11 +56,15 @@ export class DocumentHistory {
   }
 }
 
-/** Values are left out, because the ids and hashes in an event look like keys. */
+/**
+ * Extracts a change's key column. The values must not be searched, because the ids and hashes in an
+ * event look like keys.
+ */
 function keyColumn(change: Uint8Array): Uint8Array {
-  // The content follows the chunk's type.
+  // Read the chunk's length-prefixed content, which follows its type byte.
   const reader = new BinaryReader(new BinaryReader(change.subarray(UNHASHED_BYTES + 1)).sized());
-  // Dependencies and actor; sequence number, first operation and time; message and other actors.
+  // Skip the change's header: dependencies, actor, sequence number, first operation, time, message
+  // and other actors.
   reader.hashes();
   reader.sized();
   for (let field = 0; field < 3; field += 1) reader.unsigned();
@@ -63,8 +79,9 @@ function keyColumn(change: Uint8Array): Uint8Array {
 }
 
 /**
- * Calling `getBackend` would need an import, and perhaps of another copy than the document's. Copies of Automerge
- * share documents through this registered symbol. Without it, only the entries that a document shows are read.
+ * Returns a document's Automerge backend through the registered symbol that all copies of Automerge
+ * share. Calling `getBackend` would need an import, perhaps of the wrong copy. Without a backend,
+ * only the entries that a document shows are read.
  */
 function backendOf(document: unknown): Backend | undefined {
   if (typeof document !== "object" || document === null) return undefined;

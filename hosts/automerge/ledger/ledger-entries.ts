@@ -1,4 +1,7 @@
-/** A ledger as a set of entries: its events, and the list of each closed session's events. */
+/**
+ * Presents a ledger as the key-value entries that `replicateWith` stores: one per event, and one
+ * list of event hashes per closed session.
+ */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { CLOSED, type Entry, valueAt } from "../../../runtime/ledger/automerge/entries.ts";
@@ -29,11 +32,13 @@ export function checkLedger(ledger: Ledger): void {
 
 export class LedgerEntries {
   readonly #ledger: Ledger;
-  /** The same ledger, unless it is an application's own implementation. */
+  /**
+   * The ledger as a `MemoryLedger`, or `undefined` if it is an application's own implementation.
+   */
   readonly #memory: MemoryLedger | undefined;
-  /** The session of each list that was handed out, by key. */
+  /** Maps the key of each closed-session list returned so far to its session id. */
   readonly #lists = new Map<string, string>();
-  /** The root of each of those sessions at the time. */
+  /** The root hash that each closed session had when its list was returned, by session id. */
   readonly #listed = new Map<string, Uint8Array>();
 
   constructor(ledger: Ledger) {
@@ -41,13 +46,16 @@ export class LedgerEntries {
     this.#memory = ledger instanceof MemoryLedger ? ledger : undefined;
   }
 
-  /** False for an event that waits, was compacted or has expired, too. */
+  /**
+   * Returns true if the ledger needs the entry. It does not need an event that is waiting for
+   * admission, was compacted or has expired.
+   */
   lacks(key: string): boolean {
     if (key.startsWith(CLOSED)) return !this.#lists.has(key);
     return this.#ledger.lacks?.(key) ?? this.#ledger.get(key) === undefined;
   }
 
-  /** Only entries that count and are stored. */
+  /** Returns the ledger's entry for a key, if that entry is admitted and stored. */
   find(key: string): Entry | undefined {
     const session = this.#lists.get(key);
     if (session !== undefined) return this.#listOf(session);
@@ -55,17 +63,21 @@ export class LedgerEntries {
     return event && { key, bytes: event.bytes };
   }
 
-  /** Session by session, so that each part of an archive is read once. */
+  /**
+   * Returns the keys of all entries. It goes session by session, so that each part of an archive is
+   * read once.
+   */
   keys(): ReadonlySet<string> {
     const sessions = this.#sessions();
     const events = sessions.flatMap((session) => this.#ledger.events({ session }));
-    // These include events that came too late for their session: they tell what their author wrote before.
+    // Add the replicated events, which include those that came too late for their session. They are
+    // still links in their author's hash chain.
     const shared = this.#memory?.shared().below("") ?? [];
     this.newLists(sessions);
     return new Set([...events.map(({ hash }) => hash), ...shared, ...this.#lists.keys()]);
   }
 
-  /** Calls back with events once they are stored. Returns how to stop. */
+  /** Calls back with events once they are stored. Returns a function that unsubscribes. */
   onEvents(listener: (events: readonly SignedEvent[]) => void): () => void {
     return (
       this.#memory?.connect({ send: listener }) ??
@@ -73,13 +85,16 @@ export class LedgerEntries {
     );
   }
 
-  /** Whether entries that the ledger refused before this event may count after it. */
+  /** Returns true if this event may make the ledger admit entries that it has refused before. */
   mayAdmitOthers({ type, author }: SignedEvent): boolean {
     const isFormer = this.#ledger.state.member(author) === undefined;
     return isFormer || type === "AdoptConstitution" || type === "CommitSnapshot";
   }
 
-  /** Keys of the lists of these sessions that were not handed out before. */
+  /**
+   * Returns the keys of the closed-session lists of these sessions that have not been returned
+   * before.
+   */
   newLists(sessions: Iterable<string> = this.#sessions()): readonly string[] {
     return [...sessions].flatMap((session) => {
       const root = this.#ledger.state.closedRoot(session);
@@ -93,6 +108,7 @@ export class LedgerEntries {
   }
 
   /**
+   * Offers entries from the document to the ledger.
    * @returns the sessions whose lists the ledger has accepted
    * @throws ProtocolError `Storage` if the ledger cannot store the events
    */

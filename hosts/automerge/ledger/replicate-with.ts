@@ -1,4 +1,7 @@
-/** Keeps a ledger and an application's Automerge document in step. The ledger decides; the document only carries. */
+/**
+ * Replicates a ledger through an application's Automerge document. The document is only a
+ * transport: the ledger validates every entry.
+ */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import {
@@ -55,7 +58,10 @@ export function replicateWith(
   return { reconcile: () => replicator.reconcile(), close: () => replicator.close() };
 }
 
-/** The most that one change writes, that the ledger takes at once, and that one round repairs. */
+/**
+ * The most entries and bytes in one Automerge change, one batch offered to the ledger, or one round
+ * of repairs.
+ */
 const MAX_ENTRIES = 256;
 const MAX_BYTES = 256 * 1024;
 
@@ -64,18 +70,27 @@ class DocumentReplicator {
   readonly #handle: LedgerHandle;
   readonly #time: TimeSource;
   readonly #stops: (() => void)[];
-  /** Absent until the document is compared with the ledger as a whole. */
+  /**
+   * The reader of the document's history. Absent until the whole document has been compared with
+   * the ledger.
+   */
   #history: DocumentHistory | undefined;
-  /** Keys that the document's changes have touched. */
+  /** The entry keys that the document's changes have touched since the last read. */
   readonly #touched = new Set<string>();
-  /** Entries on their way to the ledger. */
+  /** Entries from the document that have yet to be offered to the ledger, by key. */
   readonly #incoming = new Map<string, Entry>();
-  /** Keys that are new in the ledger, and their sessions. */
+  /** The keys of new ledger entries to write to the document. `#sessions` has their session ids. */
   readonly #outgoing = new Set<string>();
   readonly #sessions = new Set<string>();
-  /** Keys that the document had, and has lost. */
+  /**
+   * The keys of entries that were deleted or overwritten in the document, and must be written
+   * again.
+   */
   readonly #damaged = new Set<string>();
-  /** Whether the document has an entry that does not count. A ledger keeps only so many of them waiting. */
+  /**
+   * True if the document has an entry that the ledger has not admitted. The ledger keeps only a
+   * limited number waiting, so it may have to be offered again.
+   */
   #hasRefused = false;
   #mayAdmitRefused = false;
   #mayHaveClosed = false;
@@ -92,7 +107,8 @@ class DocumentReplicator {
       for (const { path } of patches) if (isEntryKey(path[0])) this.#touched.add(path[0]);
     };
     const onHeads = (): void => {
-      // An unloaded document may come back with other changes than it had.
+      // Compare everything again later, since an unloaded document may come back with different
+      // changes.
       if (!handle.isReady()) this.#history = undefined;
       this.#queue();
     };
@@ -136,7 +152,10 @@ class DocumentReplicator {
     this.#queue();
   }
 
-  /** Neither side is changed from within its own callback, and events that come together share a change. */
+  /**
+   * Schedules a step in a microtask, so that neither side is changed from within its own callback,
+   * and events that come together share one change.
+   */
   #queue(): void {
     if (this.#isQueued) return;
     this.#isQueued = true;
@@ -170,7 +189,10 @@ class DocumentReplicator {
     return this.#damaged.size > 0 || this.#isDiskFull || this.#mayAdmitRefused;
   }
 
-  /** The work that a hostile peer or a full disk could cause again and again. */
+  /**
+   * Runs the rate-limited work, which a hostile peer or a full disk could trigger repeatedly:
+   * repairs, retries and rereading the document.
+   */
   #round(): void {
     this.#nextRound = nowOf(this.#time) + 1;
     this.#isDiskFull = false;
@@ -179,7 +201,7 @@ class DocumentReplicator {
     this.#step();
   }
 
-  /** The next exchange reads the whole document. */
+  /** Makes the next exchange read the whole document and its history. */
   #rewind(): void {
     this.#history = new DocumentHistory();
     this.#hasRefused = this.#mayAdmitRefused = false;
@@ -193,7 +215,7 @@ class DocumentReplicator {
     const sessions = drain(this.#sessions);
     const lists = this.#ledger.newLists(this.#mayHaveClosed ? undefined : sessions);
     this.#mayHaveClosed = false;
-    // A subscriber of the ledger may have closed this, or unloaded the document.
+    // A subscriber of the ledger may have closed this replicator, or unloaded the document.
     if (!this.#isOpen()) return;
     this.#write([...drain(this.#outgoing), ...lists].flatMap((key) => this.#missing(key) ?? []));
   }
@@ -212,7 +234,8 @@ class DocumentReplicator {
 
   #admit(): void {
     if (this.#isDiskFull) return;
-    // A list is checked against a snapshot, which may be among the events.
+    // Offer events, whose keys are shorter, before closed-session lists. A list is checked against
+    // a snapshot, which may be among those events.
     const all = [...this.#incoming.values()].sort((a, b) => a.key.length - b.key.length);
     for (const entries of inBatches(all)) {
       try {
@@ -230,7 +253,10 @@ class DocumentReplicator {
     }
   }
 
-  /** The oldest damage first, so that deleting some entries again and again delays no others. */
+  /**
+   * Rewrites one batch of damaged entries, oldest first, so that repeatedly deleting some entries
+   * delays no others.
+   */
   #repair(): void {
     const entries: Entry[] = [];
     let count = 0;
@@ -246,7 +272,7 @@ class DocumentReplicator {
     this.#write(entries);
   }
 
-  /** The ledger's entry, unless the document shows it. */
+  /** Returns the ledger's entry for a key, unless the document already shows it. */
   #missing(key: string): Entry | undefined {
     const isShown = entryOf(key, valueAt(this.#handle.doc(), key)) !== undefined;
     const entry = isShown ? undefined : this.#ledger.find(key);

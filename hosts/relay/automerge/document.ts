@@ -12,7 +12,7 @@ import { automergeMarker } from "../../wire/log-client.ts";
 import type { Outcome } from "../../wire/log-frames.ts";
 import type { Channels, Reading } from "../channels.ts";
 
-/** A change's hash covers what follows its magic bytes and checksum. */
+/** The length of a change's magic bytes and checksum, which its hash does not cover. */
 const HASHED_FROM = 8;
 
 export class ChannelDocument {
@@ -24,10 +24,16 @@ export class ChannelDocument {
   /** Hashes of the committed changes. Only these are announced as heads. */
   readonly #stored = new Set<string>();
   #theirs = new Set<string>();
-  /** The request last sent. Repeating one that the client cannot satisfy would never end. */
+  /**
+   * The hashes last requested from the client, joined. Repeating a request that the client cannot
+   * satisfy would loop forever.
+   */
   #requested = "";
   #isLoaded = false;
-  /** Whether the database refused a change, which the client sends only once per connection. */
+  /**
+   * True if the database refused a change. The client sends each change only once per connection,
+   * so it must reconnect.
+   */
   hasRefused = false;
 
   constructor(channels: Channels, id: string, send: (data: Uint8Array) => void) {
@@ -35,7 +41,8 @@ export class ChannelDocument {
     this.#id = id;
     this.#send = send;
     this.#reading = channels.read(id, "", (page) => this.#deliver(page));
-    // The marker is restored for as long as this client needs the document.
+    // Keep a marker in a side channel, which tells log clients that an Automerge client uses this
+    // document. It is written again if it is deleted.
     const marker = automergeMarker(id);
     this.#marker = channels.read(marker, "", ({ cursor }) => {
       if (cursor === "")
@@ -54,7 +61,8 @@ export class ChannelDocument {
       .filter((change) => !this.#stored.has(hashOf(change)))
       .flatMap((change) => readEventChanges(change))
       .filter(({ length }) => length <= MAX_MESSAGE_BYTES);
-    // These clients find the next document by counting the messages of this one, so none may expire.
+    // Store the messages permanently, since Automerge clients find the next document by counting
+    // the messages of this one.
     for (const message of messages)
       this.#channels.append(this.#id, message, "permanent", this.#onOutcome);
     if (messages.length === 0 && this.#missing().join() !== this.#requested) this.#sync([]);
@@ -87,7 +95,7 @@ export class ChannelDocument {
   #sync(changes: Uint8Array[]): void {
     const heads = [...this.#stored].toSorted();
     const need = this.#missing();
-    // With an empty filter, the client sends each later change without being asked.
+    // With an empty Bloom filter, the client sends each later change without being asked.
     const have = this.#isLoaded ? [{ lastSync: heads, bloom: new Uint8Array() }] : [];
     this.#requested = need.join();
     this.#send(Automerge.encodeSyncMessage({ heads, need, have, changes }));

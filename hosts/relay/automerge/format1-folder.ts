@@ -14,7 +14,10 @@ import type { NewMessage } from "../store/database.ts";
 import { newMessage } from "../store/messages.ts";
 import { automergeMarker } from "../../wire/log-client.ts";
 
-/** Returns whether all were taken: a revoked default credential stores nothing. */
+/**
+ * Imports every document in the folder under the default credential. Returns false if that
+ * credential is revoked, and so stores nothing.
+ */
 export async function importDocuments(
   folder: string,
   { database, time }: RelayContext,
@@ -48,7 +51,10 @@ export async function importDocuments(
   return true;
 }
 
-/** A whole document could miss the deadline of a call. */
+/**
+ * Splits messages into commit-sized groups, since a whole document in one commit could miss the
+ * database call's deadline.
+ */
 function* groupsOf(messages: NewMessage[]): Iterable<readonly NewMessage[]> {
   while (messages.length > 0)
     yield messages.splice(

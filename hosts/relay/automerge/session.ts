@@ -14,13 +14,19 @@ import { ChannelDocument } from "./document.ts";
 
 export class AutomergeSession implements Session {
   readonly #channels: Channels;
-  /** New for each connection, so that the client starts from an empty sync state. */
+  /**
+   * The relay's peer id. It is new for each connection, so that the client starts from an empty
+   * sync state.
+   */
   readonly #id = `relay-${toHex(systemEntropy(8))}`;
   readonly #documents = new Map<string, ChannelDocument>();
   readonly #topics = new Map<string, RelayTopic>();
   #client: string | undefined;
   #count = 0;
-  /** Both since the last check. */
+  /**
+   * True if the client has been uploading since the last `check`. `#hasSent` is true if the relay
+   * has sent anything since then.
+   */
   #isUploading = false;
   #hasSent = false;
 
@@ -39,7 +45,10 @@ export class AutomergeSession implements Session {
     else if (message.senderId === this.#client) this.#answer(message);
   }
 
-  /** The only message that fits is the greeting, which the stock adapter takes for a new connection. So it waits for `check`. */
+  /**
+   * Defers the heartbeat to `check`. The only message that can serve as one is the greeting, which
+   * the stock adapter takes for a new connection.
+   */
   heartbeat(): void {
     this.#isUploading = true;
   }
@@ -48,7 +57,8 @@ export class AutomergeSession implements Session {
     if (this.#isUploading && !this.#hasSent) this.#greet();
     this.#isUploading = false;
     this.#hasSent = false;
-    // The protocol cannot refuse a change. After a reconnection, the client offers it again.
+    // The protocol has no way to refuse a change, so disconnect. The client offers the change again
+    // when it reconnects.
     if ([...this.#documents.values()].some(({ hasRefused }) => hasRefused))
       this.#channels.connection.close(CLOSE.stopping, "a message was not stored");
   }

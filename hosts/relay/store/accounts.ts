@@ -1,6 +1,7 @@
 /**
- * The rows of `aura_accounts`. Each change of a credential also raises the account's sequence number, to the time of the
- * change if that is higher. So of two copies of a row, the one with the higher number is the later one.
+ * Queries on `aura_accounts`, the table of credentials. Each change of a credential also raises the
+ * account's sequence number, to at least the change's timestamp. So of two copies of a row, the one
+ * with the higher number is the later.
  */
 import * as v from "valibot";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -8,10 +9,13 @@ import type { Database } from "./database.ts";
 import { purge } from "./messages.ts";
 import { writeSetting } from "./settings.ts";
 
-/** More messages than an account stores between two checks of the credentials. */
+/**
+ * The least amount by which a credential change raises the sequence number. It exceeds the messages
+ * that an account can store between two checks of the credentials.
+ */
 export const CHANGE_STEP = 1_000_000;
 const STAMPS_PER_MS = 100;
-/** A cursor has space for 15 digits. */
+/** The highest timestamp, since a cursor has space for a sequence number of 15 digits. */
 const MAX_STAMP = 9e14;
 
 const count = v.pipe(v.union([v.number(), v.string()]), v.transform(Number));
@@ -44,7 +48,7 @@ export interface AccountRow extends CredentialRow {
 
 export interface Credentials<Row extends CredentialRow = CredentialRow> {
   readonly accounts: ReadonlyMap<string, Row>;
-  /** By account, the sequence number below which its messages are to be deleted. */
+  /** For each purged account, the sequence number below which its messages are to be deleted. */
   readonly purges: ReadonlyMap<string, number>;
 }
 
@@ -74,8 +78,9 @@ export async function readCredentials(database: Database): Promise<Credentials<A
 }
 
 /**
- * Writes what is `known` and later than the `copy` that the database holds, and returns how many accounts that changed.
- * A purge that is its account's last change is only recorded. Any other is carried out, before devices post anew.
+ * Reapplies the `known` changes that the database's `copy` lacks, and returns how many accounts
+ * changed. A purge that is its account's last change is only recorded, to run later. Any other
+ * purge runs now, before devices post again.
  */
 export async function repeatChanges(
   database: Database,
@@ -98,22 +103,31 @@ export async function repeatChanges(
   return changed.size;
 }
 
-/** Whether the account is still revoked as its purge left it. */
+/** Returns true if the purge is the account's last change, so that the account is still revoked. */
 export function endsWithPurge(row: CredentialRow | undefined, below: number): boolean {
   return row?.token_hash === null && row.last_seq <= below;
 }
 
-/** Spares what was stored after the purge: version 0.2 issues a name again without raising its sequence number. */
+/**
+ * Runs a purge again, sparing messages stored after its time. Version 0.2 issues a name again
+ * without raising its sequence number, so the number alone is not enough.
+ */
 export function repeatPurge(database: Database, name: string, below: number): Promise<void> {
   return purge(database, name, below, Math.ceil(below / STAMPS_PER_MS / 1000));
 }
 
-/** The time of a change, from a clock in milliseconds. */
+/**
+ * Returns the timestamp for a credential change, in the units of sequence numbers. `clock` counts
+ * milliseconds.
+ */
 export function stampOf(clock: TimeSource): number {
   return Math.min(STAMPS_PER_MS * clock.epoch(), MAX_STAMP);
 }
 
-/** The assignment that records a change. `stamp` names the parameter that holds its time. */
+/**
+ * Returns the SQL assignment that raises `last_seq` for a credential change. `stamp` names the
+ * parameter that holds its timestamp.
+ */
 export function recordChange(stamp: string): string {
   const next = `aura_accounts.last_seq + ${CHANGE_STEP}`;
   return `last_seq = CASE WHEN ${next} > ${stamp} THEN ${next} ELSE ${stamp} END`;

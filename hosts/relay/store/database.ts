@@ -1,4 +1,7 @@
-/** What differs between SQLite and PostgreSQL. All other queries are shared. */
+/**
+ * The relay's schema, and the interface to the operations that differ between SQLite and
+ * PostgreSQL. All other queries are shared.
+ */
 import type { DatabaseConnection } from "../../database/connection.ts";
 import { settingsTable } from "../../database/tables.ts";
 import type { Table } from "../../database/tables.ts";
@@ -14,36 +17,58 @@ export interface NewMessage {
   readonly digest: string;
   readonly body: Uint8Array;
   readonly lifetime: Lifetime;
-  /** The multiple of its quota that the account may hold with this message. */
+  /**
+   * The multiple of its quota that the account may use with this message: 1, or 2 with headroom.
+   */
   readonly quotas: number;
 }
 
 export interface Appended {
   readonly status: "stored" | "duplicate" | "quota" | "revoked";
-  /** Of a stored message: its sequence number, and that of the channel's previous message: 0 for none, -1 if unknown. */
+  /**
+   * The stored message's sequence number. `previous` is that of the channel's previous message: 0
+   * if there is none, -1 if unknown.
+   */
   readonly seq: number;
   readonly previous: number;
 }
 
-/** Notifications from the other processes on the database. */
+/** Receives notifications from the other relay processes that share the database. */
 interface PeerListener {
   readonly onAppend: (account: string, channel: string) => void;
-  /** The channels that have readers. `onLatest` gets the last sequence number of each, or 0, whenever it is polled. */
+  /**
+   * Returns the channels that have readers. When they are polled, `onLatest` gets each one's last
+   * sequence number, or 0.
+   */
   readonly watched: () => Iterable<readonly [account: string, channel: string]>;
   readonly onLatest: (account: string, channel: string, seq: number) => void;
   readonly onBroadcast: (text: string) => void;
-  /** Notifications may have been missed. */
+  /**
+   * Called after a reconnection to the database, before which notifications may have been missed.
+   */
   readonly onReconnect: () => void;
 }
 
 export interface Database extends DatabaseConnection {
-  /** One durable transaction. `messages` are sorted by account. An account's sequence numbers become visible in order. */
+  /**
+   * Stores messages in one durable transaction. `messages` must be sorted by account. An account's
+   * sequence numbers become visible in order.
+   */
   readonly append: (messages: readonly NewMessage[], now: number) => Promise<readonly Appended[]>;
-  /** Lets other writers in, and returns how many rows the next statement of a bulk deletion may take. */
+  /**
+   * Yields to other writers, and returns how many rows the next statement of a bulk deletion may
+   * delete.
+   */
   readonly nextBatch: () => Promise<number>;
-  /** Gives back the space of deleted messages: all of it, or only if it is much. */
+  /**
+   * Releases the disk space of deleted messages: always if `isThorough`, and otherwise only if
+   * there is much.
+   */
   readonly shrink: (isThorough: boolean) => Promise<void>;
-  /** A text that changes whenever the data may have been replaced, as by a restore or a failover. */
+  /**
+   * Returns a string that changes whenever the data may have been replaced, as by a restore or a
+   * failover.
+   */
   readonly incarnation: () => Promise<string>;
   readonly listen: (listener: PeerListener) => Promise<void>;
   /** Wakes the readers of a channel in the other processes. `append` does so by itself. */

@@ -8,13 +8,22 @@ import { isBytes, isArrayBuffer } from "../../../dsl/support/built-ins.ts";
 import type { Budget, Lifetime, LogPage, LogRange } from "../../wire/log-client.ts";
 import type { Database, NewMessage } from "./database.ts";
 
-/** Four seconds at 128 kbit/s. A page ends with the message that reaches this size. */
+/**
+ * The target size of a page, which takes four seconds at 128 kbit/s. A page ends with the message
+ * that reaches this size.
+ */
 const PAGE_BYTES = 64 * 1024;
 const PAGE_MESSAGES = 64;
-/** Large messages take longer to delete. A batch ends with the message that reaches this size. */
+/**
+ * The size limit of one deletion batch, since large messages take longer to delete. A batch ends
+ * with the message that reaches this size.
+ */
 const BATCH_BYTES = 8 * 1024 * 1024;
 
-/** One statement, so that the cursor's check and the page see the same snapshot. Bodies beyond the page are not read. */
+/**
+ * Reads the cursor's message and the following page in one statement, so that both see the same
+ * snapshot. Bodies beyond the page are not read.
+ */
 const READ = `
   SELECT seq, digest, CASE WHEN seq > $3 AND earlier < ${PAGE_BYTES} THEN
       (SELECT body FROM aura_messages m WHERE m.digest = sized.digest) END AS body
@@ -23,7 +32,10 @@ const READ = `
     FROM (SELECT seq, digest, size FROM aura_messages
       WHERE account = $1 AND channel = $2 AND seq >= $3 ORDER BY seq LIMIT ${PAGE_MESSAGES}) candidates
   ) sized ORDER BY seq`;
-/** The cursor's own message goes last, so each batch can still check it. */
+/**
+ * Selects the messages up to a cursor, if it is valid. The cursor's own message is deleted last, so
+ * every batch can still check it.
+ */
 const UP_TO_CURSOR = `account = $2 AND channel = $3
   AND seq <= (SELECT seq FROM aura_messages WHERE digest = $5 AND seq = $4 AND account = $2 AND channel = $3)`;
 const TRUNCATE = deleteBatch(`${UP_TO_CURSOR} AND lifetime <> 'permanent'`, "seq");
@@ -31,7 +43,10 @@ const ERASE = deleteBatch(`${UP_TO_CURSOR} AND lifetime = 'until-truncated' AND 
 const PURGE = deleteBatch("account = $2 AND seq < $3 AND stored_at < $4", "channel, seq");
 const EXPIRED = "lifetime = 'retention' AND stored_at < $2";
 const EXPIRE = deleteBatch(EXPIRED, "stored_at");
-/** In PostgreSQL, locking several accounts could deadlock with an append. */
+/**
+ * Expires one account's messages at a time, since in PostgreSQL locking several accounts could
+ * deadlock with an append.
+ */
 const EXPIRE_ONE_ACCOUNT = deleteBatch(
   EXPIRED,
   "stored_at",
@@ -66,7 +81,8 @@ export function newMessage(
     .update(body)
     .digest("base64url")
     .slice(0, 22);
-  // A recovery needs permanent messages, also if the lost device has left the headroom in use.
+  // Permanent messages may always use the headroom, since a recovery needs them even if the lost
+  // device has left it in use.
   const quotas = budget === "headroom" || lifetime === "permanent" ? 2 : 1;
   return { account, channel, digest, body, lifetime, quotas };
 }
@@ -103,7 +119,10 @@ export async function readPage(
   };
 }
 
-/** @param extent a range, or the cursor up to which to delete */
+/**
+ * Deletes messages from a channel, except permanent ones.
+ * @param extent a range, or the cursor up to which to delete
+ */
 export async function truncate(
   database: Database,
   account: string,
@@ -127,13 +146,19 @@ export async function purge(
   await database.shrink(true);
 }
 
-/** Deletes some of the messages stored before that second, and returns how many. */
+/**
+ * Deletes one batch of expiring messages stored before the time `before`, in seconds, and returns
+ * their number.
+ */
 export async function expireSome(database: Database, before: number): Promise<number> {
   const sql = database.isShared ? EXPIRE_ONE_ACCOUNT : EXPIRE;
   return (await database.query(sql, [await database.nextBatch(), before])).length;
 }
 
-/** In batches: one long statement would miss its deadline, and hold up every append. */
+/**
+ * Repeats a batched deletion until no rows are left. One long statement would miss its deadline,
+ * and block every append.
+ */
 async function deleteAll(
   database: Database,
   sql: string,
@@ -145,7 +170,7 @@ async function deleteAll(
   }
 }
 
-/** Deletes up to `$1` messages. */
+/** Builds a statement that deletes up to `$1` messages, and about `BATCH_BYTES` at most. */
 function deleteBatch(condition: string, order: string, filter = ""): string {
   return `
     WITH batch AS (SELECT account, channel, seq, stored_at, size, digest FROM aura_messages

@@ -14,6 +14,7 @@ import type { Database } from "./database.ts";
 export const SQLITE_FILE = "relay.db";
 
 /**
+ * Opens PostgreSQL if `url` is given, and otherwise SQLite in `folder`.
  * @param clock counts milliseconds, for the deadlines of database calls
  * @param use only one process at a time may `serve` from a SQLite folder
  */
@@ -45,12 +46,16 @@ export async function openDatabase(
   }
 }
 
-/** Refuses what is commonly passed in place of the folder. A URL is not repeated, because it may hold a password. */
+/**
+ * Throws if `folder` is a database URL or file, which are often passed by mistake. The error does
+ * not quote a URL, because it may hold a password.
+ */
 export function requireFolder(folder: string, cwd = "."): void {
   if (typeof folder !== "string")
     throw notFolder("is not given as a string", "Pass its path. For a file URL, use fileURLToPath");
   const path = resolve(cwd, folder);
-  // The oldest releases' folders have no database file, so any existing folder counts.
+  // Accept any existing folder even if its name looks like a URL, since the oldest releases'
+  // folders have no database file to recognise them by.
   if (isConnectionString(folder, ".", cwd))
     throw notFolder(
       "is a database URL",

@@ -1,13 +1,19 @@
-/** Appends a group of messages in one statement, so that a process that is paused holds no lock. */
+/**
+ * Appends a group of messages to PostgreSQL in one statement, so that a process that is paused
+ * holds no lock.
+ */
 import { ROW_BYTES } from "../../database/connection.ts";
 import type { PostgresPool } from "../../database/postgres-pool.ts";
 import { RESERVE_BYTES } from "./database.ts";
 import type { Appended, NewMessage } from "./database.ts";
 
 /**
- * The lock on an account's row lasts until the commit, so no reader sees a sequence number before a lower one. It gives
- * the row's latest state, while messages are read as of the statement's start. An account is `raced` if another append
- * came in between. `judged` takes each account's messages in turn: `$7` has the place of the next one, or null.
+ * The append statement. The lock on an account's row lasts until the commit, so no reader sees a
+ * sequence number before a lower one.
+ *
+ * The lock returns the row's latest state, while messages are read as of the statement's start. An
+ * account is `raced` if another append came in between. `judged` goes through each account's
+ * messages in order: `$7` holds the index of the next one, or null.
  */
 const APPEND = `
   WITH RECURSIVE locked AS (
@@ -61,12 +67,14 @@ export async function appendMessages(
       now,
       group.map(({ quotas }) => quotas),
     ];
-    // The lock on the account is logged, so the commit of a duplicate also waits for a standby.
+    // Taking the account's lock is written to the WAL, so even the commit of a duplicate waits for
+    // a synchronous standby.
     const rows = await pool.query<Appended & { digest: string }>(APPEND, values, "write");
     for (const { digest, ...result } of rows) results.set(digest, result);
   };
   await append([...distinct.values()]);
-  // In a race, a message that the other process has just stored counts twice against the quota.
+  // Retry quota refusals after a race, in which a message that the other process has just stored
+  // counts twice against the quota.
   const doubtful = [...distinct.values()].filter(
     ({ digest }) => results.get(digest)?.status === "quota" && results.get(digest)?.previous === -1,
   );

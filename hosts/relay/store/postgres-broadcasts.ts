@@ -12,21 +12,32 @@ import { pollDelay } from "../../database/postgres-poller.ts";
 import type { PostgresSession } from "../../database/postgres-pool.ts";
 import { NOT_DURABLE } from "../../database/postgres-settings.ts";
 
-/** A payload must be shorter than 8,000 bytes. */
+/**
+ * The most characters in one piece of a broadcast, since a `NOTIFY` payload must be shorter than
+ * 8,000 bytes.
+ */
 const PIECE = 7900;
 const MAX_QUEUED_PIECES = 4096;
-/** These keep a statement well within its deadline. */
+/**
+ * The most pieces sent, and (below) rows taken, in one statement, which keeps it well within its
+ * deadline.
+ */
 const SENT_PIECES = 256;
 const TAKEN_ROWS = 32;
 const RENEW_MS = 3000;
 const NOW = "extract(epoch FROM now())::bigint";
 const EXPIRY = `(${NOW} + 10)::text`;
 
-/** Rows are named `pollerID` and `postIDxNUMBER`. A digit follows each prefix, so this range holds in any collation. */
+/**
+ * Builds the SQL condition for rows whose name has this prefix. Rows are named `pollerID` and
+ * `postIDxNUMBER`, and a digit follows each prefix, so the range holds in any collation.
+ */
 const under = (prefix: string): string => `name > ${prefix} AND name < ${prefix} || 'z'`;
 const POLLERS = `
   SELECT substr(name, 7) AS id FROM aura_settings WHERE ${under("'poller'")} AND value > ${NOW}::text`;
-/** Returns one row, with the `rows` that the statement changed. */
+/**
+ * Wraps a write statement so that it returns one row, whose `rows` lists the rows that it changed.
+ */
 const changing = (statement: string, returned = "name"): string => `
   WITH changed AS (${statement} RETURNING name, value)
   SELECT ${NOT_DURABLE}, coalesce(json_agg(${returned} ORDER BY name), '[]') AS rows FROM changed`;
@@ -56,13 +67,16 @@ export class Broadcasts implements SideChannel {
   readonly #notifications: Notifications;
   readonly #clock: TimeSource;
   readonly #onBroadcast: (text: string) => void;
-  /** The pieces of each broadcast. They share a transaction, so they arrive together and in order. */
+  /**
+   * The queued broadcasts, each as its pieces. A broadcast's pieces share a transaction, so they
+   * arrive together and in order.
+   */
   readonly #queue: (readonly string[])[] = [];
   #queuedPieces = 0;
   #numbered = 0;
   #partial = "";
   #isConnected = false;
-  /** This connection's id as a poller, or empty if it listens. */
+  /** This connection's id as a poller, or empty if it uses `LISTEN`. */
   #poller = "";
   #activeAt = 0;
   #pollAt = Infinity;
@@ -86,7 +100,7 @@ export class Broadcasts implements SideChannel {
     const pieces: string[] = [];
     for (let at = 0; at < text.length; at += PIECE) {
       const end = at + PIECE < text.length ? "more" : "last";
-      // The number keeps PostgreSQL from merging equal payloads.
+      // Number each piece, since PostgreSQL merges equal payloads within a transaction.
       pieces.push(`${process} ${end}${(this.#numbered += 1)} ${text.slice(at, at + PIECE)}`);
     }
     this.#queue.push(pieces);
@@ -96,9 +110,9 @@ export class Broadcasts implements SideChannel {
   }
 
   receive(piece: string): void {
-    const [sender = "", head = ""] = piece.split(" ", 2);
-    const text = this.#partial + piece.slice(sender.length + head.length + 2);
-    this.#partial = head.startsWith("more") ? text : "";
+    const [sender = "", marker = ""] = piece.split(" ", 2);
+    const text = this.#partial + piece.slice(sender.length + marker.length + 2);
+    this.#partial = marker.startsWith("more") ? text : "";
     if (this.#partial === "") this.#onBroadcast(text);
   }
 
@@ -146,7 +160,10 @@ export class Broadcasts implements SideChannel {
     for (const piece of rows.flat()) this.receive(piece);
   }
 
-  /** After a lapse, messages may be missing. The failure ends the connection, and the next one reports the gap. */
+  /**
+   * Renews the poller's registration, and deletes abandoned rows. If it has lapsed, messages may be
+   * missing, so this throws to end the connection, and the next one reports the gap.
+   */
   async #renew(session: PostgresSession): Promise<void> {
     if (this.#poller !== "" && (await this.#ownRows(session, RENEW)).length === 0)
       throw new Error("the poller's registration has expired");

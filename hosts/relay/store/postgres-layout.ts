@@ -1,4 +1,7 @@
-/** The relay's objects in PostgreSQL. */
+/**
+ * The relay's tables, trigger and functions in PostgreSQL, and the checks for dropped or emptied
+ * tables.
+ */
 import { refuseNewer } from "../../../runtime/format.ts";
 import { ROW_BYTES } from "../../database/connection.ts";
 import { functionPart } from "../../database/postgres-parts.ts";
@@ -37,7 +40,7 @@ export const RELAY_LAYOUT: StoreLayout = {
   settings: SETTINGS,
   tables: tables("BYTEA"),
   searchesPath: false,
-  // "aura" in ASCII.
+  // The id of the advisory lock for schema changes: "aura" in ASCII.
   lock: 0x61757261,
   selectVersion: SELECT_VERSION,
   insertVersion: INSERT_VERSION,
@@ -61,7 +64,8 @@ export const RELAY_LAYOUT: StoreLayout = {
     },
     {
       when: `NOT ${hasRows("aura_messages")} AND ${hasRows("aura_accounts", "used > 0")}`,
-      // A new table gets a new trigger, which catches up.
+      // Recount usage here only if the table was emptied. A dropped table is recreated with a new
+      // trigger, whose `catchUp` recounts.
       ...(exists("aura_messages") && { adjust: RECOUNT }),
       what: "the table aura_messages was dropped or emptied",
       todo: "Devices post the messages that they have again. For any others, restore the database from a backup",

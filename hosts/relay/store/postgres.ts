@@ -1,4 +1,4 @@
-/** PostgreSQL, shared by any number of relay processes. */
+/** The relay's PostgreSQL database, which any number of relay processes can share. */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { RELAY } from "../../database/owner.ts";
 import { Notifications } from "../../database/postgres-notifications.ts";
@@ -9,7 +9,10 @@ import { appendMessages } from "./postgres-append.ts";
 import { Broadcasts } from "./postgres-broadcasts.ts";
 import { RELAY_LAYOUT } from "./postgres-layout.ts";
 
-/** Restoring a dump makes a new table file or database. A restored data folder, or a standby, has another server process. */
+/**
+ * Identifies the current copy of the data. Restoring a dump changes the table's file or the
+ * database's id. A restored data folder, or a standby, has a different server start time.
+ */
 const INCARNATION = `
   SELECT extract(epoch FROM pg_postmaster_start_time())::text, pg_relation_filenode('aura_messages'::text::regclass), oid
   FROM pg_database WHERE datname = current_database()`;
@@ -35,7 +38,8 @@ export async function openPostgres(url: string, clock: TimeSource): Promise<Data
     query: (text, values = [], certainty = "durable") => pool.query(text, values, certainty),
     append: async (messages, now) => {
       const results = await appendMessages(pool, messages, now);
-      // A duplicate may have been stored by a process that died before it could notify.
+      // Wake readers for duplicates too, since the process that stored the original may have died
+      // before it could notify.
       for (const [at, { account, channel }] of messages.entries())
         if (results[at]?.status === "stored" || results[at]?.status === "duplicate")
           wake(account, channel);
@@ -63,7 +67,10 @@ export async function openPostgres(url: string, clock: TimeSource): Promise<Data
   };
 }
 
-/** Autovacuum does it later if this takes too long, and behind a pooler, where it could have no timeout. */
+/**
+ * Vacuums the messages table, except behind a connection pooler, where the statement could have no
+ * timeout. If it is skipped or takes too long, autovacuum does it later.
+ */
 async function vacuum(pool: PostgresPool): Promise<void> {
   const { isDirect, query, discard } = await pool.session();
   try {

@@ -1,4 +1,4 @@
-/** Named values that all processes of a relay share. */
+/** Named values in the table `aura_settings`, which all processes of a relay share. */
 import * as v from "valibot";
 import { sha256Hex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import type { Database } from "./database.ts";
@@ -8,7 +8,7 @@ export async function readSetting(database: Database, name: string): Promise<str
   return v.parse(v.optional(v.object({ value: v.string() })), row)?.value;
 }
 
-/** Stores the value unless there is one, and returns the stored one. */
+/** Stores a setting unless it already exists, and returns the stored value. */
 export async function initSetting(
   database: Database,
   name: string,
@@ -29,8 +29,9 @@ export async function writeSetting(database: Database, name: string, value: stri
 }
 
 /**
- * The same for a database and its backups, and different for any other. A shared database keeps its default token for good,
- * so that serves. It also does for a SQLite file of version 0.2, until the relay has stored the id.
+ * Returns an id that a database shares only with its backups. Without a stored id, it is derived
+ * from the default token. That serves for a shared database, which never changes that token, and
+ * for a SQLite file of version 0.2 until the relay has stored the id.
  */
 export async function databaseId(database: Database): Promise<string | undefined> {
   const id = await readSetting(database, "id");

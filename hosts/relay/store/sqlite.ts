@@ -1,4 +1,4 @@
-/** The embedded database, for one relay process. */
+/** The relay's embedded SQLite database, for a single relay process. */
 import * as v from "valibot";
 import { refuseNewer } from "../../../runtime/format.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -27,7 +27,9 @@ const TRIGGERS = `
   CREATE TRIGGER aura_refund AFTER DELETE ON aura_messages BEGIN
     UPDATE aura_accounts SET used = used - OLD.size WHERE name = OLD.account;
   END;`;
-/** Tells this database and its backups from one that replaces it. */
+/**
+ * Stores a random id, which distinguishes this database and its backups from one that replaces it.
+ */
 const NEW_ID = "INSERT INTO aura_settings VALUES ('id', hex(randomblob(16)));";
 const PLAN = `
   SELECT last_seq + 1 AS seq,
@@ -36,11 +38,14 @@ const PLAN = `
       WHEN EXISTS (SELECT 1 FROM aura_messages WHERE digest = $3) THEN 'duplicate'
       WHEN used + $4 > quota * $5 THEN 'quota' ELSE 'stored' END AS status
   FROM aura_accounts WHERE name = $1`;
-/** It repeats the plan, so that all of a transaction's statements can be sent at once. */
+/**
+ * Inserts a message if `PLAN` allows it. It repeats that query, so that all of a transaction's
+ * statements can be sent at once.
+ */
 const INSERT = `
   INSERT INTO aura_messages SELECT $1, $2, seq, $3, $6, $7, $8, $9 FROM (${PLAN}) WHERE status = 'stored'`;
 const HAS_SETTINGS = "SELECT 1 FROM sqlite_schema WHERE name = 'aura_settings'";
-/** SQLite's backup API, which `.restore` uses, raises this number. */
+/** Detects a restore: SQLite's backup API, which `.restore` uses, raises the schema version. */
 const INCARNATION = "SELECT schema_version FROM pragma_schema_version";
 const INDEX_FILE_BYTES = 64 * 1024;
 const plan = v.optional(
@@ -62,7 +67,8 @@ export async function openSqlite(
   await waitForServedFiles(path, clock, RELAY);
   const file = await openFile(path, clock, use)
     .catch((error: unknown) => {
-      // Without space for SQLite's index file, a command can still have the database to itself.
+      // If the disk has no space for SQLite's WAL index file, a management command can still open
+      // the database in exclusive mode.
       if (use === "manage" && new DiskSpace(path).freeBytes < INDEX_FILE_BYTES)
         return openFile(path, clock, "exclusive");
       throw error;
@@ -74,12 +80,16 @@ export async function openSqlite(
     throw error;
   });
   new DiskSpace(path).holdReserve();
-  // No device is waiting yet. The relay also works if that fails.
+  // Convert an older file's layout now, while no device is waiting. The relay also works if that
+  // fails.
   await file.convert().catch(() => undefined);
   return databaseOf(file, unlock);
 }
 
-/** An existing database is only read, so that it opens while it is locked or the disk is full. */
+/**
+ * Opens the file, and creates the tables if it is new. An existing database is only read, so that
+ * it opens while it is locked or the disk is full.
+ */
 async function openFile(path: string, clock: TimeSource, access: Access): Promise<SqliteFile> {
   const file = new SqliteFile(path, clock, RELAY);
   const hasTables = (): boolean => {
