@@ -1,4 +1,4 @@
-/** What the runtime has for Node alone: files, and loading Automerge. */
+/** The runtime's Node-only exports: ledgers on disk, sockets, and loading Automerge. */
 export { loadAutomerge } from "./ledger/automerge/library.ts";
 export { inspectLedger, readLedger } from "../hosts/device/disk/ledger-readers.ts";
 export type { ReadLedgerOptions } from "../hosts/device/disk/ledger-readers.ts";

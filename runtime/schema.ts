@@ -1,7 +1,7 @@
 /**
- * Schemas of payloads, and of whatever else comes from outside. Valibot checks; the types are our
- * own and few, so that declaring an event costs the compiler next to nothing, and a field that does
- * not fit its interface is refused on its own line.
+ * Schema helpers for event payloads and other untrusted data. Valibot does the validation, but the
+ * types are this package's own and simple, so an event is cheap to type-check and a mismatched
+ * field is reported on its own line.
  */
 import * as v from "valibot";
 import { isBytes } from "../dsl/support/built-ins.ts";
@@ -15,8 +15,8 @@ import { pure } from "./value/varying.ts";
 export type { Secret };
 
 /**
- * A schema that can stand in another: one that is made here, or any synchronous one of Valibot's. An
- * event takes those of other libraries, too.
+ * A schema that can be nested in these helpers: one that they return, or any synchronous Valibot
+ * schema. An event's top-level schema may also come from another library.
  * @tier advanced
  */
 export interface Schema<out Value> extends PayloadSchema<Value> {
@@ -24,7 +24,10 @@ export interface Schema<out Value> extends PayloadSchema<Value> {
   readonly "~standard": StandardSchema<Value, "valibot">;
 }
 
-/** A schema for each field; one that may be missing is {@link optional}. @tier advanced */
+/**
+ * A schema for each field of an object. Use {@link optional} for a field that may be missing.
+ * @tier advanced
+ */
 export type Fields<Value> = { readonly [Name in keyof Value]-?: Schema<Value[Name]> };
 
 /** @tier advanced */
@@ -33,15 +36,17 @@ export interface Range {
   readonly max?: number;
 }
 
-/** Longest text, and what all of it must look like. @tier advanced */
+/**
+ * Constraints on a string: its maximum length, and a pattern that it must match.
+ * @tier advanced
+ */
 export interface TextLimits {
   readonly max?: number;
   readonly matches?: RegExp;
 }
 
 /**
- * These fields and no others.
- *
+ * An object with exactly these fields.
  * @tier everyday
  * @example
  * ```ts run
@@ -67,7 +72,10 @@ export function record(fields: Readonly<Record<string, Schema<unknown>>>): Schem
   return v.strictObject(Object.fromEntries(entries));
 }
 
-/** At most `max` items. @tier everyday */
+/**
+ * An array of at most `max` items.
+ * @tier everyday
+ */
 export function list<Item>(
   item: Schema<Item>,
   { max = Infinity }: Pick<Range, "max"> = {},
@@ -75,7 +83,10 @@ export function list<Item>(
   return v.pipe(v.array(valibot(item)), v.maxLength(max));
 }
 
-/** Fields of any name. @tier everyday */
+/**
+ * An object with any string keys, whose values all fit one schema.
+ * @tier everyday
+ */
 export function table<Value>(value: Schema<Value>): Schema<Readonly<Record<string, Value>>> {
   const item = valibot(value);
   // Valibot's `record` drops the keys `constructor`, `prototype` and `__proto__`.
@@ -98,7 +109,10 @@ export function nullable<Value>(value: Schema<Value>): Schema<Value | null> {
   return v.nullable(valibot(value));
 }
 
-/** Those values of a schema that hold; `otherwise` says what is wrong with the others. @tier everyday */
+/**
+ * Refines a schema with a predicate. `otherwise` is the error message for a value that fails it.
+ * @tier everyday
+ */
 export function where<Value>(
   value: Schema<Value>,
   holds: (value: Value) => boolean,
@@ -109,7 +123,7 @@ export function where<Value>(
 
 /** @tier everyday */
 export function text({ max = Infinity, matches = /^/ }: TextLimits = {}): Schema<string> {
-  // A search begins at the start each time: a test with the flag `g` goes on where the last one ended.
+  // Use `search`, because `test` on a pattern with the `g` flag continues from its previous match.
   const matching = v.rawCheck<string>(({ dataset, addIssue }) => {
     if (!dataset.typed || dataset.value.search(matches) >= 0) return;
     addIssue({ expected: `${matches}`, message: `does not match ${matches}` });
@@ -122,7 +136,10 @@ export function number({ min = -Infinity, max = Infinity }: Range = {}): Schema<
   return v.pipe(v.number(), v.minValue(min), v.maxValue(max));
 }
 
-/** A whole number that is exact. @tier everyday */
+/**
+ * A safe integer, optionally within an inclusive range.
+ * @tier everyday
+ */
 export function integer({ min = -Infinity, max = Infinity }: Range = {}): Schema<number> {
   return v.pipe(v.number(), v.safeInteger(), v.minValue(min), v.maxValue(max));
 }
@@ -132,14 +149,20 @@ export function boolean(): Schema<boolean> {
   return v.boolean();
 }
 
-/** One of these values. @tier everyday */
+/**
+ * One of the given strings or numbers.
+ * @tier everyday
+ */
 export function oneOf<const Values extends readonly (string | number)[]>(
   ...values: Values
 ): Schema<Values[number]> {
   return v.picklist(values);
 }
 
-/** Exactly so many bytes, or a number of them within a range. @tier everyday */
+/**
+ * A `Uint8Array` of an exact length, or with a length in a range.
+ * @tier everyday
+ */
 export function bytes(length: number | Range = {}): Schema<Uint8Array> {
   const { min = 0, max = Infinity } =
     typeof length === "number" ? { min: length, max: length } : length;
@@ -150,12 +173,15 @@ export function bytes(length: number | Range = {}): Schema<Uint8Array> {
   );
 }
 
-/** Whatever an event can carry. @tier everyday */
+/**
+ * Any value that an event can carry.
+ * @tier everyday
+ */
 export function anything(): Schema<unknown> {
   return v.unknown();
 }
 
-/** What Zod 4 requires of a nested schema. */
+/** The properties that Zod 4 requires of a nested schema. */
 type ZodField =
   | "version"
   | "def"
@@ -174,7 +200,7 @@ type ZodField =
 export interface SecretSchema<out Value, out Input> extends Schema<Secret<Value>> {
   readonly "~standard": StandardSchema<Secret<Value>, "valibot", Input>;
   readonly _zod: Record<ZodField, never> & { output: Secret<Value>; input: Input };
-  // What Valibot requires of a nested schema.
+  // The properties that Valibot requires of a nested schema.
   readonly kind: "schema";
   readonly type: "secret";
   readonly expects: string;
@@ -208,7 +234,10 @@ export function secret(schema: PayloadSchema<unknown>): PayloadSchema<unknown> {
   return secretSchema(schema);
 }
 
-/** What an event says by its name alone; a payload with anything in it is of another type. @tier everyday */
+/**
+ * The empty payload, for an event whose name is its whole meaning. It refuses any field.
+ * @tier everyday
+ */
 export const nothing: Schema<NoPayload> = record<NoPayload>({});
 
 /** A device id, as in the account's roster. @tier everyday */
@@ -217,7 +246,10 @@ export const deviceId: Schema<string> = text({ matches: /^[a-z0-9][a-z0-9-]{0,31
 const reason = text({ max: 200 });
 const hash = text({ matches: /^[0-9a-f]{64}$/ });
 
-/** What a device says when it gives a session up. @tier everyday */
+/**
+ * The payload of an abort event: the reason, and any blamed devices.
+ * @tier everyday
+ */
 export const abortPayload: Schema<AbortPayload> = record<AbortPayload>({
   reason,
   blamed: list(record<Blame>({ device: deviceId, reason, evidence: list(hash, { max: 64 }) }), {
@@ -225,14 +257,17 @@ export const abortPayload: Schema<AbortPayload> = record<AbortPayload>({
   }),
 });
 
-/** Whether a value from outside is of the schema. @tier advanced */
+/**
+ * Whether an untrusted value fits the schema.
+ * @tier advanced
+ */
 export function fits<Value>(schema: Schema<Value>, value: unknown): value is Value {
   return v.is(valibot(schema), value);
 }
 
 /**
- * The schema as Valibot runs it. That it is Valibot's is in its type, and a caller that was not
- * type-checked is told.
+ * Narrows a schema to Valibot's type. The run-time check gives untyped callers a clear error for
+ * another library's schema.
  */
 function valibot<Value>(schema: Schema<Value>): v.GenericSchema<unknown, Value> {
   if (isValibots(schema)) return schema;

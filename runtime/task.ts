@@ -6,19 +6,22 @@ import type { Awaitable } from "../dsl/model/action.ts";
 import { ProtocolError } from "../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../dsl/errors/errors.ts";
 
-/** Why a task is waiting. */
+/** The value that a task yields when it has to wait. It describes the wait, and how to resume. */
 export interface Pause {
   /** Arranges for `resume` to be called once, asynchronously, when the task can continue. */
   readonly until: (resume: () => void) => void;
-  /** The events or epochs that it waits for. Absent while the device is busy with local work. */
+  /**
+   * Returns the events or epochs that the task waits for. Absent while the device is busy with
+   * local work.
+   */
   readonly wake?: () => readonly WakeCondition[];
-  /** A user's function is running meanwhile, and is waiting for input too. */
+  /** Set if a user's function is also running, and is itself waiting for input. */
   readonly isAsking?: true;
-  /** @internal The promises of the user's functions that it waits for. */
+  /** @internal The promises of the user's functions that the task waits for. */
   readonly calls?: readonly Promise<unknown>[] | undefined;
   /** The step whose function keeps the device busy. */
   readonly acting?: ErrorPlace;
-  /** It waits for a write to the device's storage, which nothing may interrupt. */
+  /** Set if the task waits for a write to the device's storage, which nothing may interrupt. */
   readonly isWriting?: true;
   /** @internal The actions that are running or wait for their next attempt: one for each parallel block. */
   readonly attempts?: readonly Attempt[];
@@ -29,15 +32,17 @@ export interface Pause {
 /** One call of a step's action. */
 export interface Attempt {
   readonly step: string;
-  /** It counts from 1. */
+  /** The attempt's number, from 1. */
   readonly attempt: number;
-  /** The epoch at which it starts, perhaps with a fraction. Absent while it runs. */
+  /**
+   * The epoch at which a pending retry starts, possibly fractional. Absent while the attempt runs.
+   */
   readonly retryAt?: number;
   /** The message of the previous attempt's error. */
   readonly cause?: string;
 }
 
-/** What a waiting role needs in order to continue. */
+/** A condition that a waiting role needs in order to continue. */
 export interface WakeCondition {
   readonly kind: "EpochReached" | "TimeoutAt" | "NewEvents" | "EventMatching" | "ThresholdEvents";
   /** Label of the step that waits. */
@@ -51,7 +56,10 @@ export interface WakeCondition {
   /** `have` of the `need` events have arrived. */
   readonly have: number;
   readonly need: number;
-  /** @internal It waits for a person or for its server, although it names no device. */
+  /**
+   * @internal Set if the role waits for a person or for its server, although `from` names no
+   * device.
+   */
   readonly isExternal?: true;
 }
 
@@ -128,7 +136,7 @@ export function isPromise<T>(value: Awaitable<T>): value is Promise<T> {
 }
 
 /** Lets a short chain of already settled promises run. */
-export async function aMoment(): Promise<void> {
+export async function flushMicrotasks(): Promise<void> {
   for (let turn = 0; turn < 32; turn += 1) await Promise.resolve();
 }
 

@@ -1,7 +1,7 @@
 /**
- * A device's voting key, as the device keeps it. What it has voted on or left behind is overwritten before anybody
- * hears of the vote; the vote is written with it, so that a crash between the two loses neither. A device
- * that is restored from a backup must catch up before it votes, as `Home` does.
+ * Stores a device's forward-secure voting key. The key for a height is overwritten before a vote on
+ * a successor is published, and the vote is saved in the same write, so that a crash loses neither.
+ * A device that is restored from a backup must catch up before it votes, as `Home` does.
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -24,13 +24,13 @@ const ends = record<{ readonly version: number; readonly hashes: readonly string
   hashes: list(text()),
 });
 
-interface Kept {
+interface StoredVotingKey {
   readonly secret: VotingSecret;
   /** The event of the last vote, which may not have reached the ledger. */
   readonly vote?: Uint8Array;
 }
 
-const kept = record<Kept>({
+const kept = record<StoredVotingKey>({
   secret: record<VotingSecret>({
     from: number(),
     height: number(),
@@ -46,9 +46,8 @@ const damaged = {
 };
 
 /**
- * Makes the device's voting key, in place of any that it had.
- *
- * @param from the height of the constitution that is to name it
+ * Generates and stores the device's voting key, replacing any existing one.
+ * @param from the height of the constitution that will list the key
  * @tier advanced
  */
 export async function makeVotingKey(
@@ -61,9 +60,10 @@ export async function makeVotingKey(
 }
 
 /**
- * Makes the device's voting key, in place of any that it had; what its account has to know of it.
- *
- * @param from the height of the constitution that is to name it: 0 in a new account, and one more than now in another
+ * Generates the device's voting key, replacing any existing one, and returns the device's entry for
+ * a constitution.
+ * @param from the height of the constitution that will list the key: 0 for a new account, otherwise
+ * the current height plus one
  * @tier advanced
  */
 export async function makeMember(device: Device, from: number): Promise<DeviceMember> {
@@ -71,9 +71,9 @@ export async function makeMember(device: Device, from: number): Promise<DeviceMe
 }
 
 /**
- * The same for a device that may have been taken in, and does not know it: a voting key that it has made stays.
- *
- * @throws ProtocolError `Storage` where what is kept is damaged
+ * Like {@link makeMember}, but keeps an existing voting key. Use it to retry a join that may
+ * already have succeeded.
+ * @throws ProtocolError `Storage` if the stored key is damaged
  * @tier advanced
  */
 export async function memberAgain(device: Device, from: number): Promise<Required<DeviceMember>> {
@@ -82,7 +82,10 @@ export async function memberAgain(device: Device, from: number): Promise<Require
   return { ...publicSide(device), votingKey: isGood ? before : await makeVotingKey(device, from) };
 }
 
-/** The voting key that the device has made, as its account is to know it. @tier advanced */
+/**
+ * Returns the device's public voting key, or `undefined` if it has not generated one.
+ * @tier advanced
+ */
 export async function votingKeyMade({
   erasable,
 }: Pick<Device, "erasable">): Promise<VotingKey | undefined> {
@@ -90,7 +93,7 @@ export async function votingKeyMade({
   return made && votingKeyOf(made.secret);
 }
 
-/** Keeps a voting key that was made before. */
+/** Stores an existing voting secret. */
 export function keepSecret(erasable: ErasableSecrets, secret: VotingSecret): Awaitable<void> {
   return erasable.save(name, encode({ secret }));
 }
@@ -103,21 +106,26 @@ export class VotingMemory {
   }
 
   /**
-   * Nothing where the device has no voting key.
-   *
-   * @throws ProtocolError `Storage` where what is kept is damaged
+   * Loads the stored voting secret, or returns `undefined` if the device has none.
+   * @throws ProtocolError `Storage` if it is damaged
    */
-  load(): Promise<Kept | undefined> {
+  load(): Promise<StoredVotingKey | undefined> {
     return loadValues(this.#secrets, name, kept, damaged);
   }
 
-  /** Hex hash of the last vote that is on the ledger; what {@link keepVote} keeps is apart. */
+  /**
+   * Returns the hex hash of the last vote that this device appended to the ledger, not counting
+   * those that {@link keepVote} stores.
+   */
   async lastCast(): Promise<string | undefined> {
     const stored = await this.#secrets.load(lastCast);
     return stored === undefined ? undefined : toHex(stored);
   }
 
-  /** Remembered apart from the ledger, which may be put back to an earlier state. */
+  /**
+   * Records the hash of a vote outside the ledger, so that a rollback of the ledger can be
+   * detected.
+   */
   async noteCast(hash: string): Promise<void> {
     await this.#secrets.save(lastCast, fromHex(hash));
   }
@@ -126,13 +134,18 @@ export class VotingMemory {
     return (await loadValues(this.#secrets, abandonedEnds, ends, damaged))?.hashes ?? [];
   }
 
-  /** After a restored device has caught up: accepts that its events have these ends, so that it votes again. */
+  /**
+   * Accepts these ends of forks in the device's own chain, so that a restored device votes again
+   * once it has caught up.
+   */
   async abandon(hashes: readonly string[]): Promise<void> {
     await this.#secrets.save(abandonedEnds, encode({ version: 2, hashes }));
   }
 
-  /** The account stands at this height now: votes for those before are over. Returns what is kept afterwards. */
-  async forgetBelow(height: number): Promise<Kept | undefined> {
+  /**
+   * Erases the voting keys for all heights below this one. Returns the stored secret afterwards.
+   */
+  async forgetBelow(height: number): Promise<StoredVotingKey | undefined> {
     const before = await this.load();
     if (before === undefined || before.secret.height >= height) return before;
     const secret = forgetBelow(before.secret, height);
@@ -141,11 +154,10 @@ export class VotingMemory {
   }
 
   /**
-   * Keeps the vote in place of the key that it was signed with.
-   *
-   * @throws ProtocolError `InvalidState` where another process that runs for this device has voted meanwhile
+   * Stores a vote and erases the key that signed it, in one write.
+   * @throws ProtocolError `InvalidState` if another process has voted for this device meanwhile
    */
-  async keepVote({ secret }: Kept, height: number, vote: Uint8Array): Promise<void> {
+  async keepVote({ secret }: StoredVotingKey, height: number, vote: Uint8Array): Promise<void> {
     const now = await this.load();
     if (now === undefined || now.secret.height > secret.height) {
       throw new ProtocolError({

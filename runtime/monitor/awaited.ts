@@ -1,4 +1,4 @@
-/** Whom a role is waiting for. */
+/** Infers from a peer's events which devices its role is waiting for. */
 import type { Participants } from "../../dsl/model/role.ts";
 import { authorsOf } from "../interpreter/wait-rule.ts";
 import { singles } from "./explain.ts";
@@ -6,7 +6,10 @@ import { reach } from "./local-state.ts";
 import type { LocalState } from "./local-state.ts";
 import type { SeenWorld } from "./seen-world.ts";
 
-/** The devices whose events the role lacks. None if it may be able to write, or there are too many ways to tell. */
+/**
+ * Returns the devices whose events the role lacks. The list is empty if the role may be able to
+ * write, or if the search is cut short.
+ */
 export function awaitedIn(
   from: readonly LocalState[],
   world: SeenWorld,

@@ -1,7 +1,8 @@
 /**
- * Evidence against a device: the events that it signed, and what else a stranger needs to see the
- * fault. It is plain data with a canonical encoding. Whoever has the account's roster, and for an
- * order of steps the scripts of the protocol, can check it without trust in whoever brings it.
+ * Transferable proof that a device broke the protocol: its signed events, and the context that
+ * shows the fault. Evidence is plain data with a canonical encoding. Anyone with the account's
+ * roster, and the protocol's scripts for an ordering fault, can verify it without trusting its
+ * source.
  */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
@@ -29,15 +30,20 @@ const bytes = v.pipe(
 const version = v.literal(1);
 const isRule = (name: unknown): boolean => typeof name === "string" && Object.hasOwn(rules, name);
 
-/** Two contents for one slot, or two events of one number. */
+/**
+ * Evidence of an equivocation (two contents for one slot) or a fork (two events with one nonce).
+ */
 interface Contradiction {
   readonly version: 1;
   readonly kind: "equivocation" | "fork";
   readonly events: readonly [Uint8Array, Uint8Array];
 }
 
-/** An event that breaks a rule, and its whole causal past: that something is not in it shows too. */
-interface Disorder {
+/**
+ * Evidence of an event that breaks a monitor rule. It includes the event's whole causal past, which
+ * also proves what its author had not seen.
+ */
+interface OrderViolation {
   readonly version: 1;
   readonly kind: "order";
   readonly code: Rule;
@@ -47,7 +53,7 @@ interface Disorder {
 }
 
 /** @tier advanced */
-export type Evidence = Contradiction | Disorder;
+export type Evidence = Contradiction | OrderViolation;
 
 const shape: v.GenericSchema<unknown, Evidence> = v.variant("kind", [
   v.strictObject({
@@ -74,16 +80,18 @@ export type EvidenceReading =
   | { readonly ok: false; readonly fault: CborFault; readonly detail: string };
 
 /**
- * The canonical bytes of evidence, to be kept or handed on.
- *
- * @throws ProtocolError `InvalidInput` for something that has none
+ * Encodes evidence canonically, for storage or transfer.
+ * @throws ProtocolError `InvalidInput` for a value that cannot be encoded
  * @tier advanced
  */
 export function writeEvidence(evidence: Evidence): Uint8Array {
   return encode(evidence);
 }
 
-/** Reads evidence field by field. Says nothing about whether it proves anything. @tier advanced */
+/**
+ * Decodes evidence and validates its shape. Use `verifyEvidence` to check what it proves.
+ * @tier advanced
+ */
 export function readEvidence(input: Uint8Array): EvidenceReading {
   const reading = readCbor(input, limits);
   if (!reading.ok) return reading;
@@ -97,8 +105,9 @@ export function readEvidence(input: Uint8Array): EvidenceReading {
 }
 
 /**
- * All that the ledger proves against anyone in a session. Beyond 4,096 ancestors, a device's repeated breaches of one
- * rule are proved once, since each proof carries its whole past.
+ * Returns evidence of every fault that the ledger shows in a session. Each proof carries its whole
+ * causal past, so beyond 4,096 ancestors a device's repeated breaches of one rule are proved only
+ * once.
  * @tier advanced
  */
 export function evidenceOn(
@@ -136,7 +145,7 @@ export function evidenceOn(
   return [...pairs, ...orders];
 }
 
-/** All events that this one followed, in ascending order of hash; `undefined` with a gap. */
+/** Returns an event's causal past, sorted by hash, or `undefined` if part of it is missing. */
 export function pastOf(
   event: SignedEvent,
   get: (hash: string) => SignedEvent | undefined,

@@ -1,4 +1,7 @@
-/** Which rule it was that an event out of place broke. Only to tell: that it broke one is decided. */
+/**
+ * Diagnoses which rule an out-of-place event broke. It only chooses the code and message: the
+ * monitor has already found the violation.
+ */
 import type { SignedEvent } from "../event/envelope.ts";
 import { recordStep } from "../event/record.ts";
 import { reach } from "./local-state.ts";
@@ -8,16 +11,22 @@ import type { Breach } from "./rules.ts";
 
 export interface Misplaced {
   readonly event: SignedEvent;
-  /** Where its author stood before. */
+  /** The states that the author's role may have been in before the event. */
   readonly from: readonly LocalState[];
   readonly world: SeenWorld;
   readonly isWriteOf: (write: WriteInstruction, event: SignedEvent) => boolean;
 }
 
-/** A cheat is not worth a longer search: many events that break a rule must stay cheap. */
+/**
+ * The search limit for a diagnosis. It is low, so that a flood of invalid events stays cheap to
+ * process.
+ */
 const MAX_STEPS = 200;
 
-/** Lets the role pass first what it may not have waited for, then what it has not written. */
+/**
+ * Finds the rule by relaxing the search in stages: first ignoring time, then skipping unmet waits,
+ * then skipping unwritten steps.
+ */
 export function explain({ event, from, world, isWriteOf }: Misplaced): Breach {
   const record = recordStep(event.step)?.kind;
   const isAtEnd = record === "completed" || record === "confirmed";
@@ -35,12 +44,12 @@ export function explain({ event, from, world, isWriteOf }: Misplaced): Breach {
     return { code: "BeforeDeadline", what };
   }
   const waited = search(({ kind }) => kind !== "WriteToLedger")?.passed;
-  if (waited !== undefined) return unheard(waited, world);
+  if (waited !== undefined) return unmetWait(waited, world);
   const wrote = search(() => true)?.passed;
   if (wrote !== undefined) {
     return wrote.kind === "WriteToLedger"
       ? { code: "Skipped", what: `its author has not written '${wrote.label}' before it` }
-      : unheard(wrote, world);
+      : unmetWait(wrote, world);
   }
   const { states, isCut } = reach(from, { ...world, passes: () => true }, MAX_STEPS);
   if (isCut) return { code: "Skipped", what: "its author has not reached this step" };
@@ -55,7 +64,7 @@ export function explain({ event, from, world, isWriteOf }: Misplaced): Breach {
   return { code: "WrongBranch", what };
 }
 
-function unheard(missing: Passed, { tally, witness }: SeenWorld): Breach {
+function unmetWait(missing: Passed, { tally, witness }: SeenWorld): Breach {
   if (missing.kind === "AwaitBranch") {
     const other = missing.alternatives.flatMap(({ wanted }) => witness(wanted) ?? []);
     if (other.length > 0) {
@@ -74,7 +83,7 @@ function unheard(missing: Passed, { tally, witness }: SeenWorld): Breach {
   return { code: "TooSoon", what };
 }
 
-/** The states in the blocks of forks too. */
+/** Flattens states into those of single blocks, looking inside forks. */
 export function singles(states: readonly LocalState[]): readonly LocalState[] {
   return states.flatMap((place) =>
     place.kind === "forked" ? singles(place.blocks.flat()) : [place],

@@ -1,6 +1,7 @@
 /**
- * Where a role may stand after what it has written: the states that the interpreter can be in. The
- * interpreter itself is asked, so that the monitor and the runtime cannot disagree on a script.
+ * Computes the interpreter states that a peer's role can be in, given the events that it has
+ * written and seen. The search runs the interpreter itself, so the monitor and the runtime cannot
+ * disagree about a script.
  */
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { ScriptBody, Stream } from "../../dsl/projection/script.ts";
@@ -21,19 +22,22 @@ import type { EventsWait } from "../interpreter/wait-rule.ts";
 
 export type LocalState = Single | Forked;
 
-/** One list of nodes. */
+/** A role's state in one sequence of steps, as opposed to a fork. */
 interface Single {
   readonly kind: "single";
   readonly step: Step;
-  /** Its own clock shows this epoch at least. */
+  /** A lower bound on the role's own clock in this state. */
   readonly since: number;
-  /** The same when it came to the collect that it has just written its own part of. */
+  /** The value of `since` when the role reached the collect to which it has just contributed. */
   readonly cameAt?: number;
-  /** What it cannot have passed, where the search lets it pass. */
+  /**
+   * The first instruction that a relaxed search skipped, although the role could not have passed
+   * it.
+   */
   readonly passed?: Passed;
 }
 
-/** Blocks side by side: they share no label, so each has its own states. */
+/** A role's state inside a fork. The blocks share no label, so each has its own set of states. */
 interface Forked {
   readonly kind: "forked";
   readonly step: Step;
@@ -49,12 +53,12 @@ type AwaitInstruction = Extract<
 
 export type WriteInstruction = Extract<Instruction, { readonly kind: "WriteToLedger" }>;
 
-/** The first thing that keeps a role from a state. */
+/** A wait or write that blocks a role, and that a relaxed search can skip. */
 export type Passed = AwaitInstruction | WriteInstruction;
 
-/** What a search may go by. */
+/** Tells the state search which outcomes of waits, choices and races were possible for the role. */
 export interface World {
-  /** The branches that can be taken, or that none can be. */
+  /** Returns the branches of a choice that the role can have taken, possibly none. */
   readonly branches: (
     offer: Extract<Instruction, { readonly kind: "AwaitBranch" }>,
   ) => readonly string[];
@@ -63,21 +67,27 @@ export interface World {
    * not at all.
    */
   readonly awaited: (wait: EventsWait) => "met" | "short" | "late" | "missing";
-  /** The blocks that the role can have been told are the winner. */
+  /** Returns the blocks that the role can have been told won the race. */
   readonly winners: (race: RaceRun) => readonly string[];
-  /** Of the members that `only` or `toOnly` can select in this state, those to follow. All, if it is absent. */
+  /**
+   * Narrows the members that `only` or `toOnly` can select in this state. If absent, the search
+   * tries all.
+   */
   readonly selected?: (state: InterpreterState, members: readonly string[]) => readonly string[];
-  /** The search goes past this instruction, which the role cannot. */
+  /**
+   * Whether the search may skip a wait or write that blocks the role. Used only to diagnose a
+   * violation.
+   */
   readonly passes: (instruction: Passed) => boolean;
 }
 
 export interface Reached {
   readonly states: readonly LocalState[];
-  /** There are more states than were looked at. */
+  /** Whether the search hit its limit, so that `states` is incomplete. */
   readonly isCut: boolean;
 }
 
-/** Most steps of the interpreter in one search for what is right. */
+/** The maximum number of interpreter steps in one search. */
 const MAX_STEPS = 2000;
 
 export function localState(step: Step, since: number, passed?: Passed): LocalState {
@@ -88,12 +98,11 @@ export function localState(step: Step, since: number, passed?: Passed): LocalSta
 }
 
 /**
- * The states that a role can come to without writing, those that it comes from among them.
- *
- * @param most steps of the interpreter after which the search is cut
+ * Returns the states that a role can reach without writing an event, including the starting states.
+ * @param maxSteps the number of interpreter steps after which the search is cut short
  */
-export function reach(from: readonly LocalState[], world: World, most = MAX_STEPS): Reached {
-  const search = new Search(world, most);
+export function reach(from: readonly LocalState[], world: World, maxSteps = MAX_STEPS): Reached {
+  const search = new Search(world, maxSteps);
   return { states: search.reach(from), isCut: search.isCut };
 }
 
@@ -101,9 +110,9 @@ class Search {
   readonly #world: World;
   #left: number;
 
-  constructor(world: World, most: number) {
+  constructor(world: World, maxSteps: number) {
     this.#world = world;
-    this.#left = most;
+    this.#left = maxSteps;
   }
 
   get isCut(): boolean {
@@ -125,7 +134,10 @@ class Search {
     return { ...here, blocks: here.blocks.map((block) => this.reach(block)) };
   }
 
-  /** After a race, a role needs the arbiter's record and its own end of the winner. */
+  /**
+   * Returns the states after a fork. To leave a race, a role needs the arbiter's record, and must
+   * have finished its own part of the winning block.
+   */
   #afterFork(here: Forked): readonly LocalState[] {
     const race = raceAt(here);
     if (race === undefined) return this.#joined(here);
@@ -138,20 +150,20 @@ class Search {
     );
   }
 
-  /** After the fork, once each block can have ended. */
+  /** Returns the states after a fork, for each combination of its blocks' end states. */
   #joined({ step, since, passed, blocks }: Forked, winner?: string): readonly LocalState[] {
-    let ways: readonly Joining[] = [{ states: [], since, ...(passed && { passed }) }];
+    let paths: readonly Joining[] = [{ states: [], since, ...(passed && { passed }) }];
     for (const block of blocks) {
       const ends = block.flatMap((end) =>
         end.kind === "single" && end.step.instruction.kind === "EndOfBlock" ? [end] : [],
       );
-      ways = ways.flatMap((way) => ends.map((end) => joinedWith(way, end)));
-      this.#left -= ways.length;
+      paths = paths.flatMap((path) => ends.map((end) => joinedWith(path, end)));
+      this.#left -= paths.length;
       if (this.#left < 0) return [];
     }
-    return ways.flatMap(({ states, ...way }) =>
+    return paths.flatMap(({ states, ...path }) =>
       this.#answer(
-        { kind: "single", step, ...way },
+        { kind: "single", step, ...path },
         { kind: "Joined", blocks: states, ...present({ winner }) },
       ),
     );
@@ -165,10 +177,11 @@ class Search {
         const branches = node?.instruction === "Branch" ? Object.keys(node.branches) : [undefined];
         const { names: members } = instruction;
         const values = members ? (this.#world.selected?.(state, members) ?? members) : branches;
-        const ways = values.map((value) => this.#after(here, { kind: "Computed", value }));
-        // A collect that is over without it: its author goes on from there.
+        const paths = values.map((value) => this.#after(here, { kind: "Computed", value }));
+        // The step may also have ended without this role's event, and the role then continues
+        // without writing.
         const isOptional = instruction.open !== undefined;
-        return isOptional ? [...ways, ...this.#answer(here, { kind: "Overtaken" })] : ways;
+        return isOptional ? [...paths, ...this.#answer(here, { kind: "Overtaken" })] : paths;
       }
       case "GetLedgerState": {
         const snapshot = { epoch: 0, nonce: 0, heads: [] };
@@ -191,7 +204,10 @@ class Search {
         return this.#offer(here, instruction);
       case "WriteToLedger":
         if (!this.#world.passes(instruction)) return [];
-        return this.#answer(barred(here, instruction), { kind: "Written", payload: undefined });
+        return this.#answer(withSkipped(here, instruction), {
+          kind: "Written",
+          payload: undefined,
+        });
       case "AwaitAbort":
       case "Fork":
       case "EndOfBlock":
@@ -213,7 +229,7 @@ class Search {
         return this.#answer({ ...here, since: Math.max(here.since, deadline) }, answer);
       }
       case "missing":
-        return this.#world.passes(wait) ? this.#answer(barred(here, wait), answer) : [];
+        return this.#world.passes(wait) ? this.#answer(withSkipped(here, wait), answer) : [];
     }
   }
 
@@ -222,11 +238,11 @@ class Search {
     offer: Extract<AwaitInstruction, { readonly kind: "AwaitBranch" }>,
   ): readonly LocalState[] {
     const open = this.#world.branches(offer);
-    const ways = this.#world.passes(offer)
+    const paths = this.#world.passes(offer)
       ? [...new Set(offer.alternatives.map(({ branch }) => branch))]
       : open;
-    return ways.map((branch) => {
-      const from = open.includes(branch) ? here : barred(here, offer);
+    return paths.map((branch) => {
+      const from = open.includes(branch) ? here : withSkipped(here, offer);
       return this.#after(from, { kind: "Chosen", branch });
     });
   }
@@ -241,7 +257,7 @@ class Search {
   }
 }
 
-/** The role has written what it comes to, at this epoch: the states after it. */
+/** Returns the states after the role has written a matching event at this epoch. */
 export function written(
   states: readonly LocalState[],
   isIt: (instruction: WriteInstruction, since: number) => boolean,
@@ -301,7 +317,7 @@ function partIn({ blocks }: Forked, { node }: RaceRun, block: string): Forked["b
   return blocks.filter((_, at) => Object.keys(node.blocks)[at] === block);
 }
 
-/** Where the role can stand in one block, in this run of its race. */
+/** Returns the role's possible states within one block of one run of a race. */
 export function statesInBlock(
   states: readonly LocalState[],
   at: { readonly race: string; readonly block: string; readonly iteration: number },
@@ -323,11 +339,11 @@ interface Joining {
   readonly passed?: Passed;
 }
 
-function joinedWith(way: Joining, end: Single): Joining {
-  const passed = way.passed ?? end.passed;
+function joinedWith(path: Joining, end: Single): Joining {
+  const passed = path.passed ?? end.passed;
   return {
-    states: [...way.states, end.step.state],
-    since: Math.max(way.since, end.since),
+    states: [...path.states, end.step.state],
+    since: Math.max(path.since, end.since),
     ...(passed && { passed }),
   };
 }
@@ -338,8 +354,11 @@ function dateOf({ step: { state } }: Single): number {
   return node !== undefined && "until" in node ? certainDate(node.until, state) : 0;
 }
 
-/** The first obstacle is the one to tell of. */
-function barred(here: Single, by: Passed): Single {
+/**
+ * Marks a state as reached by skipping an instruction. Only the first skipped one is kept, for the
+ * diagnosis.
+ */
+function withSkipped(here: Single, by: Passed): Single {
   return { ...here, passed: here.passed ?? by };
 }
 
@@ -354,11 +373,14 @@ function nothingFor(isCollected: boolean): InstructionResult {
     : { kind: "Event", event: undefined };
 }
 
-/** States, each once: the earliest of those that differ in nothing but their epoch. */
+/**
+ * A set of states without duplicates. Of states that differ only in their epoch, it keeps the
+ * earliest.
+ */
 class DistinctStates {
   readonly #places: AtInstruction[] = [];
 
-  /** Whether there was none like it, or a later one. */
+  /** Adds a state, and returns whether it is new or earlier than the equivalent one. */
   add(here: LocalState): boolean {
     const frame = here.step.state.frames.at(-1);
     const { kind } = here.step.instruction;
@@ -390,7 +412,9 @@ class DistinctStates {
   }
 }
 
-/** The states at one instruction of the script. Mostly there is one, which needs no key. */
+/**
+ * The states at one instruction of the script. Usually there is one, for which no key is computed.
+ */
 interface AtInstruction {
   readonly frame: StackFrame | undefined;
   readonly kind: Instruction["kind"];
@@ -398,7 +422,8 @@ interface AtInstruction {
   byKey: Map<string, LocalState> | undefined;
 }
 
-// A list of nodes has no name; two branches with lists of one length must not be mistaken.
+// Numbers each list of nodes by identity, so that state keys distinguish two branches of the same
+// length.
 const names = new WeakMap<ScriptBody, number>();
 let named = 0;
 

@@ -1,4 +1,7 @@
-/** The local types of a session, as the monitor asks for them: who may write what at which step. */
+/**
+ * Queries on a session's local scripts for the monitor and the runtime: which roles a device plays,
+ * which steps they write, and which features a script uses.
+ */
 import { isPassed } from "../../dsl/model/contract.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isRaceNode } from "../../dsl/projection/race-node.ts";
@@ -14,7 +17,7 @@ export type ScriptsByRole = Readonly<Record<string, Script>>;
 
 export type WriteStep = Extract<ScriptNode, { readonly instruction: "WriteToLedger" }>;
 
-/** The steps of one role: the nodes that write each. A label can stand in several branches. */
+/** One role's script, with its write nodes by label. A label can occur in several branches. */
 interface RoleType {
   readonly role: string;
   readonly script: Script;
@@ -26,7 +29,7 @@ export interface LocalTypes {
   readonly of: (device: string) => readonly RoleType[];
   /** All roles that a device plays. */
   readonly rolesOf: (device: string) => readonly string[];
-  /** Whether the scripts of all of them are known. */
+  /** Whether the scripts of all the device's roles are known. */
   readonly isWhole: (device: string) => boolean;
   /** Names of all roles. */
   readonly roles: readonly string[];
@@ -65,7 +68,8 @@ export function nodesWithin(scripts: readonly Script[]): readonly ScriptNode[] {
 }
 
 /**
- * The scripts of the choreography that is called at `label`: those that the callers' scripts hold.
+ * Returns the scripts of the choreography that is called at `label`, as embedded in the callers'
+ * scripts.
  */
 export function calledScripts(scripts: ScriptsByRole, label: string): ScriptsByRole {
   return protocolFacts(scripts).callees.get(label) ?? {};
@@ -97,7 +101,7 @@ const hasInnerStream = having((node) =>
     : "script" in node && "streams" in node.script,
 );
 
-/** Whether a script, or one that it calls, has such a node. The answer is cached. */
+/** Returns a cached test for whether a script, or one that it calls, has a matching node. */
 export function having(test: (node: ScriptNode) => boolean): (script: Script) => boolean {
   const known = new WeakMap<Script, boolean>();
   return (script) => getOrMake(known, script, () => scriptFacts(script).withCalled.some(test));
@@ -107,7 +111,11 @@ export function hasOnceStep(scripts: readonly Script[]): boolean {
   return nodesWithin(scripts).some((node) => "once" in node && node.once);
 }
 
-/** A simulator has the actions of all roles, but a server has only the contract's scripts for its clients. */
+/**
+ * Whether a step is `once` in the contract itself, and not only in a role's private action. A
+ * server has only the contract's scripts for its clients, although a simulator has every role's
+ * actions.
+ */
 export function isOnceInContract(node: ScriptNode): boolean {
   return "once" in node && !("isPrivatelyOnce" in node);
 }

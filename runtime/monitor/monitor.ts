@@ -1,13 +1,11 @@
 /**
- * The monitor of a session: checks each event against the local types of the roles that its author
- * plays, and against what its author had seen. So a misordered step is refused at run time too, by
- * everyone alike: a verdict depends on the event and its causal past alone, and not on the order in
- * which events came in or on what else is here.
+ * The run-time monitor of a session. It checks each event against the local types of its author's
+ * roles, given what the author had seen. A verdict depends only on the event and its causal past,
+ * so all devices reach the same one, whatever the order of arrival.
  *
- * What it cannot know: whether a check of an author's function would have taken an event (`accept`
- * may look at secrets, and an asynchronous schema at anything), what a role decided where it wrote nothing of it, how a nested session ended
- * (no event of one session names a parent in another), and when a role came to a wait. There it
- * assumes what is best for the author: an honest device is never blamed.
+ * Some facts are unobservable: the author's `accept` results and asynchronous schemas, a decision
+ * that led to no event, a nested session's outcome, and when a role began to wait. The monitor
+ * assumes whatever favours the author, so an honest device is never blamed.
  */
 import type { Script, Stream } from "../../dsl/projection/script.ts";
 import { addressedStep, labelOf } from "../event/addressed.ts";
@@ -47,7 +45,7 @@ import { pinBreach } from "./pins.ts";
 import { violation } from "./rules.ts";
 import type { Breach, Conformance } from "./rules.ts";
 import { worldOf } from "./seen-world.ts";
-import { follow, inSlot, slotKey, together, unseen } from "./seen.ts";
+import { follow, inSlot, slotKey, mergeSeen, unseen } from "./seen.ts";
 import type { Mark, Point, Seen } from "./seen.ts";
 import type { Parser } from "../value/parse.ts";
 import { earlyWin, raceOf, rulingBreach } from "./rulings.ts";
@@ -58,11 +56,14 @@ export interface MonitorOptions {
   readonly session: Pick<Session, "id" | "participants" | "params" | "groupKey" | "segment">;
   /** The scripts of all roles. Events of a role whose script is missing are not checked. */
   readonly scripts: ScriptsByRole;
-  /** The event of this hash, where it is here. */
+  /** Looks up an event by hash. */
   readonly get: (hash: string) => SignedEvent | undefined;
-  /** The device that asks, if it takes part: it need not check what it has written by its own scripts. */
+  /**
+   * The monitoring device's id, if it takes part. Its own events are not checked against the
+   * scripts.
+   */
   readonly self?: string;
-  /** The session was read from the ledger, where its params are withheld. */
+  /** Set if the session was read from a ledger on which its params are withheld. */
   readonly lacksParams?: boolean;
   /** @internal Reads a payload as this device did before a restart. */
   readonly parserOf?: (event: SignedEvent) => Parser;
@@ -74,18 +75,21 @@ export interface MonitorOptions {
   readonly onStep?: (event: SignedEvent, states: readonly LocalState[]) => void;
 }
 
-/** Where an author stands in one of its roles. */
+/** An author's progress through one of its roles. */
 export interface Progress {
-  /** `undefined` where there were too many to follow: then every order is taken. */
+  /**
+   * The states that the role may be in. `undefined` if there were too many to track, and then any
+   * order of steps is accepted.
+   */
   readonly states: readonly LocalState[] | undefined;
-  /** Hash of the record that the role has ended. */
+  /** Hash of the record that ended the role, if any. */
   readonly ended?: string;
 }
 
 type ProgressByRole = ReadonlyMap<string, Progress>;
 
 interface Judged {
-  /** What one knows who knows this event. */
+  /** A summary of this event and its causal past: the last event of each author. */
   readonly known: Seen;
   readonly conformance: Conformance;
 }
@@ -97,9 +101,9 @@ const waiting: Conformance = Object.freeze({ status: "waiting" });
 export class SessionMonitor {
   readonly #options: MonitorOptions;
   readonly #types: LocalTypes;
-  /** By hash: the events whose past is here. */
+  /** The verdicts so far, by event hash. Only events whose causal past is complete have one. */
   readonly #judged = new Map<string, Judged>();
-  /** Where each author stands after each of its events. */
+  /** Each author's progress after each of its events, by chain and nonce. */
   readonly #progress = new WeakMap<Point["line"], Map<number, ProgressByRole>>();
 
   constructor(options: MonitorOptions) {
@@ -107,7 +111,10 @@ export class SessionMonitor {
     this.#types = localTypes(options.session.participants, options.scripts);
   }
 
-  /** Whether an event of this session is one that its author may write, as far as one can know. */
+  /**
+   * Checks whether the author was allowed to write this event. Returns `waiting` while part of its
+   * causal past is missing.
+   */
   judge(event: SignedEvent): Conformance {
     const open = [event];
     for (let next = open.at(-1); next !== undefined; next = open.at(-1)) {
@@ -120,7 +127,8 @@ export class SessionMonitor {
       }
       const judged = known ?? this.#judge(next);
       if (open.length === 1) {
-        // One that is not here is no past of others.
+        // Cache the verdict only for an event that is on the ledger. Any other, such as a draft, is
+        // in no event's past.
         if (this.#options.get(event.hash) !== undefined) this.#judged.set(event.hash, judged);
         return judged.conformance;
       }
@@ -131,8 +139,9 @@ export class SessionMonitor {
   }
 
   /**
-   * Whether the author of an event can only have counted the other one in its slot: that is what it had
-   * seen there. Of an author that has broken a rule there is nothing more to learn.
+   * Whether the first event's causal past has the second as the version of its slot, so that its
+   * author cannot have counted another. Also true if the first's author has broken a rule or the
+   * second's has forked, since nothing more can be learned then.
    */
   hasCounted(event: SignedEvent, { author, step, iteration, hash }: SignedEvent): boolean {
     if (this.judge(event).status === "waiting") return false;
@@ -146,7 +155,7 @@ export class SessionMonitor {
   awaitedBy(author: string, heads: readonly SignedEvent[]): readonly string[] {
     const { session } = this.#options;
     if (heads.some((head) => this.judge(head).status === "waiting")) return [];
-    const seen = together(heads.map(({ hash }) => this.#judged.get(hash)?.known));
+    const seen = mergeSeen(heads.map(({ hash }) => this.#judged.get(hash)?.known));
     const roles = [...this.#progressAt(author, seen.get(author)?.point).values()];
     const from = roles.flatMap(({ states = [], ended }) => (ended === undefined ? states : []));
     const world = this.#worldOf(author, seen);
@@ -172,14 +181,14 @@ export class SessionMonitor {
     });
   }
 
-  /** An event has been taken back. Had it been judged? Then what follows it is judged anew. */
+  /** Handles a retracted event. If it had been judged, discards all verdicts and returns `true`. */
   forget(hash: string): boolean {
     const isJudged = this.#judged.has(hash);
     if (isJudged) this.#judged.clear();
     return isJudged;
   }
 
-  /** The parents that are to be judged first; `undefined` where one is not here. */
+  /** Returns the parents that must be judged first, or `undefined` if one is missing. */
   #unjudged({ parents }: SignedEvent): readonly SignedEvent[] | undefined {
     const missing: SignedEvent[] = [];
     for (const hash of parents) {
@@ -191,10 +200,10 @@ export class SessionMonitor {
     return missing;
   }
 
-  /** Each event once, after its parents. */
+  /** Judges one event, whose parents must already have been judged. */
   #judge(event: SignedEvent): Judged {
     const { author, nonce, parents } = event;
-    const seen = together(parents.map((hash) => this.#judged.get(hash)?.known));
+    const seen = mergeSeen(parents.map((hash) => this.#judged.get(hash)?.known));
     const own = seen.get(author) ?? unseen;
     const misplaced = misplacement(own, nonce);
     if (misplaced !== undefined) {
@@ -210,7 +219,8 @@ export class SessionMonitor {
     const after = this.#progress.get(line) ?? new Map<number, ProgressByRole>();
     this.#progress.set(line, after.set(point.nonce, isFault ? before : result));
     const slot = slotKey(event.step, event.iteration);
-    // The first: whoever had seen that one only must be judged alike, whatever was judged before.
+    // Record only the first event in a slot, so that a peer that saw only that one gets the same
+    // verdict in any order of judging.
     if (!isFault && inSlot(point, slot) === undefined) {
       line.slots.set(slot, { nonce, hash: event.hash });
     }
@@ -246,7 +256,7 @@ export class SessionMonitor {
     };
   }
 
-  /** Where the author stands once it has written the event; or what is wrong with that. */
+  /** Returns the author's progress after the event, or the rule that the event breaks. */
   #follow(
     event: SignedEvent,
     before: ProgressByRole,
@@ -297,7 +307,7 @@ export class SessionMonitor {
       taken.push(role);
     }
     if (taken.length === 0 && breach !== undefined) return breach;
-    // One label, written by two roles of one device: nobody can tell which it was.
+    // Two roles of this device could have written the step, so stop tracking the states of both.
     if (taken.length > 1) for (const role of taken) after.set(role, { states: undefined });
     return after;
   }
@@ -308,7 +318,10 @@ export class SessionMonitor {
     return narrow?.(world) ?? world;
   }
 
-  /** An arbiter's record changes none of its states: the search reads it from what the author had seen. */
+  /**
+   * Checks a race arbiter's record. The record does not change the role's states: the search reads
+   * it from the causal past.
+   */
   #rulingFault(event: SignedEvent, before: ProgressByRole, seen: Seen): Breach | undefined {
     const { author } = event;
     const race = raceOf(
@@ -327,7 +340,10 @@ export class SessionMonitor {
     );
   }
 
-  /** Any participant may commit to its values, which only the receivers can compare. */
+  /**
+   * Checks a `SessionComputed` record's author and shape. Only its receivers can compare the
+   * values.
+   */
   #computedFault({ author, type, payload }: SignedEvent): Breach | undefined {
     if (this.#types.rolesOf(author).length === 0)
       return { code: "NotItsStep", what: `${author} plays no role in the session` };
@@ -335,7 +351,10 @@ export class SessionMonitor {
     return { code: "MalformedPayload", what: "it is no commitment to computed values" };
   }
 
-  /** A member of the writer's family may vote at any point. Those who count its votes check them. */
+  /**
+   * Checks a failover vote's author and shape. A member of the writer's family may vote at any
+   * point, and the devices that count the votes check the rest.
+   */
   #voteFault({ author, type, payload }: SignedEvent, label: string): Breach | undefined {
     const isVoter = this.#types
       .of(author)
@@ -346,7 +365,10 @@ export class SessionMonitor {
     return { code: "MalformedPayload", what: "it is not a vote" };
   }
 
-  /** A role leaves a segment between two iterations, and takes no further step of the stream there. */
+  /**
+   * Checks the record by which a role leaves a stream's segment. It must come between two
+   * iterations, and no step of the stream may follow it in that segment.
+   */
   #leave(
     event: SignedEvent,
     before: ProgressByRole,
@@ -387,7 +409,10 @@ export class SessionMonitor {
     return breach ?? explain({ event, from: progress.states, world, isWriteOf });
   }
 
-  /** The role that the event says has ended; `undefined` where it is no such record. */
+  /**
+   * Validates a completion, confirmation or abort record, and returns its role. Returns `undefined`
+   * for any other event.
+   */
   #recordOf(event: SignedEvent): { readonly role: string } | Breach | undefined {
     const { step, iteration, author } = event;
     const record = recordStep(step);
@@ -422,8 +447,9 @@ export class SessionMonitor {
   }
 
   /**
-   * A role can give up at any time before it is done. It is done when its script is; that can come
-   * after it has given up, where all that it waited for was there after all.
+   * Checks when a role's end record was written. A role may abort at any time before it completes,
+   * and completes only at the end of its script. It may still complete after an abort, if
+   * everything that it waited for arrived after all.
    */
   #end(
     event: SignedEvent,
@@ -479,7 +505,7 @@ export class SessionMonitor {
   }
 }
 
-/** What keeps an event from following its author's last one; else `undefined`. */
+/** Returns the violation if an event does not directly follow its author's last one. */
 function misplacement({ point, forked }: Mark, nonce: number): Breach | undefined {
   if (forked)
     return {
@@ -503,7 +529,10 @@ function isWriteOf(write: WriteInstruction, { step, iteration, type }: SignedEve
   return place === step && write.iteration === iteration && event.name === type;
 }
 
-/** Anyone who plays in a session can say what it is; to say what it is not is a fault. */
+/**
+ * Checks an opening record. Any device may write one, but it must describe the session that it is
+ * in.
+ */
 function openingFault(event: SignedEvent): Breach | undefined {
   if (readRecord(event).kind === "opened") return undefined;
   return { code: "MalformedPayload", what: "it describes another session than the one it is in" };

@@ -1,4 +1,4 @@
-/** How a session ended, of those records that the monitor finds no fault with. */
+/** Derives a session's outcome from only those end records that the monitor accepts. */
 import { sessionOutcome } from "../account/outcome.ts";
 import type { SessionOutcome } from "../account/outcome.ts";
 import type { SignedEvent } from "../event/envelope.ts";

@@ -1,4 +1,7 @@
-/** Pins: what one may name is told by the event and its past alone, so everyone says the same of it. */
+/**
+ * Validates pins, the events that fix which contributions to a collect count. A verdict depends
+ * only on the pin and its causal past, so all devices agree.
+ */
 import { Pinned } from "../../dsl/model/pinned.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { readPayload } from "../event/group-signed.ts";
@@ -10,19 +13,22 @@ import { isRefused } from "../value/parse.ts";
 import type { Breach, Conformance } from "./rules.ts";
 import type { Parser } from "../value/parse.ts";
 
-/** What pins are judged by. */
-export interface PinWorld {
+/** The session and ledger lookups needed to validate a pin. */
+export interface PinContext {
   readonly session: Pick<Session, "participants">;
   readonly get: (hash: string) => SignedEvent | undefined;
   readonly judge: (event: SignedEvent) => Conformance;
   readonly parserOf?: ((event: SignedEvent) => Parser) | undefined;
 }
 
-/** What is wrong with a pin: it names a quorum of the collect, as its author had seen it; else `undefined`. */
+/**
+ * Checks that a pin names enough valid contributions, by distinct members and from its own causal
+ * past. Returns the violation, if any.
+ */
 export function pinBreach(
   pin: SignedEvent,
   { collect, atLeast }: Pinnable,
-  { session, get, judge, parserOf }: PinWorld,
+  { session, get, judge, parserOf }: PinContext,
 ): Breach | undefined {
   const hashes = hashesIn(pin.payload);
   const seen = seenOf(pin, new Set(hashes), get);
@@ -48,11 +54,14 @@ function breach(what: string, ...contradicts: readonly string[]): Breach {
   return { code: "NotToPin", what, contradicts };
 }
 
-/** The contributions that a pin names, as far as they are here; ordered by author, as all are. */
+/**
+ * Returns the contributions that a pin names and that this replica has, sorted by author like every
+ * collect's.
+ */
 export function pinnedBy(
   payload: unknown,
   { collect }: Pinnable,
-  { get, parserOf }: Pick<PinWorld, "get" | "parserOf">,
+  { get, parserOf }: Pick<PinContext, "get" | "parserOf">,
 ): readonly SignedEvent[] {
   return hashesIn(payload)
     .flatMap((hash) => get(hash) ?? [])
@@ -74,15 +83,18 @@ function isContribution(
   return !isRefused(readPayload(event, payload, parser));
 }
 
-/** Those of the events that the author of `pin` had seen: the latest first, for a pin follows what it names. */
+/**
+ * Finds the given hashes in a pin's causal past. It searches breadth first, because a pin closely
+ * follows the events that it names.
+ */
 function seenOf(
   { parents }: SignedEvent,
   hashes: ReadonlySet<string>,
-  get: PinWorld["get"],
+  get: PinContext["get"],
 ): ReadonlyMap<string, SignedEvent> {
   const found = new Map<string, SignedEvent>();
   const past = new Set(parents);
-  // A set is walked with what is added on the way.
+  // Iterating over a `Set` also visits the entries that are added meanwhile.
   for (const hash of past) {
     if (found.size === hashes.size) break;
     const event = get(hash);

@@ -1,8 +1,8 @@
-/** The rules that an author's events can break, each of them checkable by anyone with the scripts. */
+/** The monitor's rules and verdicts. Anyone with the protocol's scripts can check each rule. */
 
 import type { SignedEvent } from "../event/envelope.ts";
 
-/** In plain words, by name. The set of names is closed. */
+/** Every rule's description, by name. */
 export const rules = Object.freeze({
   NotItsStep: "a device writes the steps of the roles that it plays",
   WrongEvent: "a step is an event of the step's own type",
@@ -34,27 +34,34 @@ export interface Violation {
   readonly device: string;
   readonly step: string;
   readonly iteration: number;
-  /** What happened: a sentence without its full stop. */
+  /** A description of the violation, as a sentence without its full stop. */
   readonly what: string;
-  /** Hex hashes: the event, then what it contradicts. All are the event or in its past. */
+  /**
+   * Hex hashes of the offending event, followed by the events in its causal past that it
+   * contradicts.
+   */
   readonly evidence: readonly string[];
 }
 
-/** What a monitor says of an event. Only what is taken back changes a verdict but `waiting`. @tier advanced */
+/**
+ * The monitor's verdict on an event. Apart from `waiting`, a verdict changes only if an event is
+ * retracted.
+ * @tier advanced
+ */
 export type Conformance =
   | { readonly status: "conforms" }
-  /** Something that its author had seen is missing here. */
+  /** Part of the event's causal past has not arrived yet. */
   | { readonly status: "waiting" }
   | { readonly status: "violates"; readonly violation: Violation };
 
-/** What is wrong, before it is said of which event. */
+/** A broken rule, before it is attached to an event as a `Violation`. */
 export interface Breach {
   readonly code: Rule;
   readonly what: string;
   readonly contradicts?: readonly string[];
 }
 
-/** What breaks a rule, said of its event. */
+/** Builds the verdict that an event breaks a rule. */
 export function violation(
   event: SignedEvent,
   { code, what, contradicts = [] }: Breach,

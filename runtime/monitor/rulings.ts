@@ -1,4 +1,7 @@
-/** Checks the records of a race's arbiter. Which of two ended blocks was first, and when one timed out, only the arbiter knows. */
+/**
+ * Checks the records of a race's arbiter. Only the arbiter knows which of two blocks ended first
+ * and when one timed out, so those claims are not checked.
+ */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { RaceNode, Script } from "../../dsl/projection/script.ts";
 import { isRaceNode } from "../../dsl/projection/race-node.ts";
@@ -18,7 +21,7 @@ import type { Breach } from "./rules.ts";
 import { inSlot, slotKey } from "./seen.ts";
 import type { Point } from "./seen.ts";
 
-/** The race of a record, if one of these roles is its arbiter. */
+/** Returns the race that an arbiter's record belongs to, if one of these roles is its arbiter. */
 export function raceOf({ step }: SignedEvent, scripts: readonly Script[]): RaceNode | undefined {
   return scripts
     .flatMap(({ role, steps }) =>
@@ -50,7 +53,7 @@ export function rulingBreach(
   };
 }
 
-/** The breach, if the arbiter names a winner whose end it cannot have seen. */
+/** Returns a violation if the arbiter names a winning block whose end it cannot have seen. */
 export function earlyWin(
   { type, payload, iteration, epoch }: SignedEvent,
   race: RaceNode,

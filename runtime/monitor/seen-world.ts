@@ -1,4 +1,7 @@
-/** What an event's author had seen, as the search over its role's states needs it. */
+/**
+ * Answers the state search's questions from an event's causal past: which waits, choices and races
+ * its author can have got past.
+ */
 import { addressedStep } from "../event/addressed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { blockIn, blocksOf } from "../event/race.ts";
@@ -14,14 +17,14 @@ import type { Mark, Seen } from "./seen.ts";
 
 export interface SeenBy {
   readonly session: Pick<Session, "participants" | "segment">;
-  /** What the author of the event had seen. */
+  /** A summary of the event's causal past. */
   readonly seen: Seen;
   readonly author: string;
   readonly types: LocalTypes;
   readonly get: (hash: string) => SignedEvent | undefined;
 }
 
-/** Adds the details that an explanation needs. */
+/** The search's view of an author's causal past, with the details needed to explain a violation. */
 export interface SeenWorld extends World {
   /** The hash of an event of the step that the author had seen, if there is one. */
   readonly witness: (wanted: Wanted) => string | undefined;
@@ -42,7 +45,7 @@ export function worldOf({ session, seen, author, types, get }: SeenBy): SeenWorl
     const slot = slotOf(wanted);
     return marks(wanted).filter((mark) => isSeen(mark, slot)).length;
   };
-  /** How many authors could still write the step. */
+  /** Counts the authors that could still write the step. */
   const silentOf = (wanted: Wanted): number => {
     const slot = slotOf(wanted);
     return marks(wanted).filter((mark) => !mark.faulty && !isSeen(mark, slot) && !hasLeft(mark))
@@ -59,7 +62,7 @@ export function worldOf({ session, seen, author, types, get }: SeenBy): SeenWorl
       const quorum = quorumOf(wait, participants);
       const counted = countOf(wait.wanted);
       if ("failover" in wait) {
-        // Either outcome rests on a majority of first votes.
+        // Either outcome of a failover needs a majority of first-round votes.
         const { only: _, ...all } = wait.wanted;
         const voted = countOf({ ...all, label: voteStep(all.label, 0) });
         return voted < majorityOf(authorsOf(all, participants)) ? "missing" : "met";

@@ -1,41 +1,50 @@
 /**
- * What the author of an event had seen, in space that does not grow with the log: the last event of
- * each author. That is enough because each author's events must follow one another; those of an
- * author that ran from two states are no longer told apart.
+ * Summarises an event's causal past like a vector clock: the last event of each author. That
+ * suffices because each author's events form a chain. The events of an author that has forked are
+ * not distinguished.
  */
 
-/** Events of one author, each following the one before. A fork begins another line. */
+/** A chain of one author's consecutive events. A fork starts another chain. */
 interface Line {
-  /** Where it branches off; `undefined` where it begins with the author's first event. */
+  /**
+   * The event from which this chain branches, or `undefined` if it begins with the author's first
+   * event.
+   */
   readonly before: Point | undefined;
   /** Nonce of the last event. */
   last: number;
-  /** The slots that these events fill as they should, with nonce and hash. */
+  /** The slots that this chain's valid events fill, with each event's nonce and hash. */
   readonly slots: Map<string, { readonly nonce: number; readonly hash: string }>;
 }
 
-/** One event of an author. */
+/** The position of one event in its author's chains. */
 export interface Point {
   readonly line: Line;
   readonly nonce: number;
 }
 
-/** What is seen of one author. */
+/** One author's entry in a causal past. */
 export interface Mark {
-  /** Its last event that follows all of its earlier ones. */
+  /**
+   * The author's last event, which follows all of its earlier ones. `undefined` if it has none, or
+   * has forked.
+   */
   readonly point: Point | undefined;
-  /** Two of its events do not follow each other. */
+  /** Whether the past has two events of the author, neither of which follows the other. */
   readonly forked: boolean;
-  /** One of its events breaks a rule. */
+  /** Whether the past has an event of the author that breaks a rule. */
   readonly faulty: boolean;
 }
 
-/** By author. */
+/** A causal past, summarised per author. */
 export type Seen = ReadonlyMap<string, Mark>;
 
 export const unseen: Mark = Object.freeze({ point: undefined, forked: false, faulty: false });
 
-/** The point after `before`: on its line, or on a new one where another event has come first. */
+/**
+ * Returns the position after `before`: on the same chain, or on a new one if another event already
+ * follows it.
+ */
 export function follow(before: Point | undefined): Point {
   const nonce = before === undefined ? 0 : before.nonce + 1;
   if (before !== undefined && before.line.last === before.nonce) {
@@ -45,8 +54,8 @@ export function follow(before: Point | undefined): Point {
   return { line: { before, last: nonce, slots: new Map() }, nonce };
 }
 
-/** Everything that either has seen. */
-export function together(all: readonly (Seen | undefined)[]): Map<string, Mark> {
+/** Merges several causal pasts into their union. */
+export function mergeSeen(all: readonly (Seen | undefined)[]): Map<string, Mark> {
   const joined = new Map<string, Mark>();
   for (const seen of all) {
     seen?.forEach((mark, author) => {
@@ -74,7 +83,7 @@ function later(a: Point | undefined, b: Point | undefined): Point | undefined | 
   return isUpTo(b, a) ? a : "apart";
 }
 
-/** Whether the second is the first, or follows it. */
+/** Whether `second` is the same event as `first`, or follows it. */
 function isUpTo(first: Point, second: Point): boolean {
   for (let at: Point | undefined = second; at !== undefined; at = at.line.before) {
     if (at.line === first.line) return first.nonce <= at.nonce;
@@ -82,7 +91,7 @@ function isUpTo(first: Point, second: Point): boolean {
   return false;
 }
 
-/** Hash of the event by which the author of `point` has filled the slot up to there. */
+/** Returns the hash of the event with which the author filled a slot, at or before `point`. */
 export function inSlot(point: Point | undefined, slot: string): string | undefined {
   for (let at = point; at !== undefined; at = at.line.before) {
     const filled = at.line.slots.get(slot);

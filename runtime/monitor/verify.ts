@@ -1,4 +1,4 @@
-/** Whether evidence proves what it is brought for. */
+/** Verifies evidence against a device, without a ledger and without trusting its source. */
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { equalBytes } from "../crypto/hash.ts";
 import type { CborFault } from "../value/cbor.ts";
@@ -13,16 +13,19 @@ import type { ScriptsByRole } from "./local-types.ts";
 import { SessionMonitor } from "./monitor.ts";
 import { rules } from "./rules.ts";
 
-/** What the verifier has, and trusts. @tier advanced */
+/**
+ * The data that a verifier of evidence must already trust.
+ * @tier advanced
+ */
 export interface Judging {
   readonly roster: AccountRoster;
-  /** All scripts of the protocol. Only needed where the order of steps is judged. */
+  /** The scripts of all the protocol's roles. Needed only for evidence about the order of steps. */
   readonly scripts?: ScriptsByRole;
 }
 
 /** @tier advanced */
 export type EvidenceVerdict =
-  /** `rule` is in plain words. */
+  /** The evidence proves that `device` broke the rule `code`, which `rule` describes. */
   | {
       readonly status: "proved";
       readonly device: string;
@@ -31,24 +34,34 @@ export type EvidenceVerdict =
     }
   | { readonly status: "refused"; readonly reason: EvidenceRefusal; readonly detail: string };
 
-/** Why evidence proves nothing. The union is closed. @tier advanced */
+/**
+ * The reasons why evidence can fail to prove anything.
+ * @tier advanced
+ */
 export type EvidenceRefusal =
-  /** The bytes are no evidence. */
+  /** The bytes cannot be decoded as evidence. */
   | CborFault
-  /** Something in it is no event of the account, or not signed by its author. */
+  /** An event in the evidence does not belong to the account, or is not signed by its author. */
   | "NotAdmitted"
-  /** The events do not contradict each other, or break no rule, or another than is said. */
+  /**
+   * The events do not contradict each other, break no rule, or break another rule than the one
+   * claimed.
+   */
   | "NoFault"
-  /** The scripts of the protocol are not here, or are those of another version. */
+  /** The protocol's scripts were not given, or belong to another version. */
   | "NoScripts"
-  /** The session is not the one that the events are of. */
+  /** The events do not belong to the session that the evidence describes. */
   | "WrongSession"
-  /** Something that the event followed is missing. */
+  /** Part of the event's causal past is missing. */
   | "Incomplete"
-  /** There is more in it than the event followed. */
+  /** The evidence contains duplicates, or events outside the causal past. */
   | "Irrelevant";
 
-/** Checks evidence, from its bytes or as an object: whom it proves guilty, of what; or why not. @tier advanced */
+/**
+ * Verifies evidence, given as bytes or as an object. Returns the guilty device and the rule that it
+ * broke, or the reason why nothing is proved.
+ * @tier advanced
+ */
 export function verifyEvidence(input: Evidence | Uint8Array, judging: Judging): EvidenceVerdict {
   const reading = readEvidence(isBytes(input) ? input : writeEvidence(input));
   if (!reading.ok) return refused(reading.fault, reading.detail);
@@ -73,7 +86,7 @@ function verifyPair({ kind, events }: Pair, { roster }: Judging): EvidenceVerdic
     }
     return proved(device, "Equivocation", "a device fills a slot with one content");
   }
-  // One body signed twice says one thing.
+  // Two signatures of the same body are not a fork.
   if (
     ledger.forks(session).length === 0 ||
     equalBytes(unsignedBytes(first), unsignedBytes(second))
@@ -117,7 +130,7 @@ function verifyOrder(order: Order, { roster, scripts = {} }: Judging): EvidenceV
   return proved(device, code, rule);
 }
 
-/** The events, admitted as a replica of the account would. */
+/** Runs the events through admission on a fresh ledger of the account. */
 function admit(events: readonly Uint8Array[], roster: AccountRoster) {
   const ledger = new MemoryLedger(roster);
   const admitted: SignedEvent[] = [];

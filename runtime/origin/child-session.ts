@@ -56,18 +56,22 @@ export function wiredChild(
   );
   const { account, pace, epochMs, sealingKeys, groupKey } = parent;
   const turn = iteration === 0 ? {} : { iteration };
-  // Repeated here, so that an event of this session can be verified without its parent.
+  // Repeat the group key in the child's origin, so that its events can be verified without the
+  // parent session.
   const key = present({ groupKey });
   const made = { parent: parent.id, label, protocol, digest, params: wire, ...turn, ...key };
   const binding = encode({ ...made, cast: participants });
   const origin = Object.freeze({ kind: "called", bytes: binding } as const);
   const id = idOf(origin);
-  // Not hashed again: the parent's id covers them.
+  // These settings are inherited without being hashed again, because the parent's id covers them.
   const common = present({ pace, epochMs, sealingKeys, groupKey });
   return Object.freeze({ id, account, protocol, digest, params, participants, ...common, origin });
 }
 
-/** A single device can play a family, but not the reverse. */
+/**
+ * Converts a role's players to the callee's kind of role. A single device can play a family, but
+ * not the reverse.
+ */
 function asKind(
   role: string,
   players: string | readonly string[],

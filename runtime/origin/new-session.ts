@@ -25,13 +25,13 @@ export interface SessionSpec {
   readonly nonce: Uint8Array;
   /** The epoch at which the session expires. By default it never does. */
   readonly expires?: number;
-  /** As {@link Session.pace}. */
+  /** Multiplies the choreography's deadlines; see {@link Session.pace}. */
   readonly pace?: number;
-  /** As {@link Session.epochMs}. */
+  /** The epoch length in milliseconds; see {@link Session.epochMs}. */
   readonly epochMs?: number | undefined;
-  /** From `sealingKeysFor`. Required if a step is sealed. */
+  /** The participants' encryption keys, from `sealingKeysFor`. Required if a step is sealed. */
   readonly sealingKeys?: Readonly<Record<string, string>> | undefined;
-  /** From `groupKeyFor`. Required if the group signs a step. */
+  /** The account's group key, from `groupKeyFor`. Required if the group signs a step. */
   readonly groupKey?: Uint8Array | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** A session's params: their wire form, and the value that every device reads from it. */
+/**
+ * Encodes a session's params to their wire form, and parses the value that every device reads from
+ * it.
+ */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import { rulesFor } from "../compat/rules.ts";
@@ -44,20 +47,29 @@ export function parsedParams(script: ScriptHead, decoded: unknown, parser?: Pars
   return detached(parsed.value);
 }
 
-/** Params are public, so they hold no secret, whichever format encodes them. */
+/**
+ * Parses params with their schema, and refuses a `secret` value in them, because params are public
+ * in every format.
+ */
 export function parseParams(schema: Script["params"], params: unknown, parser = parse): Parsed {
   const parsed = parser(schema, mutableCopy(params));
   const [path] = "value" in parsed ? secretsIn(parsed.value).values() : [];
   return path === undefined ? parsed : exposed(path);
 }
 
-/** For a session that this device has joined. If the schema gives no output any more, the params are as they were sent. */
+/**
+ * Parses the params of a session that this device has already joined. If the schema fails on them,
+ * they are used as they were sent.
+ */
 export const joinedParams: Parser = (schema, value) => {
   const parsed = parseAccepted(schema, mutableCopy(value));
   return "value" in parsed ? parsed : { value };
 };
 
-/** The session with its params parsed from its origin. Params that the schema refuses stay, so that it can be declined. */
+/**
+ * Returns the session with its params parsed from its origin. If the schema refuses them, the
+ * session is returned unchanged, so that it can still be declined.
+ */
 export function withParsedParams<S extends Pick<Session, "digest" | "params" | "origin">>(
   session: S,
   script: ScriptHead | undefined,
@@ -65,8 +77,8 @@ export function withParsedParams<S extends Pick<Session, "digest" | "params" | "
 ): S {
   if (script?.params === undefined) return session;
   try {
-    const head = { ...script, digest: session.digest };
-    return { ...session, params: parsedParams(head, sentParams(session), parser) };
+    const header = { ...script, digest: session.digest };
+    return { ...session, params: parsedParams(header, sentParams(session), parser) };
   } catch (error) {
     if (error instanceof ProtocolError) return session;
     throw error;

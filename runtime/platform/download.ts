@@ -1,4 +1,4 @@
-/** Dynamic imports, which in a page are downloads that can fail or stall. */
+/** Error handling for dynamic imports, which in a browser are downloads that can fail or stall. */
 import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { Notifier } from "../time/notifier.ts";
@@ -25,7 +25,7 @@ export async function downloaded<Module>(
 }
 
 export function notDownloaded(purpose: Purpose, cause?: unknown): ProtocolError {
-  // Node reads it from a file.
+  // In Node the module is a file, so the failure is a missing module and not a download.
   const isLocal = errorCode(cause).endsWith("MODULE_NOT_FOUND");
   return new ProtocolError({
     code: "InvalidState",

@@ -1,66 +1,74 @@
-/** The few things that a store does with files. Tests put a file system in its place that fails. */
+/**
+ * The file system interface that the stores use, with atomic-write helpers. Node, browsers and
+ * fault-injecting tests each implement it.
+ */
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 
 /**
- * Paths are whole. Everything throws what the platform throws. Nothing is safe from a loss of power
- * before it is synchronised: the bytes of a file by `sync`, its name by `syncFolder`.
+ * A minimal synchronous file system. Paths are complete, and the methods throw the platform's
+ * errors. A file's bytes survive a power cut only after `sync`, and its name only after
+ * `syncFolder`.
  */
 export interface Files {
-  /** Makes the folder, and those around it, where they are not there; they outlast a loss of power. */
+  /** Durably creates a folder and any missing parents. */
   makeFolder(path: string): void;
   /** Names of the files in a folder. */
   list(folder: string): readonly string[];
-  /** Whether `list` has the file, at a cost that does not grow with its folder. */
+  /** Whether a file exists, at a cost that does not grow with its folder. */
   has?(path: string): boolean;
   read(path: string): Uint8Array;
-  /** As `read(path).subarray(from, to)`, without reading the rest. */
+  /** Like `read(path).subarray(from, to)`, without reading the rest. */
   readRange?(path: string, from: number, to: number): Uint8Array;
-  /** Writes a new file. Throws where there is one of this name. */
+  /** Writes a new file. Throws if the name exists. */
   create(path: string, bytes: Uint8Array): void;
   append(path: string, bytes: Uint8Array): void;
   sync(path: string): void;
   syncFolder(folder: string): void;
   /** @internal Present where `sync` cannot block, as in a browser. Resolves once the changes so far are durable. */
   readonly written?: () => Promise<void>;
-  /** Replaces what is there. */
+  /** Renames a file, replacing any file at `to`. */
   rename(from: string, to: string): void;
-  /** Gives the file a second name; `false` where there is a file of that name, which stays. */
+  /** Creates a hard link. Returns `false`, and changes nothing, if `to` exists. */
   link(from: string, to: string): boolean;
   remove(path: string): void;
-  /** Keeps other processes out of the folder. Throws where one is in. Returns how to let go. */
+  /**
+   * Locks the folder against other processes, or throws if it is locked. Returns a function that
+   * unlocks it.
+   */
   lock(folder: string): () => void;
 }
 
-/** For code that never takes a folder's lock. */
+/** The file system without `lock`, for code that never takes a folder's lock. */
 export type FileAccess = Omit<Files, "lock">;
 
-/** Where a device keeps what it has. */
+/** A device's open storage: its files, and ways to wait until writes are durable. */
 export interface Disk {
   readonly files: Files;
   readonly afterWriting: AfterWriting;
   /**
-   * Resolves when all that was written is on the disk.
-   *
-   * @throws ProtocolError `Storage` where it cannot be
+   * Resolves when all writes are durable.
+   * @throws ProtocolError `Storage` if a write has failed
    */
   readonly settle: () => Promise<void>;
-  /** As `settle`, and lets others in. */
+  /** Waits like `settle`, and then releases the storage for other processes or tabs. */
   readonly close: () => Promise<void>;
 }
 
 /**
- * Lets something out when all that was written before is on the disk; never, where that fails. Whatever a device tells
- * others goes through this: it may rest on what the device has just written.
+ * Calls `send` once all earlier writes are durable, and never if one fails. Every outgoing message
+ * must pass through it, because it may depend on data that the device has just written.
  */
 export type AfterWriting = (send: () => void) => void;
 
-/** For files that are on the disk when a call returns, as those of Node are. */
+/**
+ * An `AfterWriting` that sends at once, for file systems whose writes are synchronous, like Node's.
+ */
 export const atOnce: AfterWriting = (send) => send();
 
 /**
- * Writes a file whole or not at all: under another name, synchronised, then renamed.
- *
- * @param writer tells apart those who may write it at once; nobody else does where not given
+ * Writes a file atomically: to a temporary name, then synced and renamed.
+ * @param writer a suffix for the temporary name, needed if several writers may write the file at
+ * once
  */
 export function writeWhole(
   files: FileAccess,
@@ -74,7 +82,7 @@ export function writeWhole(
   files.syncFolder(folder);
 }
 
-/** The same for a file that must be new; `false` where there is one of this name, which stays. */
+/** Creates a file atomically. Returns `false`, and changes nothing, if the name exists. */
 export function createWhole(
   files: FileAccess,
   folder: string,
@@ -85,7 +93,8 @@ export function createWhole(
   const temporary = writeAside(files, folder, `${name}${writer}${TEMPORARY}`, bytes);
   const isNew = files.link(temporary, `${folder}/${name}`);
   files.remove(temporary);
-  // The other one may not have come to it: nobody is to rest on a file that can still go.
+  // Sync even if another writer created the file: it may not have synced yet, and the caller will
+  // rely on the file.
   files.syncFolder(folder);
   return isNew;
 }
@@ -112,24 +121,33 @@ export function hasFile(files: FileAccess, folder: string, name: string): boolea
   return files.has?.(`${folder}/${name}`) ?? files.list(folder).includes(name);
 }
 
-/** Ends the names of files that were not finished. */
+/** The suffix of temporary files, whose writing has not finished. */
 export const TEMPORARY = ".tmp";
 
-/** How to open a disk that somebody else may have open. */
+/** Options for opening storage that another process or tab may have open. */
 export interface DiskAccess extends LossListener {
   /** Takes no lock, and stores no change in a browser. */
   readonly isReadOnly?: boolean;
   readonly ifOpen?: "wait" | "take-over" | undefined;
-  /** Ends the wait. */
+  /** Cancels the wait for the storage's lock. */
   readonly signal?: AbortSignal | undefined;
   /** Called when another tab asks for the disk. */
   readonly onAsked?: () => void;
 }
 
-/** The user of a browser's database, which any tab can delete or upgrade while it is open. */
+/**
+ * Callbacks for the loss of a browser's database, which any tab can delete or upgrade while it is
+ * open.
+ */
 export interface LossListener {
-  /** Called at most once. Nothing can be written afterwards. */
+  /**
+   * Called at most once, when the database is deleted or upgraded. Nothing can be written
+   * afterwards.
+   */
   readonly onLoss?: (error: ProtocolError) => void;
-  /** Whether the user is about to close the database. A deletion then waits briefly for its last writes. */
+  /**
+   * Whether the caller is about to close the database. A deletion then waits briefly for its last
+   * writes.
+   */
   readonly isClosing?: () => boolean;
 }

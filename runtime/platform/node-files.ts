@@ -20,7 +20,10 @@ export function nodeDisk(folder: string): Disk {
   return { files: nodeFiles, afterWriting: atOnce, settle, close: settle };
 }
 
-/** The operating system does not announce that a lock is free. In milliseconds. */
+/**
+ * The polling interval for a folder's lock, in milliseconds. The operating system does not announce
+ * that a lock is free.
+ */
 const RETRY = 250;
 
 /**

@@ -1,4 +1,7 @@
-/** Node's own modules where there are some, found so that bundlers for browsers do not look. */
+/**
+ * Loads Node's built-in modules at run time, without imports that a browser bundler would try to
+ * resolve.
+ */
 import type * as child from "node:child_process";
 import type * as crypto from "node:crypto";
 import type * as fs from "node:fs";
@@ -19,14 +22,14 @@ export interface NodeModules {
   readonly "node:url": typeof url;
 }
 
-/** What is used of Node's `process`. */
+/** The part of Node's `process` that this module uses. */
 interface Host {
   readonly process?: {
     getBuiltinModule?<Name extends keyof NodeModules>(name: Name): NodeModules[Name];
   };
 }
 
-/** `undefined` in browsers and in runtimes older than Node 20.16. */
+/** Returns a built-in Node module, or `undefined` in browsers and before Node 20.16. */
 export function nodeModule<Name extends keyof NodeModules>(
   name: Name,
 ): NodeModules[Name] | undefined {

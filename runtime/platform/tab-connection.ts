@@ -7,12 +7,18 @@ export const PARTS = "parts";
 
 /** An opening that takes longer than this is checked for being blocked. */
 const SLOW_MS = 1000;
-/** A failed reconnection ends a running writer, so it gets more time. */
+/**
+ * How long an opening may stay blocked. A failed reconnection ends a running writer, so it gets
+ * more time than the first opening.
+ */
 const BLOCKED_MS = { first: 8000, again: 60_000 };
-/** No folder's database has this name. */
+/**
+ * The database name for probing whether the browser's storage responds. No device's database has
+ * this name.
+ */
 const UNUSED_NAME = "aura-probe";
 
-/** Returns nothing if the database does not exist and may not be created. */
+/** Opens the database. Resolves to `undefined` if it does not exist and may not be created. */
 export function openConnection(name: string, mayCreate: boolean): Promise<IDBDatabase | undefined> {
   return new Promise((resolve, reject) => {
     if (typeof indexedDB === "undefined") throw lacking("IndexedDB");
@@ -46,9 +52,10 @@ export function openConnection(name: string, mayCreate: boolean): Promise<IDBDat
 }
 
 /**
- * A request that is queued behind a blocked deletion gets no event. Its time counts only once the browser has answered
- * a request for another name, because a browser's storage can be slow to start. It is counted in steps, so that the
- * time for which a page is frozen is only one step.
+ * Calls `onBlocked` if an opening stays pending for `limitMs`, since a request queued behind a
+ * blocked deletion gets no event. The time counts only once the browser has answered a probe,
+ * because its storage can be slow to start. It is counted in steps, so that a period in which the
+ * page is frozen counts as one step.
  */
 function whenBlocked(opening: IDBOpenDBRequest, limitMs: number, onBlocked: () => void): void {
   const ifPendingAfter = (ms: number, then: () => void): void =>
@@ -64,7 +71,10 @@ function whenBlocked(opening: IDBOpenDBRequest, limitMs: number, onBlocked: () =
   });
 }
 
-/** The browser's storage works in real time, whatever clock the application has. Returns a function that cancels. */
+/**
+ * Runs a callback after a delay in real time, whatever clock the application uses. Returns a
+ * function that cancels it.
+ */
 export function afterDelay(ms: number, then: () => void): () => void {
   const clock = wallClock({ epochMs: 1 });
   return clock.at(clock.epoch() + ms, then);
@@ -78,7 +88,10 @@ export function errorOf({ error }: IDBRequest | IDBTransaction): Error {
   return error ?? new DOMException("the browser gives no reason", "AbortError");
 }
 
-/** Browsers hide some of their APIs from a page on plain http. */
+/**
+ * Returns the error for a missing browser API. Browsers hide some APIs from pages served over plain
+ * HTTP.
+ */
 export function lacking(api: string): ProtocolError {
   return "isSecureContext" in globalThis && !isSecureContext
     ? storageFailure("the page is not on https or localhost", "Serve the page over https")

@@ -1,4 +1,4 @@
-/** What a browser keeps for a device: parts of files, in a database that one tab has open at a time. */
+/** Stores a device's files in IndexedDB, in a database that one tab has open at a time. */
 import * as v from "valibot";
 import { isBytes, isError } from "../../dsl/support/built-ins.ts";
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -12,7 +12,7 @@ import {
   upgraded,
 } from "./tab-connection.ts";
 
-/** What is appended to a file is a part of its own: nothing is written twice. */
+/** A chunk of a file. Each append is stored as a new chunk, so no bytes are written twice. */
 export interface FilePart {
   readonly path: string;
   readonly number: number;
@@ -36,7 +36,10 @@ const DISCONNECTED: ReadonlySet<string> = new Set([
   "UnknownError",
   "AbortError",
 ]);
-/** A page can return from the background before the browser's storage process does. */
+/**
+ * The delays between attempts to reconnect. A page can return from the background before the
+ * browser's storage process does.
+ */
 const RETRY_MS: readonly number[] = [0, 100, 500, 2000, 5000];
 /** A logout may cancel a run and delete its database at once. The run has this long to tell its peers. */
 const CLOSING_MS = 2000;
@@ -47,11 +50,20 @@ export class TabDatabase {
   readonly #listener: LossListener;
   readonly #path: string | undefined;
   #connection: IDBDatabase | undefined;
-  /** What existed after the latest transaction, and so must still exist: the database, or also parts of the caller. */
+  /**
+   * The data that existed after the latest transaction, and so must still exist: nothing, the
+   * database, or also the caller's file chunks.
+   */
   #seen: "nothing" | "database" | "parts" = "nothing";
-  /** Transactions run one at a time, so that a repeated one is not overtaken. */
+  /**
+   * The end of the transaction queue. Transactions run one at a time, so that a retried one is not
+   * overtaken.
+   */
   #latest: Promise<unknown> = Promise.resolve();
-  /** Why no transaction may follow: the database is closed or lost, and the caller may have released its lock. */
+  /**
+   * The error for all further transactions, once the database is closed or lost and the caller may
+   * have released its lock.
+   */
   #end: ProtocolError | undefined;
 
   /** @param path the caller's file, if it does not have the whole database */
@@ -75,7 +87,10 @@ export class TabDatabase {
     return this.#seen !== "parts";
   }
 
-  /** All or nothing; it is on the disk when this resolves. The changes may be applied twice. */
+  /**
+   * Applies the changes atomically, and resolves once they are durable. A retry may apply them
+   * twice.
+   */
   write(changes: readonly FileChange[]): Promise<void> {
     return this.#queue("readwrite", (parts) => changes.forEach((change) => change(parts)));
   }
@@ -145,7 +160,10 @@ export class TabDatabase {
     return (this.#connection = connection);
   }
 
-  /** A write to a database that was emptied or replaced would store the ends of files without their beginnings. */
+  /**
+   * Aborts the transaction if the database was emptied or replaced, because a write would store the
+   * ends of files without their beginnings.
+   */
   #abortIfEmptied(parts: IDBObjectStore): void {
     const first = this.#firstKey(parts);
     first.addEventListener("success", () => {

@@ -1,6 +1,6 @@
 /**
- * The files of a browser's tab. It has them all in memory, and writes each change to a database of the browser, behind
- * what it does: see `WriteBehind`.
+ * The file system of a browser tab. All files are in memory, and each change is written to
+ * IndexedDB asynchronously; see `WriteBehind`.
  */
 import { concatBytes } from "@noble/hashes/utils.js";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -15,10 +15,10 @@ import { WriteBehind } from "./write-behind.ts";
 const RELEASE_MS = 2000;
 
 /**
- * Opens what the browser keeps under a name, for this tab alone.
- *
- * @param onError hears when the browser does not write any more
- * @throws ProtocolError `Storage` where another tab has it open, or the browser keeps nothing for this page
+ * Opens the browser storage with this name, exclusively for this tab.
+ * @param onError called when writing to the browser's storage fails
+ * @throws ProtocolError `Storage` if another tab has it open, or the browser offers this page no
+ * storage
  */
 export async function openTab(
   name: string,
@@ -63,7 +63,10 @@ export async function openTab(
   }
 }
 
-/** Just after a deletion, the tab that had the database may still be releasing its lock. */
+/**
+ * Takes the database's lock. If the database was just deleted, waits briefly, because the tab that
+ * had it may still be releasing the lock.
+ */
 async function lockDevice(name: string, access: DiskAccess): Promise<() => Promise<void>> {
   try {
     return await lock(name, access);
@@ -97,7 +100,7 @@ class TabFiles implements Files {
   }
 
   makeFolder(): void {
-    // Paths are names here.
+    // There are no real folders: a path is only a key.
   }
 
   list(folder: string): readonly string[] {
@@ -133,11 +136,11 @@ class TabFiles implements Files {
   }
 
   sync(): void {
-    // Nothing leaves the tab before it is written.
+    // Nothing to do: `afterWriting` holds back outgoing messages until the changes are durable.
   }
 
   syncFolder(): void {
-    // As `sync`.
+    // Nothing to do, as for `sync`.
   }
 
   rename(from: string, to: string): void {
@@ -161,7 +164,7 @@ class TabFiles implements Files {
   }
 
   lock(): () => void {
-    // Other tabs are kept out of all of it.
+    // The tab already holds a lock on the whole database.
     return () => undefined;
   }
 

@@ -8,10 +8,13 @@ import { lacking } from "./tab-connection.ts";
 
 type Unlock = () => Promise<void>;
 
-/** The names that this page has, so that an error does not blame another tab. */
+/** The lock names that this page holds, so that an error does not blame another tab. */
 const heldHere = new Set<string>();
 
-/** Holds the name until the function that it returns is called, or the tab is closed. */
+/**
+ * Takes the lock on a database name, and holds it until the returned function is called or the tab
+ * is closed.
+ */
 export async function lock(name: string, access: DiskAccess): Promise<Unlock> {
   if (typeof navigator === "undefined" || !("locks" in navigator))
     throw lacking("the Web Locks API");

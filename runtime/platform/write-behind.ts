@@ -1,13 +1,14 @@
 /**
- * Changes that are made in memory first, and written after that, in their order. Whatever rests on them is held back until
- * they are on the disk: nobody else knows more of this device than it will know itself after a crash.
+ * A write-behind queue. Changes are applied in memory first, and then written in order. Messages
+ * that depend on them are held back until they are durable, so no peer learns anything that this
+ * device could forget in a crash.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { fileFault, remedyOf } from "../../dsl/errors/file-error.ts";
 
 interface Held {
   readonly send: () => void;
-  /** So many changes come before it. */
+  /** The number of changes that must be durable before the message is sent. */
   readonly after: number;
 }
 
@@ -22,8 +23,8 @@ export class WriteBehind<Change> {
   #failure: ProtocolError | undefined;
 
   /**
-   * @param write writes these changes; what it has not written when it fails is lost
-   * @param onError hears it, once: after that nothing is written, and nothing let out
+   * @param write persists a batch of changes. If it fails, the unwritten ones are lost
+   * @param onError called when a write fails. Nothing is written or sent afterwards
    */
   constructor(
     write: (changes: readonly Change[]) => Promise<void>,
@@ -41,7 +42,10 @@ export class WriteBehind<Change> {
     this.#writing ??= this.#writeAll();
   }
 
-  /** Calls `send` when all changes until now are written: at once where they are, and never where that fails. */
+  /**
+   * Calls `send` once all changes so far are durable: at once if they already are, and never if a
+   * write fails.
+   */
   after(send: () => void): void {
     if (this.#failure !== undefined) return;
     if (this.#written === this.#made && this.#held.length === 0) send();
@@ -49,22 +53,21 @@ export class WriteBehind<Change> {
   }
 
   /**
-   * Resolves when all is written.
-   *
-   * @throws ProtocolError `Storage` where it could not be
+   * Resolves when all changes are durable.
+   * @throws ProtocolError `Storage` if a write has failed
    */
   async settle(): Promise<void> {
     await this.#writing;
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** As `settle`, without waiting for later changes. */
+  /** Like `settle`, but does not wait for changes made after this call. */
   written(): Promise<void> {
     return Promise.race([new Promise<void>((resolve) => this.after(resolve)), this.settle()]);
   }
 
   async #writeAll(): Promise<void> {
-    // What is changed in one go is written in one.
+    // Wait one microtask, so that changes made synchronously are written in one batch.
     await Promise.resolve();
     while (this.#waiting.length > 0 && this.#failure === undefined) {
       const changes = this.#waiting.splice(0);
@@ -74,12 +77,12 @@ export class WriteBehind<Change> {
       } catch (cause) {
         this.fail(cause);
       }
-      this.#letOut();
+      this.#sendHeld();
     }
     this.#writing = undefined;
   }
 
-  #letOut(): void {
+  #sendHeld(): void {
     for (let [next] = this.#held; next && next.after <= this.#written; [next] = this.#held) {
       try {
         next.send();
@@ -90,7 +93,7 @@ export class WriteBehind<Change> {
     }
   }
 
-  /** Stops for good, as after a failed write. */
+  /** Stops writing and sending permanently, as after a failed write. */
   fail(cause: unknown): void {
     if (this.#failure !== undefined) return;
     const fault = fileFault(cause);

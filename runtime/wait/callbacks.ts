@@ -6,7 +6,7 @@
  * A deadlock that is not detected, as in another engine, ends at `closeTimeout`.
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
-import { aMoment, isPromise } from "../task.ts";
+import { flushMicrotasks, isPromise } from "../task.ts";
 import { Notifier } from "../time/notifier.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import { waitUntil } from "../time/wait-until.ts";
@@ -91,7 +91,7 @@ export class Shutdown {
     const { time } = this.#options;
     const isOver = (): boolean =>
       this.#isClosed && (this.#callers.size === 0 || time.epoch() >= this.#deadline);
-    await aMoment();
+    await flushMicrotasks();
     // Check again every second, because a function may keep the promise and await it later.
     while (!this.#markCallers()) {
       const deadline = { time, epoch: this.#after(1000) };

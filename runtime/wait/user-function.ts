@@ -3,7 +3,7 @@
  * meanwhile and stops waiting once the answer is no longer needed.
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
-import { aMoment, isPromise, settled } from "../task.ts";
+import { flushMicrotasks, isPromise, settled } from "../task.ts";
 import type { Task } from "../task.ts";
 import { waitFor } from "./watch.ts";
 import type { Watch } from "./watch.ts";
@@ -58,7 +58,7 @@ export function* answerOf<Value, Over>(
   );
   try {
     // An immediate answer is used even if the step is already over.
-    yield* settled(Promise.race([done, aMoment()]));
+    yield* settled(Promise.race([done, flushMicrotasks()]));
     if (result === undefined) onPending?.();
     const end = yield* waitFor({
       ...needed,

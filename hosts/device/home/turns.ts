@@ -4,7 +4,7 @@
  * closing.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { aMoment } from "../../../runtime/task.ts";
+import { flushMicrotasks } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { HomeFolder } from "./folder.ts";
@@ -69,7 +69,7 @@ export async function takeTurn(
     if (signal?.aborted === true || (holder.overdue >= call && !hasChanged())) break;
     // Yield, so that the previous caller's next call goes first, as `createAccount` does after
     // `hasAccount`.
-    await aMoment();
+    await flushMicrotasks();
   }
   throwIfCancelled(signal);
   // Do not register a simulated device, which stands for a separate machine.

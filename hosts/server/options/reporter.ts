@@ -5,7 +5,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { printable } from "../../../runtime/event/show.ts";
 import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
 import { causeOf, withoutPasswords } from "../../../runtime/session/journal/cause.ts";
-import { aMoment } from "../../../runtime/task.ts";
+import { flushMicrotasks } from "../../../runtime/task.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { forLoggers } from "../../../runtime/value/loggable.ts";
@@ -62,7 +62,7 @@ export class Reporter {
 
   async idle(): Promise<void> {
     // A callback that fails is followed by a call of onError.
-    while (this.isBusy) await waitUntil(() => !this.isBusy, this.returns).then(aMoment);
+    while (this.isBusy) await waitUntil(() => !this.isBusy, this.returns).then(flushMicrotasks);
   }
 
   /** Rejects with the callback's error. */

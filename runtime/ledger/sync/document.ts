@@ -109,12 +109,12 @@ export function beginsDocument(bytes: Uint8Array): boolean {
 function changeOf(event: Uint8Array): Uint8Array {
   const hash = sha256(event);
   const columns = [
-    [0x15, Uint8Array.of(ONE, 64, ...utf8ToBytes(toHex(hash)))], // The column above is the map key.
-    [0x34, Uint8Array.of(1)], // The column above is the insert flag: this is no list insertion.
-    [0x42, Uint8Array.of(ONE, 1)], // The column above is the action: set.
+    [0x15, Uint8Array.of(ONE, 64, ...utf8ToBytes(toHex(hash)))], // Column: the map key.
+    [0x34, Uint8Array.of(1)], // Column: the insert flag, false.
+    [0x42, Uint8Array.of(ONE, 1)], // Column: the action, "set".
     [0x56, Uint8Array.of(ONE, ...unsigned(event.length * 16 + BYTES))],
     [0x57, event],
-    [0x70, Uint8Array.of(ONE, 0)], // The column above is the predecessor count: nothing is overwritten.
+    [0x70, Uint8Array.of(ONE, 0)], // Column: the number of overwritten operations, 0.
   ] as const;
   const actor = hash.subarray(0, ACTOR_BYTES);
   const body = concatBytes(

@@ -1,6 +1,6 @@
 /**
- * Keeps a second process out of a folder. These are operating system locks: they end with their process, however
- * it ends, and hold between containers.
+ * Locks a folder against other processes. These are operating system locks: they are released when
+ * their process ends for any reason, and they work between containers.
  */
 import type Database from "libsql";
 import { isError } from "../../../dsl/support/built-ins.ts";
@@ -8,16 +8,22 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { OWNER_ONLY, errorCode, fs, needed } from "../node-host.ts";
 
 type Unlock = () => void;
-/** An `Error` says why this way of locking is not available. */
+/**
+ * The result of one locking method: an unlock function, `"busy"`, or an `Error` that says why the
+ * method is unavailable.
+ */
 type Attempt = Unlock | "busy" | Error;
 
 /**
- * Systems that lock a file as they open it, by flags that Node passes on but does not name: `O_EXLOCK`
- * with `O_NONBLOCK` of macOS, and `UV_FS_O_EXLOCK` of libuv.
+ * The `open` flags that also lock the file, on systems that have them. Node passes them on but does
+ * not name them: `O_EXLOCK` with `O_NONBLOCK` on macOS, and libuv's `UV_FS_O_EXLOCK` on Windows.
  */
 const LOCKED_OPEN: Partial<Record<NodeJS.Platform, number>> = { darwin: 0x24, win32: 0x1000_0000 };
 
-/** The file `lock` stays, and names the last process that held it. */
+/**
+ * Locks a folder, and returns a function that unlocks it. The file `lock` is never deleted, and
+ * names the last process that held it.
+ */
 export function lockFolder(
   folder: string,
   refusal = (holder: string): Error => ledgerInUse(holder, folder),
@@ -68,7 +74,10 @@ function lockOpened(folder: string, file: number, inUse: () => Error): Unlock {
   });
 }
 
-/** The lock belongs to the open file, so it outlives the program and ends when the file is closed. */
+/**
+ * Locks the file with the `flock` program. The lock belongs to the open file, so it outlives the
+ * program and ends when the file is closed.
+ */
 function lockWithProgram(file: number): Attempt {
   const { status, error, stderr } = needed("node:child_process").spawnSync(
     "flock",
@@ -137,7 +146,10 @@ function ledgerInUse(holder: string, folder: string): ProtocolError {
   });
 }
 
-/** Windows lets nobody else read the file. */
+/**
+ * Returns the holder's name from the lock file. On Windows a locked file cannot be read by other
+ * processes.
+ */
 function holderOf(folder: string): string {
   const name = process.platform === "win32" ? "" : fs().readFileSync(`${folder}/lock`, "utf8");
   return name === "" ? "another process" : name;

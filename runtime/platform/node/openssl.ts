@@ -12,11 +12,14 @@ interface Ed25519 {
 /** DER before the 32 bytes of a private key (RFC 8410). */
 const PKCS8_PREFIX = hexToBytes("302e020100300506032b657004220420");
 
-/** Importing a key costs as much as verifying with it. */
+/** The number of imported keys to cache. Importing a key costs as much as verifying with it. */
 const CACHED_KEYS = 1024;
 const CACHE_LABEL = utf8ToBytes("aura/signature/cache/v1");
 
-/** `undefined` where the host has no Node cryptography. Its `verify` throws for a key that is not a point of the curve. */
+/**
+ * Returns OpenSSL's Ed25519, or `undefined` if the host lacks Node's `crypto`. Its `verify` throws
+ * for a key that is not a point of the curve.
+ */
 export function opensslEd25519(): Ed25519 | undefined {
   const crypto = nodeModule("node:crypto");
   if (crypto === undefined) return undefined;
@@ -42,7 +45,7 @@ export function opensslEd25519(): Ed25519 | undefined {
       });
     }
   };
-  // Named by a hash: a map key that is a string could not be wiped.
+  // Cache by a hash of the seed, because a seed used as a string key could not be wiped.
   const privateKeyOf = (seed: Uint8Array): KeyObject =>
     privateKeys.getOrMake(
       crypto.createHash("sha256").update(CACHE_LABEL).update(seed).digest("base64"),
@@ -51,7 +54,7 @@ export function opensslEd25519(): Ed25519 | undefined {
 
   return {
     keyPair: (seed) => {
-      // Not cached: a voting key makes a thousand, which it is to forget one by one.
+      // Bypass the cache: a voting key generates 1,024 key pairs, each of which must be erasable.
       const { x = "" } = crypto.createPublicKey(imported(seed)).export({ format: "jwk" });
       return {
         publicKey: Uint8Array.from(Buffer.from(x, "base64url")),

@@ -1,7 +1,10 @@
 /** Loads a dependency synchronously. */
 import { needed } from "../node-host.ts";
 
-/** Returns the ES module, which applications share. Given the name, `require` could find a separate CommonJS copy. */
+/**
+ * Loads a package's ES module, the copy that applications share. Given only the name, `require`
+ * could find a separate CommonJS copy.
+ */
 export function requireModule(name: string): unknown {
   const path = needed("node:url").fileURLToPath(import.meta.resolve(name));
   return needed("node:module").createRequire(path)(path);

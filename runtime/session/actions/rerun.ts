@@ -5,7 +5,7 @@
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { aMoment, isPromise } from "../../task.ts";
+import { flushMicrotasks, isPromise } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -109,7 +109,7 @@ export function rerunCheck(
       resolve();
       // Let the role continue before the release, or the timeline would mistake its pause for the
       // end of the replay.
-      void aMoment().then(hold.release);
+      void flushMicrotasks().then(hold.release);
     };
     const follow = (call: Promise<unknown> | undefined, attempt: number): void => {
       cancel = time.at(deadlineOf(rerun, attempt), () =>

@@ -1,5 +1,5 @@
 /** Lets the side effects that are running finish before a device closes. */
-import { aMoment } from "../../task.ts";
+import { flushMicrotasks } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import type { Settlement } from "./settlement.ts";
@@ -25,7 +25,7 @@ export async function closeHosts(
     for (const each of all()) each.hold();
     // Yield, so that a role that was just cancelled can write its abort, and one that has its
     // answer can send it.
-    await aMoment();
+    await flushMicrotasks();
     const busy = all().filter(({ delaysClose }) => delaysClose);
     if (isOver || busy.length === 0) break;
     await Promise.race([over, Promise.all(busy.map(untilClosable))]);

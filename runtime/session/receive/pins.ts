@@ -7,7 +7,7 @@ import type { Session } from "../../event/session.ts";
 import type { Pinnable } from "../../interpreter/instruction.ts";
 import { pinShortfall } from "../../interpreter/short-pin.ts";
 import { pinBreach } from "../../monitor/pins.ts";
-import type { PinWorld } from "../../monitor/pins.ts";
+import type { PinContext } from "../../monitor/pins.ts";
 import { violation } from "../../monitor/rules.ts";
 import { andThen, isPromise } from "../../task.ts";
 import { checkBeforeRepeat, repeatWithoutBlamed } from "../../wait/aborts.ts";
@@ -37,8 +37,8 @@ export function asPin(
   { pins, session, readings, place, check }: Pinning,
 ): CollectorOptions {
   const { ledger, event, monitor, parserOf } = options;
-  const get: PinWorld["get"] = (hash) => ledger.get(hash);
-  const judge: PinWorld["judge"] = (each) => monitor.judge(each);
+  const get: PinContext["get"] = (hash) => ledger.get(hash);
+  const judge: PinContext["judge"] = (each) => monitor.judge(each);
   const require = (contribution: Contribution<unknown>): Awaitable<void> => {
     const take = (verdict: Verdict): void => {
       if (!verdict.accepted) throw refusal(contribution, verdict, pins(), place);

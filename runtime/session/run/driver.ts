@@ -15,7 +15,7 @@ import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.
 import { ownEnd } from "../../ledger/role-records.ts";
 import { calledScripts, hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
 import { withParsedParams } from "../../origin/params.ts";
-import { aMoment, settled, sideBySide } from "../../task.ts";
+import { flushMicrotasks, settled, sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { mayVary } from "../../value/varying.ts";
 import { isOwnError } from "../actions/own-error.ts";
@@ -118,7 +118,7 @@ export function* roleTask<const S extends Script>(
     shared.timeline.beginReplay(lastActive(options));
     shareAdopted(secret, shared.accepted);
     // A server loads its journals from memory. All of its roles do so before any judges an event.
-    if (effects?.hosting.flush !== undefined) yield* settled(aMoment());
+    if (effects?.hosting.flush !== undefined) yield* settled(flushMicrotasks());
   }
   return yield* openRole<Outcome<S>>(options, secret, caller).play();
 }

@@ -2,7 +2,7 @@
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { recordStep } from "../../event/record.ts";
-import { aMoment, settled } from "../../task.ts";
+import { flushMicrotasks, settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch, abortedError } from "../../wait/aborts.ts";
 import { interruptible } from "../../wait/interrupt.ts";
@@ -62,7 +62,7 @@ export function* mayAct(
     return sessionEnd(role, label, once ? always : stopsActions) ?? (isHeld ? undefined : true);
   };
   // A task is dropped at its next pause.
-  if (off?.aborted === true) yield* settled(aMoment());
+  if (off?.aborted === true) yield* settled(flushMicrotasks());
   const end = check() ?? (yield* waitFor({ ...abortWatch(role.abort.waitAt(label)), check }));
   if (end !== true) throw end;
 }

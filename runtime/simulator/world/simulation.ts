@@ -20,7 +20,7 @@ import { offerKey } from "../../session/sealing/one-time-keys.ts";
 import { announce } from "../../session/send/write.ts";
 import { replicate } from "../../ledger/sync/replicator.ts";
 import type { Replicator } from "../../ledger/sync/replicator.ts";
-import { aMoment, drive } from "../../task.ts";
+import { flushMicrotasks, drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { End, Trial } from "../trial.ts";
 import { beginTrial } from "./begin-trial.ts";
@@ -336,9 +336,9 @@ export class Simulation {
 
   async #runWhile(shouldContinue: () => boolean, until?: number): Promise<void> {
     for (;;) {
-      if (this.#asking.size > 0) await aMoment();
+      if (this.#asking.size > 0) await flushMicrotasks();
       // An answer that is ready may still be passing through the runtime's own promises.
-      if (this.#options.slowFunctions === true) await aMoment().then(aMoment);
+      if (this.#options.slowFunctions === true) await flushMicrotasks().then(flushMicrotasks);
       if (this.#busy > 0) await this.#untilFree();
       else if (this.#calls.isRunning) {
         if (!this.scheduler.step(this.scheduler.epoch)) await this.#calls.next();

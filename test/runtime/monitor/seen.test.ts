@@ -1,11 +1,11 @@
 /** What was seen of each author: the last event of each, whichever way it came. */
 import { expect, it } from "vitest";
-import { follow, inSlot, slotKey, together } from "../../../runtime/monitor/seen.ts";
+import { follow, inSlot, slotKey, mergeSeen } from "../../../runtime/monitor/seen.ts";
 import type { Mark, Point } from "../../../runtime/monitor/seen.ts";
 
 const mark = (point: Point | undefined, faulty = false): Mark => ({ point, forked: false, faulty });
 const seeing = (own: Mark) => new Map([["bob", own]]);
-const both = (a: Mark, b: Mark) => together([seeing(a), seeing(b)]).get("bob");
+const both = (a: Mark, b: Mark) => mergeSeen([seeing(a), seeing(b)]).get("bob");
 
 it("is the later of two events that follow each other, in any order", () => {
   const first = follow(undefined);

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { PLATFORM, platformOf } from "../../../../hosts/device/home/platform.ts";
 import { takeTurn } from "../../../../hosts/device/home/turns.ts";
-import { aMoment } from "../../../../runtime/task.ts";
+import { flushMicrotasks } from "../../../../runtime/task.ts";
 
 /** A call with a clock of its own, and a function that fires its timer. */
 function call(folder: string, onTurn: () => void): () => Promise<void> {
@@ -17,9 +17,9 @@ function call(folder: string, onTurn: () => void): () => Promise<void> {
   const clock = { epoch: () => now, at };
   void takeTurn({ folder, [PLATFORM]: { ...platformOf({}), clock } }, {}).then(onTurn);
   return async () => {
-    await aMoment();
+    await flushMicrotasks();
     fire();
-    await aMoment();
+    await flushMicrotasks();
   };
 }
 
@@ -48,7 +48,7 @@ it.each([0, 1, 2, 3, 4, 5, 6, 7])(
     onTestFinished(holder.end);
     let hasTurn = false;
     call(folder, () => (hasTurn = true));
-    await aMoment();
+    await flushMicrotasks();
     holder.setInUse(true);
     for (let passed = 0; passed < microtasks; passed += 1) await Promise.resolve();
     holder.setInUse(false);
