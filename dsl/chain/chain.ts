@@ -143,7 +143,7 @@ export interface Chain<
         : never,
     options: WithOptions<Given> &
       UnknownOptions<"broadcast", Given extends OptionNames["broadcast"] ? never : Given> &
-      BroadcastOptions<H, Rest, Facts, By, E, S, Pins, Given> &
+      BroadcastOptions<H, Rest, Facts, By, E, S, Pins, Given, Views> &
       H["span"],
   ): L extends Rest["told"]
     ? "only" extends Given
@@ -203,9 +203,10 @@ export interface Chain<
         E,
         S,
         To extends H["families"] ? Addressee : unknown,
-        Given
+        Given,
+        Views
       > &
-      SendOptions<H, Rest, Facts, By, To> &
+      SendOptions<H, Rest, Facts, By, To, Views> &
       H["span"],
   ): L extends Rest["sent"]
     ? [To] extends [H["families"]]
@@ -257,7 +258,7 @@ export interface Chain<
         : never,
     options: WithOptions<Given> &
       UnknownOptions<"collect", Given extends OptionNames["collect"] ? never : Given> &
-      CollectOptions<H, Rest, Facts, By, E, S, Count, Given> &
+      CollectOptions<H, Rest, Facts, By, E, S, Count, Given, Views> &
       H["span"],
   ): L extends Rest["star"]
     ? Chain<
@@ -298,7 +299,7 @@ export interface Chain<
         : never,
     options: WithOptions<Given> &
       UnknownOptions<"distribute", Given extends OptionNames["distribute"] ? never : Given> &
-      EventOptions<H, Rest, Facts, By, To, E, S, Addressee, Given> &
+      EventOptions<H, Rest, Facts, By, To, E, S, Addressee, Given, Views> &
       DistributeOptions<To, Count> &
       H["span"],
   ): L extends Rest["dealt"]
@@ -379,7 +380,7 @@ export interface Chain<
     options: OptionsOf<"wait", OptionNames["wait"], Given> &
       HasAt &
       WaitOptions<At, Span, By, Count> &
-      DateOptions<H, Facts, Given>,
+      DateOptions<H, Facts, Given, Views>,
   ): L extends Rest["step"]
     ? Chain<
         H,

@@ -2,7 +2,7 @@
  * The option types of the chain's verbs. Comments on the properties are the hover text that users
  * see.
  */
-import type { Accept, Awaitable, Collected, View, ViewMark } from "../model/action.ts";
+import type { Accept, Awaitable, Collected, View } from "../model/action.ts";
 import type { DeadlineFaultOr, Lacking } from "../check/required-options.ts";
 import type { AnyEvent, InputOf, PayloadOf } from "../model/event.ts";
 import type { AnyFacts, HeadType, OfPin } from "../model/global-type.ts";
@@ -46,12 +46,13 @@ export interface EventOptions<
   S,
   Beside,
   Given extends string,
+  Views = never,
 > {
   /** The role or family that sends the event. */
   readonly by: By;
   /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
   readonly only?: (
-    context: NamingContext<H, Facts>,
+    context: NamingContext<H, Facts, Views>,
   ) => By extends H["ones"]
     ? `only selects the member that sends, and '${By}' is one device: write toOnly to select the member that receives`
     : string;
@@ -86,7 +87,7 @@ export interface EventOptions<
    * In place of `within`: computes the date of the deadline from the params and agreed values. If that has passed, the
    * step times out at once.
    */
-  readonly until?: Until<H, Facts, Given>;
+  readonly until?: Until<H, Facts, Views, Given>;
   /**
    * For the first message of a race's block, such as a cancellation. It has no deadline of its own: it stays open
    * while another block can end, and does not keep the race open.
@@ -108,11 +109,12 @@ export interface BroadcastOptions<
   S,
   Pins,
   Given,
+  Views = never,
 > {
   /** The role or family that sends the event. */
   readonly by: By;
   /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
-  readonly only?: (context: NamingContext<H, Facts>) => string;
+  readonly only?: (context: NamingContext<H, Facts, Views>) => string;
   /** The message type, declared with `event`. Omit it with `pins`. */
   readonly event?: E & ClearEvent;
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
@@ -159,7 +161,7 @@ export interface BroadcastOptions<
    * In place of `within`: computes the date of the deadline from the params and agreed values. If that has passed, the
    * step times out at once.
    */
-  readonly until?: Until<H, Facts, Given>;
+  readonly until?: Until<H, Facts, Views, Given>;
   /**
    * For the first message of a race's block, such as a cancellation. It has no deadline of its own: it stays open
    * while another block can end, and does not keep the race open.
@@ -184,18 +186,17 @@ type Commits<By, Families, Late> = [By] extends [Families]
  * The context of `only` and `toOnly`. It holds only agreed values, so every device selects the same
  * member.
  */
-type NamingContext<H extends HeadType, Facts extends AnyFacts> = H["common"] &
-  AgreedOf<Facts[Everyone]>;
+type NamingContext<H extends HeadType, Facts extends AnyFacts, Views> = H["common"] &
+  AgreedOf<Facts[Everyone], Views>;
 
-type Until<H extends HeadType, Facts extends AnyFacts, Given> = (
-  context: Omit<H["common"], "session" | "idempotencyKey" | "cast"> & AgreedOf<Facts[Everyone]>,
+type Until<H extends HeadType, Facts extends AnyFacts, Views, Given> = (
+  context: Omit<H["common"], "session" | "idempotencyKey" | "cast"> &
+    AgreedOf<Facts[Everyone], Views>,
 ) => DeadlineFaultOr<"until", Given, Date>;
 
-/** `Facts` without the values that are views. */
-type AgreedOf<Facts> = {
-  readonly [
-    L in keyof Facts as [Extract<Facts[L], ViewMark>] extends [never] ? L : never
-  ]: Facts[L];
+/** The facts whose labels are not among `Views`, and which are therefore the same on every device. */
+type AgreedOf<Facts, Views> = {
+  readonly [L in keyof Facts as L extends Views ? never : L]: Facts[L];
 };
 
 /**
@@ -233,6 +234,7 @@ export interface SendOptions<
   Facts extends AnyFacts,
   By extends string,
   To extends string,
+  Views = never,
 > {
   /** The receiving role. Each member of a family gets its own event; in the sender's family, each other member. */
   readonly to: Receiver<H["roles"] & Rest["to"], H["families"], By, To>;
@@ -242,7 +244,7 @@ export interface SendOptions<
    * `View`; one in another family does not, so compute it in a `local` first.
    */
   readonly toOnly?: (
-    context: NamingContext<H, Facts>,
+    context: NamingContext<H, Facts, Views>,
   ) => To extends H["ones"]
     ? `toOnly selects a member of a family, and '${To}' is one device: leave it out`
     : string;
@@ -259,6 +261,7 @@ export interface CollectOptions<
   S,
   Count,
   Given,
+  Views = never,
 > {
   /** The family whose members each send an event. */
   readonly by: By;
@@ -295,7 +298,7 @@ export interface CollectOptions<
    * In place of `within`: computes the date of the deadline from the params and agreed values. If that has passed, the
    * step times out at once.
    */
-  readonly until?: Until<H, Facts, Given>;
+  readonly until?: Until<H, Facts, Views, Given>;
   /**
    * For the first message of a race's block, such as a cancellation. It has no deadline of its own: it stays open
    * while another block can end, and does not keep the race open.
@@ -486,12 +489,12 @@ export interface WaitOptions<At, Span, By, Count> {
 type CountOfNobody = "atLeast counts vetoes, and nobody has one. Name their family in vetoedBy";
 
 /** The `until` option of `wait`. */
-export interface DateOptions<H extends HeadType, Facts extends AnyFacts, Given> {
+export interface DateOptions<H extends HeadType, Facts extends AnyFacts, Given, Views = never> {
   /**
    * In place of `epochs`: computes the date at which the sleep ends, from the params and agreed values. If that has
    * passed, it ends at once.
    */
-  readonly until?: Until<H, Facts, Given>;
+  readonly until?: Until<H, Facts, Views, Given>;
 }
 
 export interface CheckOptions<At, Of> {
@@ -508,6 +511,7 @@ export interface ChoiceOptions<
   Labels extends string,
   Context,
   Branches,
+  Views = never,
 > {
   /** The role that decides, or `everyone` to decide from agreed values. A family needs `only`. */
   readonly by?: By;
@@ -515,7 +519,7 @@ export interface ChoiceOptions<
    * If `by` is a family: returns the device id of the one member that decides, computed from agreed values. Each branch
    * begins with a broadcast that has the same `only`.
    */
-  readonly only?: (context: NamingContext<H, Facts>) => string;
+  readonly only?: (context: NamingContext<H, Facts, Views>) => string;
   /** Returns the first label of the branch to take. A role can pass it in `actions` instead. */
   readonly decide?: (context: Context) => Awaitable<Labels>;
   /** Calls the function again if it throws. */

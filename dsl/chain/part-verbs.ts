@@ -257,7 +257,8 @@ export interface ChoiceVerb<
           Rest extends BlockStart ? BlockStart : unknown
         > &
           PartNames<Rest["parts"]> &
-          Named<Names>
+          Named<Names>,
+        Views
       >,
   ): AfterParts<
     Rest["choice"],

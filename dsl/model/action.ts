@@ -99,29 +99,44 @@ export interface LockGrant {
   readonly until: number;
 }
 
-declare const agreement: unique symbol;
+declare const agreed: unique symbol;
+declare const view: unique symbol;
 
-// The brands are interfaces for speed. At every step of a chain the compiler walks a type literal
-// to look for type parameters, but skips an interface.
+// The marks are interfaces for speed: at every step of a chain the compiler walks a type literal, but skips an interface.
+// Their keys differ, so that an action can return a marked value: conflicting marks would reduce it to `never`.
+
+/** Marks the type of an {@link Agreed} object or array. It does not exist at run time. */
 export interface AgreedMark {
-  readonly [agreement]: "agreed";
+  readonly [agreed]: true;
 }
 
+/** Marks the type of an object or array that is a {@link View}. It does not exist at run time. */
 export interface ViewMark {
-  readonly [agreement]: "view";
+  readonly [view]: true;
 }
+
+/** These types carry no mark: with one, an enum could not index a record, and a number could not be reassigned. */
+type Primitive = string | number | bigint | boolean | symbol | null | undefined | void;
 
 /**
- * Types that stay unbranded. Intersecting them with a brand gives `never`, which is assignable to
- * everything.
+ * A value that is the same on all devices of the session that hold it. An object or array is marked, so a parameter of
+ * this type refuses a `View` of it. A primitive is not: `Agreed<number>` is `number`.
  */
-type NoValue = null | undefined | void;
+export type Agreed<T> = T extends Primitive
+  ? T
+  : T extends object
+    ? T & AgreedMark
+    : T & (Primitive | AgreedMark);
 
-/** A value that is the same on all devices of the session that hold it. */
-export type Agreed<T> = (T & AgreedMark) | (T & NoValue);
-
-/** A value that may differ between devices. Actions at `everyone` cannot read it, except through `combines`. */
-export type View<T> = (T & ViewMark) | (T & NoValue);
+/**
+ * A value that may differ between devices. Actions at `everyone` cannot read it, except through `combines`. As with
+ * {@link Agreed}, only an object or array is marked.
+ */
+export type View<T> = T extends Primitive
+  ? T
+  : T extends object
+    ? T & ViewMark
+    : T & (Primitive | ViewMark);
 
 /** One family member's event in a `collect` or `distribute`. */
 export interface Contribution<Payload> {

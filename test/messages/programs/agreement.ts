@@ -1,4 +1,5 @@
 /** A View in the place of what all agree on, in an author's own functions and at everyone. */
+import { z } from "zod";
 import { choreography, everyone } from "../../../dsl/index.ts";
 import type { Agreed, Collected, View } from "../../../dsl/index.ts";
 import { counted, head } from "../parts.ts";
@@ -27,3 +28,12 @@ votes.local("Count", { at: everyone, action: (context) => (context.Vote ? 1 : 0)
 votes.local("Count", { at: everyone, combines: "Vote", action: ({ self }) => self }); // mistake
 votes.local("Count", { at: "buyer", combines: "Vote", action: count }); // mistake
 votes.local("Count", { at: everyone, unblinds: true, action: () => 1 }); // mistake
+
+// A primitive has no mark, so its label shows that it is a View.
+const named = choreography("named", { ...head, session: "Name? . Lead" }).broadcast("Name", {
+  by: "buyer",
+  schema: z.string(),
+  onTimeout: "absent",
+  within: 1,
+});
+named.broadcast("Lead", { by: "witness", within: 1, only: ({ Name }) => Name ?? "" }); // mistake
