@@ -47,7 +47,7 @@ const MAX_BUFFERED_BYTES = 8 * 1024 * 1024;
 
 /**
  * Opens a WebRTC data channel to a peer that calls this function too.
- * @param calls true on the one side that makes the offer
+ * @param isOfferer true on the one side that makes the offer
  * @throws ProtocolError `Aborted` if no direct connection is possible, or the signalling channel
  * closes
  */

@@ -387,12 +387,12 @@ interface Connection {
  * disconnected from the relay.
  */
 async function sendUntilAnswered(
-  said: Uint8Array,
+  outgoing: Uint8Array,
   { channel, inbox, time }: Connection,
 ): Promise<Uint8Array> {
   let cancel = (): void => undefined;
   const sendMessage = (): void => {
-    channel.send(said);
+    channel.send(outgoing);
     cancel = time.at(time.epoch() + RESEND_AFTER, sendMessage);
   };
   sendMessage();

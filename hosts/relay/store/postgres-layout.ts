@@ -40,7 +40,7 @@ export const RELAY_LAYOUT: StoreLayout = {
   settings: SETTINGS,
   tables: tables("BYTEA"),
   searchesPath: false,
-  // The id of the advisory lock for schema changes: "aura" in ASCII.
+  // The key of the advisory lock under which version 0.2 creates its tables: "aura" in ASCII.
   lock: 0x61757261,
   selectVersion: SELECT_VERSION,
   insertVersion: INSERT_VERSION,

@@ -80,8 +80,8 @@ export async function openSqlite(
     throw error;
   });
   new DiskSpace(path).holdReserve();
-  // Convert an older file's layout now, while no device is waiting. The relay also works if that
-  // fails.
+  // Vacuum an earlier release's file at startup, while no device is waiting. The relay also works
+  // if that fails.
   await file.convert().catch(() => undefined);
   return databaseOf(file, unlock);
 }

@@ -102,15 +102,15 @@ export class Board {
   async direction(from: ChannelSecret): Promise<ChannelSecret | undefined> {
     for (; this.#unstored[0] !== undefined; this.#unstored.shift())
       this.#reader.ledger.receive(this.#unstored[0], []);
-    const said = this.#noticeInForce(from);
-    if (said === undefined) return undefined;
-    if (announcesKey(said, from)) {
-      this.#save(said);
+    const announcement = this.#noticeInForce(from);
+    if (announcement === undefined) return undefined;
+    if (announcesKey(announcement, from)) {
+      this.#save(announcement);
       return undefined;
     }
-    for (const one of [said, ...this.#forwarded(said)]) {
-      const key = await openNotice(one, this.#reader, this.#requested.get(said.left));
-      if (key !== undefined) return { roomKey: key, left: said.left, boardKey: this.#key };
+    for (const one of [announcement, ...this.#forwarded(announcement)]) {
+      const key = await openNotice(one, this.#reader, this.#requested.get(announcement.left));
+      if (key !== undefined) return { roomKey: key, left: announcement.left, boardKey: this.#key };
     }
     return undefined;
   }
@@ -121,10 +121,10 @@ export class Board {
    */
   hasMovedFrom(kept: ChannelSecret): boolean {
     const { ledger, device } = this.#reader;
-    const said = this.#noticeInForce(kept);
+    const announcement = this.#noticeInForce(kept);
     return (
-      said !== undefined &&
-      !announcesKey(said, kept) &&
+      announcement !== undefined &&
+      !announcesKey(announcement, kept) &&
       ledger.state.member(device.id) !== undefined
     );
   }
@@ -135,7 +135,9 @@ export class Board {
    */
   aheadOfDevice(): readonly string[] {
     const removedCount = this.#reader.ledger.state.constitution.former.length;
-    const later = this.#notices.filter((said) => said.left > removedCount && this.#isByVoter(said));
+    const later = this.#notices.filter(
+      (announcement) => announcement.left > removedCount && this.#isByVoter(announcement),
+    );
     return [...new Set(later.map(({ from }) => from))];
   }
 
@@ -155,10 +157,14 @@ export class Board {
    * device may have chosen that key, so use it only for reading.
    */
   async laterKey(): Promise<Uint8Array | undefined> {
-    const said = this.laterNotice();
-    if (said === undefined) return undefined;
-    const key = await openNotice(said, this.#reader, this.#requested.get(said.left));
-    if (key === undefined) await this.#request(said.left);
+    const announcement = this.laterNotice();
+    if (announcement === undefined) return undefined;
+    const key = await openNotice(
+      announcement,
+      this.#reader,
+      this.#requested.get(announcement.left),
+    );
+    if (key === undefined) await this.#request(announcement.left);
     return key;
   }
 
@@ -175,7 +181,10 @@ export class Board {
     return (
       this.#noticeInForce(kept)?.from === this.#reader.device.id &&
       this.#notices.some(
-        (said) => said.left === kept.left && !announcesKey(said, kept) && this.#isByVoter(said),
+        (announcement) =>
+          announcement.left === kept.left &&
+          !announcesKey(announcement, kept) &&
+          this.#isByVoter(announcement),
       )
     );
   }
@@ -210,13 +219,15 @@ export class Board {
     const { ledger } = this.#reader;
     const { members, former } = ledger.state.constitution;
     if (former.length === 0) return true;
-    const said = this.#noticeInForce(kept);
-    if (said?.left !== former.length || !announcesKey(said, kept)) return false;
+    const announcement = this.#noticeInForce(kept);
+    if (announcement?.left !== former.length || !announcesKey(announcement, kept)) return false;
     return (
-      this.#answersAll(said) &&
+      this.#answersAll(announcement) &&
       members
         .filter(({ id }) => this.#lastOffer(id).some(({ hash }) => this.#posted.has(hash)))
-        .every(({ id }) => said.boxes.some(({ key }) => key === offeredBy(ledger, id)[0]?.name))
+        .every(({ id }) =>
+          announcement.boxes.some(({ key }) => key === offeredBy(ledger, id)[0]?.name),
+        )
     );
   }
 
@@ -265,8 +276,12 @@ export class Board {
    */
   owesKey(kept: ChannelSecret): boolean {
     const { former } = this.#reader.ledger.state.constitution;
-    const said = this.#noticeInForce(kept);
-    return said?.left === former.length && announcesKey(said, kept) && !this.#answersAll(said);
+    const announcement = this.#noticeInForce(kept);
+    return (
+      announcement?.left === former.length &&
+      announcesKey(announcement, kept) &&
+      !this.#answersAll(announcement)
+    );
   }
 
   /**
@@ -275,9 +290,9 @@ export class Board {
    */
   async #forward(kept: ChannelSecret): Promise<void> {
     const { ledger, device } = this.#reader;
-    const said = this.#noticeInForce(kept);
-    if (said === undefined || !this.owesKey(kept)) return;
-    const sent = this.#forwarded(said).flatMap(({ from, boxes }) =>
+    const announcement = this.#noticeInForce(kept);
+    if (announcement === undefined || !this.owesKey(kept)) return;
+    const sent = this.#forwarded(announcement).flatMap(({ from, boxes }) =>
       from === device.id ? boxes : [],
     );
     for (const requester of requesters(this.#reader, this.#requests))
@@ -302,12 +317,12 @@ export class Board {
     );
   }
 
-  #save(said: ChannelNotice): void {
-    if (said === this.#saved) return;
-    const encoded = encode(said);
+  #save(announcement: ChannelNotice): void {
+    if (announcement === this.#saved) return;
+    const encoded = encode(announcement);
     if (!equalBytes(encoded, this.#lastNotice?.load()?.encoded ?? new Uint8Array()))
       this.#lastNotice?.save({ encoded });
-    this.#saved = said;
+    this.#saved = announcement;
   }
 
   /**
@@ -316,12 +331,13 @@ export class Board {
    */
   #repeatNotice(kept: ChannelSecret): void {
     const encoded = this.#lastNotice?.load()?.encoded;
-    const said = encoded && readNotice(encoded);
-    if (encoded === undefined || said === undefined || said.serial > MAX_REPEATS) return;
-    if (!announcesKey(said, kept) || this.#noticeInForce(kept) !== undefined) return;
+    const announcement = encoded && readNotice(encoded);
+    if (encoded === undefined || announcement === undefined || announcement.serial > MAX_REPEATS)
+      return;
+    if (!announcesKey(announcement, kept) || this.#noticeInForce(kept) !== undefined) return;
     // Post several copies, since an announcement is valid only if the board has more announcements
     // than its serial.
-    for (let count = this.#notices.length; count <= said.serial; count += 1)
+    for (let count = this.#notices.length; count <= announcement.serial; count += 1)
       this.#log.append(this.relayChannel.seal(encoded));
   }
 
@@ -350,24 +366,24 @@ export class Board {
       .toSorted(
         (a, b) => b.left - a.left || b.serial - a.serial || (a.commitment < b.commitment ? -1 : 1),
       )
-      .find((said) => this.#isByVoter(said));
+      .find((announcement) => this.#isByVoter(announcement));
   }
 
   /**
    * Returns true if a voter signed the announcement. If any member could, the requester of a
    * recovery could lead the guardians away from the devices that can veto it.
    */
-  #isByVoter(said: ChannelNotice): boolean {
-    return this.#isFrom(this.#reader.ledger.state.constitution.voters, said);
+  #isByVoter(announcement: ChannelNotice): boolean {
+    return this.#isFrom(this.#reader.ledger.state.constitution.voters, announcement);
   }
 
-  #isFrom(authors: readonly Member[], said: ChannelNotice): boolean {
-    const author = authors.find(({ id }) => id === said.from);
+  #isFrom(authors: readonly Member[], announcement: ChannelNotice): boolean {
+    const author = authors.find(({ id }) => id === announcement.from);
     // Reject a serial beyond the number of announcements. Otherwise one with the maximum serial
     // could never be superseded.
-    if (author === undefined || said.serial >= this.#notices.length) return false;
-    return getOrMake(this.#isSigned, said, () =>
-      isSignedWith(author.signingKey, said, this.#reader),
+    if (author === undefined || announcement.serial >= this.#notices.length) return false;
+    return getOrMake(this.#isSigned, announcement, () =>
+      isSignedWith(author.signingKey, announcement, this.#reader),
     );
   }
 }
