@@ -8,7 +8,7 @@ import { ProtocolError } from "../dsl/index.ts";
 import type { RandomBytes } from "../dsl/index.ts";
 import { deriveEntropy } from "../runtime/crypto/entropy.ts";
 import { isElement, scalars, sumOfProducts, times } from "../runtime/crypto/ristretto.ts";
-import { lagrangeCoefficient } from "../runtime/crypto/secret-sharing.ts";
+import { weightIn } from "../runtime/crypto/secret-sharing.ts";
 import { blindEvaluate, verifyProof } from "../runtime/crypto/voprf.ts";
 import type { Evaluation } from "../runtime/crypto/voprf.ts";
 
@@ -71,9 +71,7 @@ export function combine(
     quorum.length === threshold &&
     sumOfProducts(
       quorum.map(({ element }) => element),
-      identifiers.map((identifier) =>
-        scalars.mul(scale, lagrangeCoefficient(identifiers, identifier)),
-      ),
+      identifiers.map((identifier) => scalars.mul(scale, weightIn(identifiers, identifier))),
     );
   if (joined !== false && isElement(joined))
     return times(joined, scalars.div(scalars.ONE, scalars.mul(blind, scale)));

@@ -1,4 +1,7 @@
-/** How proposals and votes carry a constitution. One that is too large for an event lists only its new former members. */
+/**
+ * Encodes a constitution in a proposal or vote. A constitution that is too large for an event lists
+ * only its newly removed members.
+ */
 import { encode } from "../value/cbor.ts";
 import { constitutionOf, plainConstitution } from "./constitution.ts";
 import type { Constitution, ConstitutionDocument } from "./constitution.ts";

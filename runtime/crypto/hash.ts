@@ -67,9 +67,8 @@ export function sha256Hex(message: Uint8Array): string {
 }
 
 /**
- * Bytes of a hexadecimal string.
- *
- * @throws ProtocolError `InvalidInput` where it is not hexadecimal
+ * Decodes a hexadecimal string.
+ * @throws ProtocolError `InvalidInput` if it is not hexadecimal
  */
 export function fromHex(hex: string): Uint8Array {
   try {

@@ -129,7 +129,7 @@ export function requireDegree(commitments: readonly Uint8Array[]): void {
  * Returns the Lagrange coefficient at 0 of share `number` within a quorum.
  * @throws ProtocolError `InvalidInput` for a quorum with a number twice or out of range, or without `number`
  */
-export function lagrangeCoefficient(quorum: readonly number[], number: number): bigint {
+export function weightIn(quorum: readonly number[], number: number): bigint {
   const isNumber = (n: number): boolean => Number.isInteger(n) && n >= 1 && n <= 0xffff;
   const isWell = new Set(quorum).size === quorum.length && quorum.every(isNumber);
   if (!isWell || !quorum.includes(number)) {

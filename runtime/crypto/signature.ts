@@ -61,8 +61,8 @@ function verifyCofactorless(
 }
 
 /**
- * Ed25519 by Node's OpenSSL: an order of magnitude faster than JavaScript, and synchronous. `undefined`
- * where the host has no Node cryptography: use the portable one.
+ * Returns Ed25519 by Node's OpenSSL, which is synchronous and an order of magnitude faster than
+ * JavaScript. Returns `undefined` if the host lacks Node's `crypto`.
  */
 export function nativeSignatures(): SignatureScheme | undefined {
   const native = opensslEd25519();

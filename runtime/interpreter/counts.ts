@@ -7,12 +7,12 @@ import type { Instruction, Performed } from "./instruction.ts";
 
 type Kind = "write" | "wait" | "call" | "race";
 
-/** How often a step has been performed: the iteration that comes next. */
+/** Returns how often a step has been performed, which is its next iteration. */
 export function iterationOf(performed: Performed, kind: Kind, label: string): number {
   return performed[`${kind} ${label}`] ?? 0;
 }
 
-/** How many authors a collect needed when this role last waited for it. */
+/** Returns the number of authors that a collect needed when this role last waited for it. */
 export function neededBy(performed: Performed, label: string): number {
   return performed[`need ${label}`] ?? 0;
 }

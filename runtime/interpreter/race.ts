@@ -1,4 +1,4 @@
-/** How a role enters and leaves a race. Part of the interpreter. */
+/** The interpreter's helpers for entering and leaving a race. */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { RaceNode, ScriptBody } from "../../dsl/projection/script.ts";
 import { RaceWon, wonStep } from "../event/race.ts";

@@ -184,8 +184,9 @@ export function isOutsideChain({ type }: SignedEvent): boolean {
 }
 
 /**
- * Reorders {@link Trails.ends}. A format advertisement comes last: it may have been written before catching up. After
- * the first, the newest come first, because a removal names only a few and a replica with gaps has many.
+ * Reorders the result of {@link AuthorChains.ends}. A format advertisement comes last, because it
+ * may have been written before catching up. After the first end, the newest come first, because a
+ * removal names only a few and a replica with gaps has many.
  */
 export function rankedEnds(
   hashes: readonly string[],

@@ -43,7 +43,7 @@ interface Contradiction {
  * Evidence of an event that breaks a monitor rule. It includes the event's whole causal past, which
  * also proves what its author had not seen.
  */
-interface OrderViolation {
+interface Disorder {
   readonly version: 1;
   readonly kind: "order";
   readonly code: Rule;
@@ -53,7 +53,7 @@ interface OrderViolation {
 }
 
 /** @tier advanced */
-export type Evidence = Contradiction | OrderViolation;
+export type Evidence = Contradiction | Disorder;
 
 const shape: v.GenericSchema<unknown, Evidence> = v.variant("kind", [
   v.strictObject({

@@ -5,7 +5,7 @@
 import {
   requireDegree,
   sumOfCommitments,
-  lagrangeCoefficient,
+  weightIn,
 } from "../../../runtime/crypto/secret-sharing.ts";
 import { requireNoComplaint } from "../../dealing.ts";
 import { memberNumber, publicPackageOf } from "../../shared-key.ts";
@@ -18,7 +18,7 @@ export function weightOf(
   { Propose, PinDealers }: Pick<Packaged, "Propose" | "PinDealers">,
 ): bigint {
   const numbers = PinDealers.map(({ author }) => memberNumber(Propose, author));
-  return lagrangeCoefficient(numbers, memberNumber(Propose, dealer));
+  return weightIn(numbers, memberNumber(Propose, dealer));
 }
 
 /** Computes the key's new public package from the pinned dealings. */

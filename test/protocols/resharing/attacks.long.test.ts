@@ -6,7 +6,7 @@ import { resharingScripts } from "../../../protocols/index.ts";
 import { secretFor } from "../../../protocols/dealing.ts";
 import type * as events from "../../../protocols/resharing/events.ts";
 import { scalars, sumOfProducts } from "../../../runtime/crypto/ristretto.ts";
-import { lagrangeCoefficient } from "../../../runtime/crypto/secret-sharing.ts";
+import { weightIn } from "../../../runtime/crypto/secret-sharing.ts";
 import { flipped } from "../../runtime/crypto/refusal.ts";
 import { deviceNames, errorOf, found, outcomeOf } from "../../runtime/stage.ts";
 import { dealShares, undivided } from "../fleet.ts";
@@ -154,7 +154,7 @@ it("a dealer that waits for the others, and cancels out what they have dealt, is
   });
   const last = lying(dealer, "DistributeSubShare", async (own: Dealing) => {
     const { coefficients } = await dealt;
-    const factor = scalars.div(lagrangeCoefficient([1, 2], 1), lagrangeCoefficient([1, 2], 2));
+    const factor = scalars.div(weightIn([1, 2], 1), weightIn([1, 2], 2));
     const cancels = sumOfProducts([found(coefficients[2])], [scalars.sub(0n, factor)]);
     return { ...own, coefficients: own.coefficients.with(2, cancels) };
   });
