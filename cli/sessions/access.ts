@@ -1,4 +1,7 @@
-/** The store and the keys of `aura sessions`. No error repeats a value that may be a secret. */
+/**
+ * Reads the store argument and the server keys for `aura sessions`. No error prints a value that
+ * may be a secret.
+ */
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { onDisk, readSource } from "../../codegen/files/text-file.ts";
@@ -12,7 +15,7 @@ import { SQLITE_FILE } from "../../hosts/server/store/session-database.ts";
 import { fromHex } from "../../runtime/crypto/hash.ts";
 
 export interface GivenKey extends ServerKey {
-  /** The variable or file that has it. */
+  /** The name of the environment variable or file that the key came from. */
   readonly source: string;
 }
 
@@ -26,7 +29,10 @@ export function storeOf(argument: string, cwd: string): string {
   );
 }
 
-/** Like the option `previousKeys`, `AURA_PREVIOUS_KEYS` excludes the store's own key, even if it is empty. */
+/**
+ * Collects the keys from the environment and `--key-file`. Like the option `previousKeys`, setting
+ * `AURA_PREVIOUS_KEYS` excludes the store's own key, even if it is empty.
+ */
 export function secretKeys(
   file: string | undefined,
   cwd: string,

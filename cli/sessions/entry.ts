@@ -1,4 +1,7 @@
-/** A stored session as an operator sees it: without params, payloads or results, and with only the id and name of a user. */
+/**
+ * Summarizes a stored session for an operator. The summary omits params, payloads and results, and
+ * shows only a user's id and name.
+ */
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { OpenSession } from "../../hosts/server/options/serve-options.ts";
 import { storedStall } from "../../hosts/server/state/stall.ts";
@@ -15,7 +18,7 @@ export type State = "stalled" | "open" | "ended";
 
 export interface Player {
   readonly role: string;
-  /** Absent until an invited client connects. */
+  /** The id of the party that plays the role. Absent until an invited client connects. */
   readonly party?: string | undefined;
   readonly user?: string | undefined;
   readonly name?: string | undefined;
@@ -29,19 +32,22 @@ export interface Waiting {
 }
 
 export interface Entry extends Omit<OpenSession, "clients" | "waiting"> {
-  /** The id of its rows in the tables. */
+  /** The session's row id in the store's tables. */
   readonly key: string;
   readonly protocol: string | undefined;
   readonly state: State;
   readonly users: readonly Player[];
   readonly waiting: readonly Waiting[];
   readonly endedAt?: Date;
-  /** Without its text, which may quote a payload. */
+  /** The session's error without its message, which may quote a payload. */
   readonly error?: {
     readonly code: string;
     readonly reason: string | undefined;
     readonly step: string | undefined;
-    /** The reason of an `abort` step. That of a cancellation may be a user's private text. */
+    /**
+     * The reason given by an `abort` step. A cancellation's reason is omitted, since it may be a
+     * user's private text.
+     */
     readonly detail?: string;
   };
   readonly cause?: string;
@@ -135,7 +141,10 @@ function waitingOf(
   return { kind: isPrompt ? "answer" : "message", step, from, deadline };
 }
 
-/** The members of a family have a prompt each, and several roles may wait for one message. */
+/**
+ * Merges waits for the same step. Each member of a family has its own prompt, and several roles may
+ * wait for one message.
+ */
 function merged(waits: readonly Waiting[]): readonly Waiting[] {
   const all = new Map<string, Waiting>();
   for (const wait of waits) {

@@ -1,4 +1,4 @@
-/** Finds the one session that an operator means. */
+/** Finds the stored session that an operator names on the command line. */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { ServiceReader, StoredSession } from "../../hosts/server/store/store-reader.ts";
 import { printable } from "../../runtime/event/show.ts";
@@ -10,7 +10,10 @@ export interface FoundSession extends StoredSession {
   readonly entry: Entry;
 }
 
-/** @param id is not repeated in an error, since a key may have been put in its place */
+/**
+ * Returns the only session that matches `id`, and fails if there are none or several.
+ * @param id is never printed in an error, since the user may have passed a key by mistake
+ */
 export async function findSession(
   services: readonly ServiceReader[],
   id: string,
@@ -49,7 +52,7 @@ export async function findSession(
   );
 }
 
-/** Sessions of an unknown protocol count if none is known to have the wanted one. */
+/** Filters sessions by protocol name. If none matches, returns those whose protocol is unknown. */
 function narrowed(
   found: readonly FoundSession[],
   wanted: string | undefined,

@@ -1,4 +1,4 @@
-/** `aura sessions --keys`: how many sessions still need each key. */
+/** `aura sessions --keys`: counts the sessions that still need each server key. */
 import type { ServerKey } from "../../hosts/server/store/server-keys.ts";
 import type { KeyCount, ServiceReader } from "../../hosts/server/store/store-reader.ts";
 import { printable } from "../../runtime/event/show.ts";
@@ -7,7 +7,7 @@ import { aligned } from "../terminal/table.ts";
 import type { GivenKey } from "./access.ts";
 
 interface KeyUse extends KeyCount {
-  /** Where the command has found the key. Empty if it is missing. */
+  /** The places where the secret key was found. Empty if it is missing. */
   readonly sources: readonly string[];
 }
 

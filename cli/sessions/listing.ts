@@ -1,4 +1,4 @@
-/** Counts a store's sessions, and keeps only the first of each state in memory. */
+/** Counts a store's sessions by state, keeping in memory only those that will be shown. */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Manifest } from "../../hosts/server/state/manifest.ts";
 import type { ServiceReader } from "../../hosts/server/store/store-reader.ts";
@@ -12,15 +12,15 @@ export interface Filter {
   readonly state?: State;
   readonly protocol?: string;
   readonly user?: string;
-  /** For each state. */
+  /** The most sessions to list of each state. */
   readonly limit: number;
 }
 
 export interface Listing {
   readonly sessions: readonly Entry[];
-  /** Of all that match, by state. */
+  /** The number of matching sessions in each state, including those not listed. */
   readonly counts: Readonly<Record<string, number>>;
-  /** The first error of each kind. */
+  /** The unreadable sessions, counted by error code, with the first message of each. */
   readonly unreadable: readonly { readonly count: number; readonly error: string }[];
 }
 
@@ -30,7 +30,10 @@ interface Found {
   readonly protocol: string | undefined;
 }
 
-/** An entry stands in for its manifest, which may be large. */
+/**
+ * A session that may be shown, with its sort rank. It holds the summary instead of the manifest,
+ * which may be large.
+ */
 interface Ranked {
   readonly rank: number;
   readonly entry: Entry;
@@ -39,7 +42,7 @@ interface Ranked {
 interface Group {
   count: number;
   kept: Ranked[];
-  /** No session from this rank on can be shown. */
+  /** The rank at and above which a session cannot be among those shown. */
   cutOff: number;
 }
 
@@ -87,7 +90,7 @@ async function* matching(
     playersOf(manifest).some(({ user, name }) => [user, name].includes(wanted));
   for (const service of services) {
     const protocol = await service.protocol();
-    // A service whose protocol is unknown may be the one that is meant.
+    // Include a service whose protocol is unknown, since it may be the requested one.
     if (protocol !== undefined && protocol !== (filter.protocol ?? protocol)) continue;
     for await (const row of service.sessions(state === "ended" ? "all" : "active"))
       if (row instanceof ProtocolError) yield row;
@@ -95,7 +98,10 @@ async function* matching(
   }
 }
 
-/** The oldest come first, and of those that have ended the latest. */
+/**
+ * Returns a session's sort rank: oldest first for open sessions, and most recently ended first for
+ * the others.
+ */
 function rankOf(manifest: Manifest): number {
   const { since, order = since * 1e6, overAt = since } = manifest;
   return stateOf(manifest) === "ended" ? -overAt : order;

@@ -1,4 +1,4 @@
-/** The output of `aura sessions`. */
+/** Formats the output of `aura sessions` as a table or as JSON. */
 import { aligned } from "../terminal/table.ts";
 import type { Entry } from "./entry.ts";
 import type { Listing } from "./listing.ts";
@@ -26,14 +26,20 @@ export function tableOf({ sessions, counts }: Listing, now: number): readonly st
   return [...aligned([COLUMNS, ...rows]), ...advice, `${totals.join(", ")}.${more}`];
 }
 
-/** It begins with an id that opens the session. */
+/**
+ * Formats a session's id for display. The text begins with an id that can be passed back to the
+ * command.
+ */
 export function idText({ id, key, room }: Entry): string {
   if (id !== key && shortened(id, MAX_CELL) === id) return id;
   const name = id === key ? room : id;
   return key.slice(0, 12) + (name === undefined ? "" : ` (${shortened(name, MAX_CELL / 2)})`);
 }
 
-/** `JSON.stringify` leaves C1 controls and direction marks as they are. */
+/**
+ * Formats JSON for a terminal, also escaping the C1 controls and direction marks that
+ * `JSON.stringify` leaves as they are.
+ */
 export function jsonOf(value: unknown): string {
   return JSON.stringify(value, undefined, 2).replaceAll(/[^\P{C}\n]/gu, (sign) =>
     sign.replaceAll(/./g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`),

@@ -1,4 +1,7 @@
-/** Finds the choreography of a stored session, which the store knows only by name and digest. It runs none of its code. */
+/**
+ * Finds the source of a stored session's choreography, which the store knows only by name and
+ * digest. None of the user's code is executed.
+ */
 import { resolve } from "node:path";
 import { compile, openProject } from "../../codegen/compile.ts";
 import { digestOf } from "../../codegen/digest/digest.ts";
@@ -18,7 +21,10 @@ type Shown = Omit<Explored, "runs">;
 const OTHER_VERSION =
   "The session began under another version of this choreography, so its steps may differ. Name that version with --source.";
 
-/** @param place a file, or a folder to search */
+/**
+ * Returns the choreography with this digest, or else one with the same name and a warning.
+ * @param place a file, or a folder to search
+ */
 export function sourceOf(
   name: string | undefined,
   digest: string,

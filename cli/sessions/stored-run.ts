@@ -1,4 +1,7 @@
-/** A stored session as a run of the explorer: its receipt, with the users and the waits that only the store knows. */
+/**
+ * Converts a stored session to a run for the explorer: its receipt, plus the users and waits that
+ * only the store knows.
+ */
 import { NEVER } from "../../hosts/server/state/manifest.ts";
 import type { ShownRun, ShownStep, ShownWait } from "../explorer/model.ts";
 import { runOfReceipt, startOf } from "../explorer/signed-run.ts";
@@ -6,7 +9,10 @@ import type { FoundSession } from "./find.ts";
 import { idText } from "./print.ts";
 import { statusOf, userText } from "./words.ts";
 
-/** @param now in milliseconds */
+/**
+ * Builds the explorer's run for a stored session.
+ * @param now the current time in milliseconds
+ */
 export function storedRun(
   session: FoundSession,
   steps: readonly ShownStep[],
@@ -26,7 +32,7 @@ export function storedRun(
   return { ...run, title: `stored as ${idText(entry)}; ${run.title}`, status, waits };
 }
 
-/** The inferred waits get their deadlines, and each open prompt is a wait of its own. */
+/** Adds deadlines to the waits inferred from the receipt, and a wait for each open prompt. */
 function currentWaits(
   { lanes, moments, waits }: ShownRun,
   { entry: { waiting, state }, manifest }: FoundSession,

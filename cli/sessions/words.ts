@@ -1,4 +1,7 @@
-/** A session's state in words, for the terminal and the explorer. `now` is in milliseconds. */
+/**
+ * Describes a session's state in English, for the terminal and the explorer. `now` is always in
+ * milliseconds.
+ */
 import { printable } from "../../runtime/event/show.ts";
 import { durationText } from "../output/duration.ts";
 import type { Entry, Player, Waiting } from "./entry.ts";
@@ -6,7 +9,7 @@ import type { Entry, Player, Waiting } from "./entry.ts";
 const MAX_PLAYERS = 3;
 const MAX_NAME = 40;
 
-/** One clause for each thing that it does or waits for. */
+/** Returns one clause for each thing that the session is doing or waiting for. */
 export function statusOf(entry: Entry, now: number): readonly string[] {
   const { state, stalled, waiting, running = [], endedAt } = entry;
   const retry = (at: Date | undefined): string =>

@@ -1,4 +1,7 @@
-/** Plays roles on a server, for clients that call `connect` and for the application's own routes. Each session has a private ledger. */
+/**
+ * `serve`, which plays roles on a server, both for clients that call `connect` and for the
+ * application's own routes. Each session has a private ledger.
+ */
 import type { Complete, Generated, RequiredIn } from "../../dsl/application/arguments-type.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { OfRoles } from "../../dsl/model/actions-option.ts";
@@ -71,9 +74,14 @@ export type {
   WorkflowService,
 } from "./options/serve-options.ts";
 
-/** How long `close` waits, after its deadline, for the callbacks and the messages that report what was cut off. */
+/**
+ * The extra time that `close` allows after its deadline, for the callbacks and messages that report
+ * interrupted sessions.
+ */
 const REPORT_SECONDS = 2;
-/** How long `start`, `answer`, `leave`, `reassign`, `forget` and `history` wait for a store that fails. */
+/**
+ * How long `start`, `answer`, `leave`, `reassign`, `forget` and `history` wait for a failing store.
+ */
 const STORE_SECONDS = 20;
 
 /**
@@ -156,7 +164,7 @@ class ProtocolService implements WorkflowService {
     this.#detach =
       server &&
       route(server, subprotocolOf(served), path, {
-        upgrade: (request, stream, manifest) => this.#handshakes.upgrade(request, stream, manifest),
+        upgrade: (request, stream, head) => this.#handshakes.upgrade(request, stream, head),
         isExclusive: settings.exclusive === true,
         isClosing: () => this.#closing !== undefined,
       });
@@ -263,7 +271,10 @@ class ProtocolService implements WorkflowService {
     return this.#sessions.lookUp(id, (rowId) => this.#sessions.use(rowId, work));
   }
 
-  /** A session keeps trying to write, but a request must get its response. */
+  /**
+   * Rejects if the store does not respond in time. The session keeps trying to write, but the
+   * caller's request must get a response.
+   */
   #inTime<Result>(method: WritingMethod | "history", work: Promise<Result>): Promise<Result> {
     const { time } = this.#context;
     return new Promise((resolve, reject) => {
@@ -275,7 +286,10 @@ class ProtocolService implements WorkflowService {
     });
   }
 
-  /** The route stays while sessions drain, so that their clients can reconnect. */
+  /**
+   * Shuts the service down. The HTTP route stays while sessions drain, so that their clients can
+   * reconnect.
+   */
   async #close(): Promise<void> {
     const { resident, store } = this.#sessions;
     const { time, seconds } = this.#context;

@@ -1,4 +1,6 @@
-/** A session as the application sees it. */
+/**
+ * Converts a session's manifest to the objects that the application sees in callbacks and lists.
+ */
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 import { fromHex } from "../../runtime/crypto/hash.ts";
@@ -35,7 +37,10 @@ export type Client = ServedSession<unknown, unknown>;
 
 type Users = ReadonlyMap<string, unknown>;
 
-/** The argument of the application's callbacks. Nothing, unless the ledger has the session's opening. */
+/**
+ * Builds the `client` argument of the application's callbacks, or returns `undefined` if the ledger
+ * lacks the session's opening.
+ */
 export function clientOf(
   { served, protocol, users: known }: SessionContext,
   { session: id = "", seats, room, wasJoined, start }: Manifest,
@@ -66,7 +71,10 @@ export function clientOf(
   return loggable({ user: users[0]?.[1], params, session: id, participants, ...inRoom });
 }
 
-/** @param now leaves out the prompts whose dates have passed by then */
+/**
+ * Builds a session's entry for `service.list`.
+ * @param now prompts whose dates have passed by this time are omitted
+ */
 export function listed(id: string, manifest: Manifest, known: Users, now = -Infinity): OpenSession {
   const { room, session, seats, since, stall, running = [], waits = [] } = manifest;
   const prompts = openPrompts(manifest).filter(({ until }) => isInTime(now, until));
@@ -111,7 +119,10 @@ export function listed(id: string, manifest: Manifest, known: Users, now = -Infi
   };
 }
 
-/** In a workflow, the prompts stand for the waits of the server's parties for each other. If nothing else is left, the first to time out is shown. */
+/**
+ * Selects the waits to list. In a workflow, waits among the server's own parties are omitted,
+ * because the prompts represent them. If that leaves nothing, the first to time out is shown.
+ */
 function outerWaits(manifest: Manifest, waits: readonly Wait[]): readonly Wait[] {
   if (!isWorkflow(manifest)) return waits;
   const own = new Set(ownParties(manifest).map(({ id }) => id));
@@ -139,7 +150,8 @@ export function shownPrompt(
   const assignee = assigneeAt(manifest, prompt);
   const context = Object.fromEntries(prompt.context.map(([name, at]) => [name, valueAt(at)]));
   const { params } = context;
-  // The prompt may be older than the current version's defaults. A callee has params of its own.
+  // Apply the current version's defaults to an older prompt's params, except inside a call, which
+  // has its own params.
   const versions =
     manifest.digest !== served.digest && !step.includes(".") ? served.versions : undefined;
   return {
@@ -154,7 +166,10 @@ export function shownPrompt(
   };
 }
 
-/** @param events are needed for the params of a client without a room */
+/**
+ * Builds the details that `service.list` adds when it is given a filter.
+ * @param events loads the log, which holds the params of a client's session without a room
+ */
 export async function detailsOf(
   { served }: ServiceContext,
   manifest: Manifest,
@@ -196,7 +211,7 @@ function shownRetry(retryAt: number | undefined): { readonly retryAt?: Date } {
   return retryAt === undefined ? {} : { retryAt: dateOf(retryAt) };
 }
 
-/** Clients that wait for the same step count once. */
+/** Returns the waits that a room's clients have reported, one per step. */
 function clientWaits(seats: readonly Seat[]): readonly Wait[] {
   const waits = seats.flatMap((seat) => (hasFinished(seat) ? [] : (seat.wait ?? [])));
   return [...new Map(waits.map((wait) => [wait.step, wait])).values()];

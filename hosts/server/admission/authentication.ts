@@ -1,4 +1,7 @@
-/** Checks a client's greeting. Until it is authenticated, a client causes no public-key operation and learns nothing of the protocol. */
+/**
+ * Validates and authenticates a new client's greeting. Until it is authenticated, a client triggers
+ * no public-key operation and learns nothing about the protocol.
+ */
 import type { IncomingMessage } from "node:http";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { isPublicKey } from "../../../runtime/account/constitution.ts";
@@ -21,7 +24,7 @@ import type { ServiceContext } from "../options/context.ts";
 import { MAX_ROOM_NAME } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 
-/** A client that may have a seat. */
+/** A client that has been authenticated and may take a seat. */
 export interface Admitted extends Entrant {
   readonly protocol: AnyProtocol;
   readonly room: string | undefined;
@@ -54,7 +57,8 @@ export async function authenticate(
   if (fault !== undefined) return fault;
   if (!isPublicKey(hello.key)) return refusals.INVALID_GREETING;
   const { id, owner } = login;
-  // Callbacks get the same user before and after a restart.
+  // With a store, convert the user to its stored form now, so that callbacks get the same value
+  // before and after a restart.
   const user = context.settings.store === undefined ? login.user : storableUser(login.user);
   const identity = identityOf(user, context);
   if ("code" in identity) return identity;
@@ -77,7 +81,10 @@ export async function authenticate(
   return { protocol, room, clientRoles, user, seat, digest: protocol.digest, params };
 }
 
-/** Only the labels of the protocol are stored, so that a greeting cannot inflate the manifest. */
+/**
+ * Keeps only the client's `undo` labels that exist in the protocol, so that a greeting cannot
+ * inflate the manifest.
+ */
 function passedUndosOf(
   { passedUndos }: Frame<"hello">,
   { scripts }: AnyProtocol,
@@ -92,7 +99,8 @@ function pairFault(
   { roles: own, settings }: ServiceContext,
   rest: readonly string[],
 ): Refusal | undefined {
-  // Alone, a client would play every role that the server means to divide.
+  // Require a room if the server is set up for rooms. Otherwise one client could play all the roles
+  // that are meant for several.
   if (
     own.length === 0 ||
     settings.invitedOnly === true ||
@@ -102,7 +110,10 @@ function pairFault(
   return sameValue(roles.toSorted(), rest.toSorted()) ? undefined : refusals.wrongRoles(rest);
 }
 
-/** One client's faulty greeting must not end a room for the others. */
+/**
+ * Validates a room client's roles, key and params up front, so that one faulty greeting cannot end
+ * the room for the others.
+ */
 function roomFault(
   hello: Frame<"hello">,
   protocol: AnyProtocol,
@@ -122,7 +133,10 @@ function roomFault(
   }
 }
 
-/** What the seat keeps of its user. */
+/**
+ * Serializes the user for its seat if the server has a store, or refuses a user that cannot be
+ * stored.
+ */
 function identityOf(
   user: unknown,
   { settings, reporter }: ServiceContext,

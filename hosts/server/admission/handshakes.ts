@@ -1,4 +1,7 @@
-/** Connections that have no session yet. Each gets a time limit for its greeting. */
+/**
+ * Manages the WebSocket connections that have no session yet, and limits the time for their
+ * greetings.
+ */
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import { WebSocketServer } from "ws";
@@ -16,13 +19,19 @@ interface HandshakesOptions {
   readonly limit: number;
   readonly seconds: number;
   readonly time: TimeSource;
-  /** Gives the socket to a session, or refuses it. The socket may close meanwhile. Resolves with whether another greeting may follow. */
+  /**
+   * Hands the socket to a session, or refuses it. The socket may close meanwhile. Resolves with
+   * true if the client may send another greeting.
+   */
   readonly greet: (
     socket: WebSocket,
     request: IncomingMessage,
     frame: Frame<"hello" | "resume">,
   ) => Promise<boolean>;
-  /** Whether the socket waits for the application. After any other delay, such as the store's, the client tries again. */
+  /**
+   * Returns true if the socket is waiting for the application's code. A handshake that times out
+   * for any other reason, such as a slow store, is dropped so that the client retries.
+   */
   readonly isAuthenticating: (socket: WebSocket) => boolean;
   readonly onError: (error: unknown) => void;
 }
@@ -45,28 +54,35 @@ export class Handshakes {
     this.#options = options;
   }
 
-  upgrade(request: IncomingMessage, stream: Duplex, manifest: Buffer): void {
+  upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
     if (this.#pending.size >= this.#options.limit)
       return refuseUpgrade(stream, "503 Service Unavailable");
-    this.#sockets.handleUpgrade(request, stream, manifest, (socket) => {
+    this.#sockets.handleUpgrade(request, stream, head, (socket) => {
       let bytes = 0;
       const count = ({ length }: Buffer): void =>
         void ((bytes += length) > MAX_FRAME_BYTES && socket.terminate());
       const closed = new Promise<void>((resolve) => socket.once("close", () => resolve()));
       socket.on("error", () => socket.terminate());
       stream.on("data", count);
-      // ws leaves the state OPEN before it ends a stream itself.
+      // Detect other code ending the stream. The `ws` library always leaves the state OPEN before
+      // it ends a stream itself.
       stream.once("finish", () => socket.readyState === socket.OPEN && this.#reportListener());
       void this.#run(socket, request, closed).then(() => stream.off("data", count));
     });
   }
 
-  /** Refuses the clients that wait for `authenticate`. The others may yet resume a session. */
+  /**
+   * Refuses the new clients that are waiting for `authenticate`. Other connections stay, since they
+   * may yet resume a session.
+   */
   refuseWaiting(refusal: Refusal): void {
     for (const socket of this.#pending) if (this.#greeted.has(socket)) refuse(socket, refusal);
   }
 
-  /** Resolves once every connection has closed, including those of sessions. A peer has so many seconds to agree. */
+  /**
+   * Resolves once every connection has closed, including those of sessions. Connections still open
+   * after `seconds` are terminated.
+   */
   async close(seconds: number): Promise<void> {
     const { time } = this.#options;
     const cancelTimer = time.at(secondAfter(time, seconds), () => {
@@ -98,7 +114,8 @@ export class Handshakes {
     try {
       const frame = readFrame(new Uint8Array(bytes));
       if (frame?.type !== "hello" && frame?.type !== "resume") return socket.terminate();
-      // A client that resumes must not be refused for a delay: it tries again.
+      // Track only new clients. A resuming client must not get a final refusal because of a delay,
+      // so that it retries.
       if (frame.type === "hello") this.#greeted.add(socket);
       else this.#greeted.delete(socket);
       return await this.#options.greet(socket, request, frame);

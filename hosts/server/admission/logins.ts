@@ -1,4 +1,7 @@
-/** Asks the application who a connection's user is, and decides whether that user may continue a session. */
+/**
+ * Calls the application's `authenticate` to identify a connection's user, and decides whether that
+ * user may resume a session.
+ */
 import type { IncomingMessage } from "node:http";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
@@ -32,14 +35,17 @@ export interface Place {
   readonly roles: readonly string[];
 }
 
-/** A seat that a client has had. */
+/** The seat that a returning client claims to have had. */
 export interface Claim extends Place, Pick<Seat, "token" | "credential"> {
-  /** As `ownerTag`. */
+  /** The `ownerTag` of the seat's owner. */
   readonly tag: string;
 }
 
 export interface Login extends Ownership {
-  /** For a new seat. A fresh name makes a fresh ledger id, so that no earlier session's events can be replayed. */
+  /**
+   * The party id for a new seat. A random id gives the session a new ledger id, so that no earlier
+   * session's events can be replayed.
+   */
   readonly id: string;
   readonly user: unknown;
 }
@@ -52,18 +58,21 @@ const RETURN_ID = `Return ${COMPARABLE_USER}`;
 export class Logins {
   readonly #context: ServiceContext;
   readonly #reportSeldom: (error: unknown) => void;
-  /** A connection may ask for several sessions, with a credential that works only once. */
+  /**
+   * The latest login of each connection. It is cached because a connection may ask for several
+   * sessions with a single-use credential.
+   */
   readonly #answers = new WeakMap<IncomingMessage, { question: string; login: Login }>();
-  /** Each text about users without an id is given once. */
-  readonly #said = new Set<string>();
+  /** The warnings about users without an id that have been issued, so that each appears once. */
+  readonly #warned = new Set<string>();
 
-  /** @param reportSeldom for the errors of clients that keep trying */
+  /** @param reportSeldom a rate-limited reporter, for the errors of clients that keep retrying */
   constructor(context: ServiceContext, reportSeldom: (error: unknown) => void) {
     this.#context = context;
     this.#reportSeldom = reportSeldom;
   }
 
-  /** The user of a new seat. */
+  /** Authenticates the user of a new seat. */
   async first(
     request: IncomingMessage,
     hello: Frame<"hello">,
@@ -79,13 +88,16 @@ export class Logins {
     }
     if (limits.sessionsPerUser === Infinity && place.room === undefined) return login;
     this.#warn(login);
-    // A store refuses such a user, with an error of its own.
+    // With a store, such a user is refused later with a more specific error.
     if (login.owner === undefined && settings.store === undefined && !isPlainData(login.user))
       this.#reportIncomparable(login);
     return login;
   }
 
-  /** Whether the session's token alone does not admit this client. */
+  /**
+   * Returns true if a returning client must be authenticated again, because its session token is
+   * not enough.
+   */
   isNeeded(frame: Greeting, { credential }: Claim): boolean {
     if (this.#context.settings.reauthenticate === true) return true;
     if (frame.type === "resume" && frame.login === undefined) return false;
@@ -94,7 +106,10 @@ export class Logins {
     return isComparable || !isKnown(frame);
   }
 
-  /** Returns nothing if the seat is this user's. No refusal ends the session. */
+  /**
+   * Authenticates a returning client, and returns a refusal unless the seat is this user's. No such
+   * refusal ends the session.
+   */
   async again(
     request: IncomingMessage,
     frame: Greeting,
@@ -107,10 +122,10 @@ export class Logins {
     const isOwnerless = claim.tag === ownerTag(claim.token) && hadNoOwner(login.user);
     const owner = isOwnerless ? undefined : login.owner;
     const isOwner = ownerTag(claim.token, owner) === claim.tag;
-    // Version 0.2 recorded no credential.
+    // A seat from version 0.2 has no recorded credential to compare.
     const isUnrecorded =
       claim.credential === undefined && frame.type === "resume" && frame.login?.user === undefined;
-    // Only their credentials tell anonymous users apart.
+    // Anonymous users can be told apart only by their credentials.
     const isUnchanged =
       isUnrecorded || isKnown(frame) || claim.credential === credentialHash(frame);
     return isOwner && (owner !== undefined || isUnchanged) ? undefined : refusals.OTHER_USER;
@@ -123,11 +138,11 @@ export class Logins {
     report: (error: unknown) => void,
   ): Promise<Login | Refusal> {
     const { roles: current, settings } = this.#context;
-    // A seat outlasts the move of its role to the server.
+    // An existing seat keeps its roles, even if the server has since been configured to play them.
     const own = current.filter((role) => !roles.includes(role));
     const open = Object.keys(protocol.roles).filter((role) => !own.includes(role));
     const played = open.filter((role) => room === undefined || roles.includes(role));
-    // In a room the client chooses its roles, so each needs the application's consent.
+    // In a room the client chooses its roles, so call `authenticate` for each of them.
     const asked = room !== undefined && played.length > 0 ? played : open.slice(0, 1);
     const question = JSON.stringify([credential, room, played]);
     const earlier = this.#answers.get(request);
@@ -157,8 +172,8 @@ export class Logins {
   }
 
   #reportIncomparable(login: Login): void {
-    if (this.#said.has(NOT_COMPARABLE)) return;
-    this.#said.add(NOT_COMPARABLE);
+    if (this.#warned.has(NOT_COMPARABLE)) return;
+    this.#warned.add(NOT_COMPARABLE);
     this.#context.reporter.error(
       new ProtocolError({
         code: "InvalidInput",
@@ -169,8 +184,8 @@ export class Logins {
   }
 
   #warn(login: Login): void {
-    if (this.#said.has(NO_ID)) return;
-    this.#said.add(NO_ID);
+    if (this.#warned.has(NO_ID)) return;
+    this.#warned.add(NO_ID);
     process.emitWarning(
       `${this.#context.served.name}: ${withCause(NO_ID, login)}. Resuming after a new login, seats in rooms and limits.sessionsPerUser depend on it. ${RETURN_ID}.`,
       { code: "AURA_USER_WITHOUT_ID" },

@@ -1,4 +1,7 @@
-/** Gives each client that greets the server its seat: the one that it had, one in its room, or one in a new session. */
+/**
+ * Seats each client that greets the server: in the session that it already has, in its room, or in
+ * a new session.
+ */
 import type { IncomingMessage } from "node:http";
 import type { WebSocket } from "ws";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -23,20 +26,23 @@ import { awaitsVersion } from "../state/stall.ts";
 import type { ServerSession } from "../session/server-session.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import { startedId } from "../store/session-row.ts";
-import { Turns } from "../registry/turns.ts";
+import { KeyedQueue } from "../registry/keyed-queue.ts";
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 
-/** The socket is a session's, or has closed; or it is to be refused. */
+/**
+ * The result of a greeting. `seated` means that a session has taken the socket, or that it has
+ * closed.
+ */
 type Outcome = "seated" | Refusal;
 
 export class Reception {
-  /** The sockets that wait for the application's `authenticate` or `families`. */
+  /** The sockets that are waiting for the application's `authenticate` or `families`. */
   readonly authenticating: WeakSet<WebSocket> = new WeakSet();
   readonly #context: ServiceContext;
   readonly #sessions: ServedSessions;
   readonly #logins: Logins;
-  readonly #turns = { token: new Turns(), owner: new Turns(), room: new Turns() };
+  readonly #turns = { token: new KeyedQueue(), owner: new KeyedQueue(), room: new KeyedQueue() };
   #isClosing = false;
 
   constructor(context: ServiceContext, sessions: ServedSessions) {
@@ -45,12 +51,17 @@ export class Reception {
     this.#logins = new Logins(context, (error) => sessions.reportSeldom(error));
   }
 
-  /** Takes no new client. Without a store, those of open sessions can still come back. */
+  /**
+   * Stops admitting new clients. Without a store, the clients of open sessions can still reconnect.
+   */
   close(): void {
     this.#isClosing = true;
   }
 
-  /** Resolves with whether another greeting may follow. */
+  /**
+   * Handles a client's greeting. Resolves with true if the client may send another on the same
+   * connection.
+   */
   async greet(
     socket: WebSocket,
     request: IncomingMessage,
@@ -114,7 +125,10 @@ export class Reception {
     );
   }
 
-  /** A client that returns keeps its session, and outwaits a test that fails. */
+  /**
+   * Checks the page's origin. For a returning client the refusal is temporary, so that it keeps its
+   * session and can retry.
+   */
   async #originFault(request: IncomingMessage, isReturning: boolean): Promise<Refusal | undefined> {
     try {
       if (await this.#context.origins.allows(request)) return undefined;
@@ -130,7 +144,10 @@ export class Reception {
     return answer.finally(() => this.authenticating.delete(socket));
   }
 
-  /** What to check before a client learns that its session is gone. Another user's client would end it in the folder. */
+  /**
+   * Returns the claim to verify before telling a client that its session is gone. Otherwise another
+   * user's client would delete that session from a shared folder.
+   */
   #forgotten(token: string, frame: Frame<"resume">): Claim | undefined {
     if (frame.login?.user === undefined) return undefined;
     const { user: tag, room, roles } = frame.login;
@@ -138,7 +155,10 @@ export class Reception {
     return this.#logins.isNeeded(frame, claim) ? claim : undefined;
   }
 
-  /** Returns nothing if the token has no seat, and the claim if its user must be checked first. */
+  /**
+   * Reattaches a returning client to its seat. Returns `undefined` if the token has no seat, or a
+   * claim if the user must be authenticated first.
+   */
   async #return(
     socket: WebSocket,
     token: string,
@@ -171,11 +191,11 @@ export class Reception {
   async #admit(socket: WebSocket, admitted: Admitted): Promise<Outcome> {
     const { room, seat } = admitted;
     const { sessionsPerUser } = this.#context.limits;
-    // No roster has a key twice.
+    // Refuse a client that presents the server's own key, since a roster cannot list a key twice.
     if (this.#sessions.isOwnKey(seat.key)) socket.terminate();
     const isCounted = seat.owner !== undefined && sessionsPerUser < Infinity;
     const isAtLimit = isCounted && (await this.#sessions.countOf(seat.owner)) >= sessionsPerUser;
-    // Another process may be creating the room, or closing it.
+    // Retry until seated, since another process may be creating or closing the room.
     while (socket.readyState === socket.OPEN) {
       if (this.#isClosing) return this.#closed;
       const id = room === undefined ? undefined : await this.#sessions.find("room", room);
@@ -216,7 +236,10 @@ export class Reception {
     return outcome === "full" ? refusals.TOO_MANY_SESSIONS : outcome;
   }
 
-  /** A page that is reloaded after the end of a started session must not begin it again, with params of its own. */
+  /**
+   * Returns true if the client may not create this room. A room named by `service.start` stays
+   * reserved, so that a page reloaded after its end cannot start it again with its own params.
+   */
   async #isReserved({ room }: Admitted): Promise<boolean> {
     if (this.#context.settings.invitedOnly === true) return true;
     return (
@@ -225,7 +248,8 @@ export class Reception {
   }
 
   #attach(session: ServerSession, socket: WebSocket, { seat, user }: Admitted): "seated" {
-    // A stored session sees a copy, as it will in any other process.
+    // Keep the original user object only in memory. A stored session uses its serialized copy, as
+    // any other process would.
     if (seat.user === undefined) session.context.users.set(seat.id, user);
     session.attach(socket, seat.token, 0, false);
     return "seated";

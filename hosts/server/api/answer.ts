@@ -1,4 +1,7 @@
-/** `service.answer`: checks the user and the value, and stores the answer. The role takes it from there, in whichever process. */
+/**
+ * `service.answer`: checks the user and the value, and stores the answer in the inbox. The role
+ * then takes it from there, in whichever process runs it.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
@@ -47,11 +50,14 @@ import { TICKET_BYTES } from "../state/tickets.ts";
 
 interface Request extends Omit<Reply, "slots" | "ticket"> {
   readonly value: unknown;
-  /** The ticket, unless the request has a key. */
+  /** Random bytes that serve as the answer's ticket if the request has no key. */
   readonly nonce: Uint8Array;
 }
 
-/** False if the answer must be offered again, as when the session has left memory first. */
+/**
+ * A pending write of the answer. `stored` resolves with false if the answer must be offered again,
+ * for example because the session left memory first.
+ */
 interface Attempt {
   readonly stored: Promise<boolean>;
 }
@@ -131,7 +137,10 @@ export async function answerPrompt(
   }
 }
 
-/** A cached copy may be out of date. The answer's write shows that, and a read does if the answer causes none. */
+/**
+ * Offers the answer to a cached copy that may be stale. The answer's write detects that, or else a
+ * read does if there is no write.
+ */
 async function offerToCached(
   session: ServerSession,
   request: Request,
@@ -144,7 +153,10 @@ async function offerToCached(
   return attempt && handledLater(confirm().then((isCurrent) => isCurrent && attempt.stored));
 }
 
-/** It returns before the write, so that the session can leave memory with that write. */
+/**
+ * Validates an answer and starts storing it. It returns before the write completes, so that the
+ * session can leave memory with that same write.
+ */
 async function offer(session: ServerSession, request: Request): Promise<Attempt | undefined> {
   const { served, time } = session.context;
   const where = { protocol: served.name, step: request.step };
@@ -158,7 +170,8 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
   const reply = { ...request, ticket, slots: slotsFor(session, protocol, request) };
   const at = time.epoch();
   const guess = targetOf(session.manifest, reply, at);
-  // The prompt may be about to follow from the previous answer, or to close with a timer that has ended.
+  // Let the roles catch up first, since the prompt may be about to open after the previous answer,
+  // or to close with an expired timer.
   if (session.isOverdue || guess === "closed" || guess === "late") await session.rested();
   if (typeof guess === "object" && "call" in guess && lacksRoutes(guess)) await session.wake();
   if (!session.isResident) return undefined;
@@ -172,24 +185,31 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
   const accepted = { ...reply, ...(await checked(protocol, openAt(target, at), request)), at };
   const storing = isEffect ? session.answerLate(slot, accepted) : session.answer(accepted);
   const judged = storing.then((outcome) => {
-    // An answer that has become late meanwhile is offered again, as such.
+    // If the answer became late in the meantime, offer it again, so that it is handled as a late
+    // one.
     if (outcome === undefined || outcome === "late") return false;
-    // Another call has taken the choice, so the step's own prompt may be about to open.
+    // Another call has answered the choice, so retry: the step's own prompt may be about to open.
     if (outcome === "closed" && target.step !== request.step) return false;
     if (outcome !== "stored") throw objection(outcome, where);
-    // The call that this one repeats may have been refused after all.
+    // Check again, since this may repeat an earlier call that was refused as too late.
     return isStored();
   });
   return handledLater(judged);
 }
 
-/** The caller attaches its handler a moment later. */
+/**
+ * Suppresses the unhandled-rejection warning, because the caller attaches its handler a moment
+ * later.
+ */
 function handledLater(stored: Promise<boolean>): Attempt {
   stored.catch(() => undefined);
   return { stored };
 }
 
-/** A key belongs to the role's first user, so that a webhook's repeat counts once, whichever of the role's users it names. */
+/**
+ * Computes an answer's ticket. A key is hashed with the role's first user, so that a repeated
+ * webhook counts once even after a reassignment.
+ */
 function ticketOf({ manifest, context }: ServerSession, request: Request): string {
   const { step, owner = "", key, nonce } = request;
   if (key === undefined) return toHex(nonce);
@@ -204,7 +224,10 @@ function ticketOf({ manifest, context }: ServerSession, request: Request): strin
   return toHex(labelled("aura/web/answer/v1", first, step, key).subarray(0, TICKET_BYTES.keyed));
 }
 
-/** The answer to a step without a prompt only names a branch. */
+/**
+ * Returns true if a late answer may represent a side effect. An answer to a step without a prompt
+ * only selects a branch, and so does not.
+ */
 async function mayBeEffect(
   session: ServerSession,
   protocol: AnyProtocol,
@@ -217,7 +240,10 @@ async function mayBeEffect(
   return hasPrompt && session.mayBeOnce(slot);
 }
 
-/** The version that checks the answer. A payment can arrive after its ended session's version has been dropped. */
+/**
+ * Returns the protocol version against which to validate the answer. A keyed answer, such as a
+ * payment, can arrive after its ended session's version was dropped, and then uses the current one.
+ */
 function versionFor({ manifest, context }: ServerSession, { step, key }: Request): AnyProtocol {
   const { protocol, served, askedOf } = context;
   if (protocol !== undefined) return protocol;
@@ -228,7 +254,7 @@ function versionFor({ manifest, context }: ServerSession, { step, key }: Request
   throw objection("ended", { protocol: served.name });
 }
 
-/** Where this user may answer the step. */
+/** Returns the slots at which this user may answer the step, and throws if there are none. */
 function slotsFor(
   { manifest, context }: ServerSession,
   protocol: AnyProtocol,
@@ -240,7 +266,8 @@ function slotsFor(
       context.askedOf(protocol, role).map((each) => ({ party, role, step: each })),
     ),
   );
-  // A prompt may be older than a deployment that has given its step a function.
+  // Include the stored prompts, since one may predate a deployment that gave its step a function
+  // instead of `ask`.
   const slots = [...all, ...openPrompts(manifest)].filter(
     (slot) => slot.step === step || (mayChoose(request) && branchSteps(slot.step).includes(step)),
   );
@@ -297,7 +324,10 @@ async function checked(
   return drive(acceptAnswer({}, undefined, where));
 }
 
-/** An early answer must fit one of the schemas that its step may have. */
+/**
+ * Validates an answer against its prompt's schema. An early answer must fit one of the schemas that
+ * its step may have.
+ */
 async function fitted(
   { name, scripts }: AnyProtocol,
   target: Slot | StoredPrompt,
@@ -314,7 +344,8 @@ async function fitted(
       const accepted = await drive(
         acceptAnswer({ ...expected, open }, value, { protocol: name, role, step }),
       );
-      // One schema's reading says nothing about the others, of which the prompt may have one.
+      // Drop the parsed output if the schema is not yet certain, since the prompt may turn out to
+      // have another.
       return own === undefined && all.length > 1 ? { value: accepted.value } : accepted;
     } catch (error) {
       failure ??= error;

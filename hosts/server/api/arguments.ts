@@ -35,7 +35,7 @@ export function unconfirmed(method: WritingMethod, when: string, cause?: unknown
   });
 }
 
-/** For an error that follows a write whose outcome is not known. */
+/** Rewords an error that followed a write, to say that the call may still have taken effect. */
 export function afterWrite(method: WritingMethod, error: unknown): unknown {
   if (!(error instanceof ProtocolError)) return error;
   if (error.reason === "Closed") return unconfirmed(method, "before the service closed", error);
@@ -46,7 +46,10 @@ export function quoted(text: string): string {
   return printable(JSON.stringify(text.slice(0, MAX_SHOWN)));
 }
 
-/** A misspelt filter must not show everybody's prompts. */
+/**
+ * Returns an options object after rejecting unknown fields. A misspelt filter must not reveal
+ * everybody's prompts.
+ */
 export function fieldsOf(
   method: string,
   given: unknown,
@@ -59,7 +62,10 @@ export function fieldsOf(
   return given;
 }
 
-/** Texts with lone surrogates would share a hash. */
+/**
+ * Requires a non-empty string of limited length. Lone surrogates are rejected, because different
+ * ones would hash alike.
+ */
 export function requireText(name: string, value: unknown): string {
   const isText = typeof value === "string" && value !== "" && value.length <= MAX_ROOM_NAME;
   if (isText && !/\p{Cs}/u.test(value)) return value;
@@ -91,7 +97,7 @@ export function requireOwner(name: string, user: unknown): string {
   );
 }
 
-/** The reason for a cancellation, as an event can hold it. */
+/** Converts a cancellation's reason to well-formed text that is short enough for an event. */
 export function reasonText(reason: unknown): string {
   try {
     return String(reason)

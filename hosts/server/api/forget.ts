@@ -1,4 +1,4 @@
-/** `service.forget` and `service.forgetLostKey`. */
+/** `service.forget` and `service.forgetLostKey`, which delete stored sessions. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import type { Obstacle } from "../state/deletion.ts";
@@ -37,7 +37,10 @@ export async function forgetSession(sessions: ServedSessions, given: unknown): P
   throw new ProtocolError({ code: "InvalidState", what, todo });
 }
 
-/** No error repeats the argument, which may be a secret key by mistake. */
+/**
+ * Deletes all sessions of a lost key. No error prints the argument, which may be a secret key
+ * passed by mistake.
+ */
 export async function forgetLostKey(sessions: ServedSessions, publicKey: unknown): Promise<number> {
   if (typeof publicKey !== "string" || !/^[\da-f]{64}$/.test(publicKey))
     throw invalidArgument(

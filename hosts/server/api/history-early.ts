@@ -1,4 +1,7 @@
-/** The answers that wait for their steps, as the last entries of `service.history`. Only their senders know them. */
+/**
+ * Lists early answers, which are still waiting for their steps, at the end of `service.history`.
+ * Only their senders can see them.
+ */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";
 import { readAnswer } from "../../../runtime/session/actions/check-answer.ts";
@@ -11,7 +14,10 @@ import { askedAt } from "../state/inbox.ts";
 import { senderOf } from "../state/reassignments.ts";
 import type { ServedEntry } from "./history-users.ts";
 
-/** It is `undefined` if the step is no message, or its schema no longer takes the answer. */
+/**
+ * Returns the history entry for an early answer, or `undefined` if its step is not a message or the
+ * schema rejects it.
+ */
 export async function earlyEntry(
   manifest: Manifest,
   scripts: ScriptsByRole,
@@ -34,7 +40,7 @@ export async function earlyEntry(
   };
 }
 
-/** By the first of the step's schemas that takes the answer. */
+/** Parses an answer with the first of its step's schemas that accepts it. */
 async function valueOf(
   scripts: ScriptsByRole,
   { role, step, value }: StoredAnswer,

@@ -1,4 +1,7 @@
-/** The users in a session's history: which roles one may read, and who has sent a message. */
+/**
+ * Relates users to a session's history: whose messages a user may read, and which user sent each
+ * message.
+ */
 import type { HistoryEntry } from "../../../dsl/application/history.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { Viewer } from "../../../runtime/session/history/status.ts";
@@ -10,7 +13,10 @@ import type { StoredSession } from "../store/session-store.ts";
 
 export type ServedEntry = HistoryEntry & { readonly user?: unknown };
 
-/** A user from whom a role was reassigned reads none of it. */
+/**
+ * Returns the roles whose history a user may read. A role that was reassigned away from the user is
+ * not included.
+ */
 export function rolesOfUser({ start, seats }: Manifest, owner: string): readonly Viewer[] {
   const onServer = (start?.users ?? []).flatMap(({ role, party, ...each }) =>
     each.owner === owner && party !== undefined ? { role, device: party } : [],
@@ -21,7 +27,10 @@ export function rolesOfUser({ start, seats }: Manifest, owner: string): readonly
   return [...onServer, ...onClients];
 }
 
-/** Returns a function that gives the user for whom an event was written, in a role of the outermost session. */
+/**
+ * Returns a function that finds the user on whose behalf an event was written, given its role in
+ * the outermost session.
+ */
 export function sendersIn({
   record: { users: clients },
   manifest,
@@ -35,7 +44,8 @@ export function sendersIn({
     ordinals.set(hash, count);
   }
   return ({ author: party, epoch, hash }, role) => {
-    // The ordinal of an event that precedes a stream's dropped segments is too high, but its time is right.
+    // Compare times as well as ordinals, since the ordinal of an event from before a stream's
+    // dropped segments is too high.
     const former = reassignmentsAt(manifest, { party, role }).find(
       (end) =>
         epoch < Math.floor(end.at) ||

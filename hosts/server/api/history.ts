@@ -1,4 +1,7 @@
-/** `service.history`. It reads the stored session, and neither wakes it nor takes its lease. */
+/**
+ * `service.history`: reads a session's messages from the store, without waking the session or
+ * taking its lease.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
@@ -34,7 +37,8 @@ export async function historyOf(
 ): Promise<readonly ServedEntry[]> {
   const id = requireText("session's id", given);
   const fields = fieldsOf("history", filter, ["user", "role"]);
-  // A field that is there and empty is an error: a request without a login must not get every message.
+  // Reject a `user` that is present but empty, so that a request without a login cannot get every
+  // message.
   const owner = "user" in fields ? requireOwner("the user", fields["user"]) : undefined;
   const role = "role" in fields ? requireRole(served, fields["role"]) : undefined;
   const stored = await sessions.lookUp(id, (rowId) => readSession(sessions, rowId));
@@ -61,7 +65,10 @@ export async function historyOf(
   return [...entries, ...waiting.filter((entry) => entry !== undefined)];
 }
 
-/** @param isShown selects the viewers. Without it, every message is shown */
+/**
+ * Reads the history entries of the messages on the session's ledger.
+ * @param isShown selects whose view is shown. Without it, every message is
+ */
 async function sentMessages(
   stored: StoredSession,
   reading: Pick<HistorySource, "scripts" | "epochMs">,
@@ -78,7 +85,8 @@ async function sentMessages(
     session,
     viewers: isShown && playersOf(session).filter(isShown),
     host: {
-      // An earlier release stored no counts.
+      // A manifest from an earlier release has no step counts, so the server's parties are not
+      // listed as having any.
       devices:
         manifest.stepCounts === undefined ? [] : ownParties(manifest).map((party) => party.id),
       stepCounts: () => manifest.stepCounts ?? [],

@@ -1,4 +1,7 @@
-/** `service.leave`: a user cancels the run of its member of a family, which is also how it vetoes a wait. */
+/**
+ * `service.leave`: cancels a user's membership in a family that the server plays. This is also how
+ * the user vetoes a wait.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { SERVER } from "../../wire/roles.ts";
 import {
@@ -43,7 +46,7 @@ export async function leaveSession(
     });
 }
 
-/** A user can be a member of several families. */
+/** Returns the server parties that play for this user, who can be a member of several families. */
 function partiesOf({ start }: Manifest, user: unknown): readonly string[] {
   const { owner } = ownershipOf(user);
   const members = (start?.users ?? []).filter(({ isMember }) => isMember);

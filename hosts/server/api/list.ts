@@ -1,4 +1,4 @@
-/** `service.prompts` and `service.list`. Neither wakes a session. */
+/** `service.prompts` and `service.list`, which read from the store without waking any session. */
 import {
   fieldsOf,
   invalidArgument,
@@ -60,7 +60,7 @@ export async function listPrompts(
   return row === undefined ? [] : promptsOf(row).slice(0, limit);
 }
 
-/** The open and the stalled sessions, oldest first. */
+/** Lists the open and the stalled sessions, oldest first. */
 export async function listActive(sessions: ServedSessions): Promise<readonly OpenSession[]> {
   const byPlace = new Map<string, OpenSession>();
   for await (const row of sessions.store.active())
@@ -108,7 +108,10 @@ async function entryOf(
   return { ...sessions.listed(row), ...details };
 }
 
-/** A field that is there and empty is an error: a request without a login must not get everybody's entries. */
+/**
+ * Validates a filter. An `id` or `user` that is present but empty is an error, so that a request
+ * without a login cannot get everybody's entries.
+ */
 function filterOf(fields: Readonly<Record<string, unknown>>): Filter {
   const { id, user, after, limit = Infinity } = fields;
   if (typeof limit !== "number" || limit < 1 || Math.floor(limit) !== limit)
@@ -125,7 +128,10 @@ function find(sessions: ServedSessions, id: string): Promise<ManifestRow | undef
   return sessions.lookUp(id, (rowId) => sessions.store.manifest(rowId));
 }
 
-/** The manifest decides what is listed. The index only finds it. Items must not refer to their manifest, which may be large. */
+/**
+ * Collects a page of a list. The index only finds candidates, and each manifest decides what is
+ * listed. Items must not reference their manifest, which may be large.
+ */
 async function collect<Item>(
   sessions: ServedSessions,
   list: string,
@@ -145,7 +151,10 @@ async function collect<Item>(
   return items.slice(0, limit);
 }
 
-/** An application may send a user's list to that user, who must not read what an action threw. */
+/**
+ * Removes error messages thrown by actions, since an application may send a user's list to that
+ * user.
+ */
 function withoutCauses({ cause: _ofSession, ...session }: ListedSession): ListedSession {
   const { running, stalled } = session;
   return {

@@ -15,7 +15,7 @@ import { storedUser } from "../state/owner.ts";
 import { MAX_REASSIGNMENTS } from "../state/reassignments.ts";
 import type { ReassignRefusal } from "../state/reassignments.ts";
 
-const HINDRANCES: Readonly<Record<ReassignRefusal, ProtocolErrorInit>> = {
+const REFUSALS: Readonly<Record<ReassignRefusal, ProtocolErrorInit>> = {
   stranger: {
     code: "NotAdmitted",
     what: "the user in from has no such role that the server plays in this session",
@@ -55,7 +55,7 @@ export async function reassignRoles(
   const from = requireOwner("the user in from", fields["from"]);
   const name = "the user in to";
   const to = { owner: requireOwner(name, fields["to"]), user: storedUser(fields["to"], name) };
-  // An empty field of a form must not move every role.
+  // Reject a `role` that is present but empty, so that a blank form field cannot move every role.
   const role = "role" in fields ? requireRole(served, fields["role"]) : undefined;
   let mayBeStored = false;
   const outcome = await sessions
@@ -69,5 +69,5 @@ export async function reassignRoles(
       Promise.reject(mayBeStored ? afterWrite("reassignment", error) : error),
     );
   if (outcome === undefined) throw unknownSession(id);
-  if (outcome !== "stored") throw new ProtocolError(HINDRANCES[outcome]);
+  if (outcome !== "stored") throw new ProtocolError(REFUSALS[outcome]);
 }

@@ -1,4 +1,7 @@
-/** `service.result`: follows a session's writes, by any process, without keeping it in memory. */
+/**
+ * `service.result`: waits for a session's outcome by watching its writes from any process, without
+ * keeping it in memory.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { isSignal } from "../../../runtime/time/signals.ts";
@@ -37,7 +40,10 @@ export async function resultOf(
   });
 }
 
-/** Once the session is found, the wait outlasts a failing store. */
+/**
+ * Waits for the manifest that decides the session's outcome. Once the session has been found, the
+ * wait survives store failures.
+ */
 async function lastManifest(
   { time }: ServiceContext,
   sessions: ServedSessions,
@@ -50,7 +56,8 @@ async function lastManifest(
     isStale: false,
   };
   const hear = (version: number, manifest?: Manifest): void => {
-    // A lower version may mean that the session was deleted.
+    // Read again after any different version, since a lower one may mean that the session was
+    // deleted.
     if (manifest === undefined) seen.isStale ||= version !== seen.version;
     else seen.version = Math.max(seen.version, version);
     if (manifest !== undefined && isDecided(manifest)) seen.last ??= manifest;

@@ -1,4 +1,7 @@
-/** `service.start`: makes a session under the application's id, unless there is one. */
+/**
+ * `service.start`: creates a session under an id that the application chooses, unless it already
+ * exists.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { fromHex, labelled, toHex } from "../../../runtime/crypto/hash.ts";
@@ -35,7 +38,10 @@ interface Request extends Omit<Start, "params"> {
   readonly params: unknown;
 }
 
-/** Its users may first hear of the session by mail. */
+/**
+ * The default time that a started session's room waits for its clients. It is long, because users
+ * may first hear of the session by mail.
+ */
 const ROOM_SECONDS = 30 * 24 * 60 * 60;
 
 export async function startSession(
@@ -59,7 +65,7 @@ export async function startSession(
   }
 }
 
-/** Returns false if another call has taken the id or the room meanwhile. */
+/** Tries to create the session. Returns false if a concurrent call has taken the id or the room. */
 async function attempt(
   context: ServiceContext,
   sessions: ServedSessions,
@@ -80,14 +86,14 @@ async function attempt(
     throw roomTaken(room.name);
   const outcome = await sessions.create(id, context.served, {
     manifest: (key) => ({ ...ownRoles(context, start, key), seats: [], room }),
-    // It returns before the write, so that the session can leave memory with that write.
+    // Return before the write completes, so that the session can leave memory with that same write.
     store: (session, secret) => ({ stored: session.start(secret) }),
   });
   if (outcome === "full") throw new ProtocolError(TOO_MANY_SESSIONS);
   return outcome?.stored ?? false;
 }
 
-/** With the owners that the first call has named. */
+/** Returns a session's start arguments with their original owners, ignoring later reassignments. */
 function startOf(manifest: Manifest | undefined): Start | undefined {
   if (manifest?.start === undefined) return undefined;
   const users = manifest.start.users.map((user) => ({
@@ -97,7 +103,10 @@ function startOf(manifest: Manifest | undefined): Start | undefined {
   return { ...manifest.start, users };
 }
 
-/** A member vetoes by leaving. Without a single role on the server, its first member decides the outcome, and must stay. */
+/**
+ * Rejects a protocol with vetoes if the server plays no single role. A member vetoes by leaving,
+ * but the first member would then decide the outcome and could not leave.
+ */
 function refuseVetoes({ served, roles }: ServiceContext): void {
   if (roles.some((role) => served.roles[role] === "one")) return;
   const vetoers = (script: Script): readonly string[] =>
@@ -141,7 +150,10 @@ function assigneesOf({ served, roles }: ServiceContext, given: unknown): readonl
   });
 }
 
-/** A server without a single role is its first member. */
+/**
+ * Assigns a server party to each user whose role the server plays. If the server has no single
+ * role, its first member is the party `"server"`.
+ */
 function ownRoles(
   { served, roles }: ServiceContext,
   start: Start,
@@ -161,7 +173,7 @@ function ownRoles(
   return { start: { ...start, users }, serverRoles };
 }
 
-/** Nothing if the server plays every role. */
+/** Returns the room for the clients' roles, or `undefined` if the server plays every role. */
 async function roomOf(
   { served, roles, settings, time, seconds }: ServiceContext,
   { id: name, params, users }: Start,
@@ -186,7 +198,10 @@ async function roomOf(
   return rest.length === 0 ? undefined : { name, sizes, params, deadline };
 }
 
-/** A quorum can be larger than its family, which cannot grow later. */
+/**
+ * Checks that the session can run with these users and params. For example, a quorum must not
+ * exceed its family, which cannot grow later.
+ */
 function requireFeasible({ served }: ServiceContext, start: Start, room: Room | undefined): void {
   const { name: protocol, digest, roles, scripts } = served;
   const parties = Object.keys(roles).flatMap((role) => {
@@ -226,7 +241,10 @@ async function encoded({ served }: ServiceContext, params: unknown): Promise<str
   }
 }
 
-/** A default can be random, or have changed with a deployment, so the params are first compared as they were passed. */
+/**
+ * Checks that a repeated `start` has the same params and users. The params are first compared as
+ * passed, since a default can be random or change with a deployment.
+ */
 async function requireSame(context: ServiceContext, start: Start, request: Request): Promise<void> {
   const cast = ({ users }: Request): readonly string[] =>
     users.map(({ role, owner }) => `${role} ${owner}`).toSorted();

@@ -16,7 +16,10 @@ import { isOwnParty } from "../state/manifest.ts";
 import { SessionSecrets } from "../store/session-secrets.ts";
 import type { StoredSession } from "../store/session-store.ts";
 
-/** Reads this process's copy if it has one. That works while the service closes, for the actions that it waits for. */
+/**
+ * Reads a session, preferring this process's copy. That also works during a shutdown, for the
+ * actions that it waits for.
+ */
 export async function readSession(
   { resident, store }: ServedSessions,
   rowId: string,
@@ -31,7 +34,10 @@ export async function readSession(
   return { record: loaded.record, manifest, events, sealingSecret: secrets.load(SEALING_SECRET) };
 }
 
-/** The log has only admitted events, so their signatures are not verified again. */
+/**
+ * Rebuilds a session's ledger from its log. The log has only admitted events, so their signatures
+ * are not verified again.
+ */
 export function storedLedger({ record, manifest, events }: StoredSession): Ledger {
   const { ledger } = new PartyLedger(partiesOf(manifest, record.key.signing.publicKey), SERVER);
   ledger.hasGaps = manifest.dropped !== undefined;
@@ -42,7 +48,10 @@ export function storedLedger({ record, manifest, events }: StoredSession): Ledge
   return ledger;
 }
 
-/** Decrypts the messages that are sealed to the server's parties, until the session's end erases their key. */
+/**
+ * Returns a function that decrypts messages sealed to the server's parties. It works until the
+ * session's end erases their key.
+ */
 export function unsealer({
   record,
   manifest,

@@ -1,9 +1,10 @@
 /**
- * Takes some of an HTTP server's upgrades, and can hide them from its other listeners.
+ * Intercepts some of an HTTP server's upgrade requests, and can hide them from its other listeners.
  *
- * Node calls every `upgrade` listener, and the WebSocket plugins of frameworks answer every call, with a 404 if need be. To
- * hide an upgrade, each listener is wrapped, as `once` wraps one: `off` and `listeners` still know it. Wrapping the server's `emit` would
- * not do, because Fastify binds it early, to forward the upgrades of its second address.
+ * Node calls every `upgrade` listener, and frameworks' WebSocket plugins answer every call, with a
+ * 404 if need be. To hide an upgrade, each listener is wrapped as `once` does, so that `off` and
+ * `listeners` still find it. Wrapping the server's `emit` would not work, because Fastify binds it
+ * early to forward the upgrades of its second address.
  */
 import type { EventEmitter } from "node:events";
 import type { IncomingMessage } from "node:http";
@@ -15,7 +16,7 @@ type Taking = "hidden" | "taken" | "unwanted";
 
 interface Taker {
   readonly take: (...upgrade: Parameters<Upgrade>) => Taking;
-  /** Gets an upgrade for which the server has no other listener. */
+  /** Called for an upgrade that is not ours if the server has no other listener. */
   readonly onUnwanted: (stream: Duplex) => void;
 }
 
@@ -32,7 +33,10 @@ export class UpgradeListeners {
     this.#taker = taker;
   }
 
-  /** @param mayHide whether an upgrade can be hidden from here on */
+  /**
+   * Starts intercepting upgrades.
+   * @param mayHide true to wrap the other listeners, so that upgrades can be hidden from them
+   */
   attach(mayHide: boolean): void {
     if (!this.#isAttached)
       this.#server.on("newListener", this.#onChange).on("removeListener", this.#onChange);
@@ -41,14 +45,20 @@ export class UpgradeListeners {
     this.#arrange();
   }
 
-  /** The wrappers stay, and pass everything on while `take` takes nothing. */
+  /**
+   * Stops intercepting. The wrappers stay in place, and pass on every upgrade that `take` does not
+   * want.
+   */
   detach(): void {
     this.#isAttached = false;
     this.#server.off("newListener", this.#onChange).off("removeListener", this.#onChange);
     this.#server.off("upgrade", this.#own);
   }
 
-  /** `newListener` comes before the listener is added. */
+  /**
+   * Rearranges the listeners in a microtask, because `newListener` fires before the listener is
+   * added.
+   */
   readonly #onChange = (event: unknown): void => {
     if (event === "upgrade") void Promise.resolve().then(() => this.#isAttached && this.#arrange());
   };
@@ -61,7 +71,10 @@ export class UpgradeListeners {
       this.#taker.onUnwanted(stream);
   };
 
-  /** `#own` listens only if no wrapper does, since Hono refuses an unknown path only if it is the one listener. */
+  /**
+   * Wraps the other listeners, and registers `#own` only if there is no wrapper. Hono refuses an
+   * unknown path only if it is the sole listener.
+   */
   #arrange(): void {
     const server = this.#server;
     const others = server

@@ -15,9 +15,9 @@ export type HttpServer = Server | Http2SecureServer | Http2Server;
 
 interface Route {
   readonly upgrade: Upgrade;
-  /** The server's other listeners do not see its upgrades. */
+  /** True to hide the route's upgrades from the server's other listeners. */
   readonly isExclusive: boolean;
-  /** A route that is closing gives way to a new one. */
+  /** Returns true if the route is closing, in which case a new one may replace it. */
   readonly isClosing: () => boolean;
 }
 
@@ -29,10 +29,13 @@ const routers = acrossCopies(
   >(),
 );
 
-/** @throws ProtocolError `InvalidInput` unless WebSockets can arrive at the server */
+/**
+ * Validates the `server` option.
+ * @throws ProtocolError `InvalidInput` unless it is an HTTP server that can accept WebSockets
+ */
 export function requireHttpServer(server: unknown): void {
   const has = (name: string): boolean => name in Object(server);
-  // The applications of Express and Koa are event emitters too.
+  // Exclude Express and Koa applications, which are event emitters too.
   const isEmitter = has("rawListeners") && typeof server === "object" && !has("callback");
   if (!isEmitter && (has("use") || has("route")))
     throw invalidServer(
@@ -51,7 +54,10 @@ export function requireHttpServer(server: unknown): void {
     );
 }
 
-/** Node's HTTP/2 server falls back only over TLS. With an `ALPNCallback`, its offer is unknown. */
+/**
+ * Returns true if an HTTP/2 server may also accept HTTP/1.1, which Node allows only over TLS. With
+ * an `ALPNCallback`, that is assumed.
+ */
 function offersHttp1(server: unknown): boolean {
   if (!(server instanceof TlsServer)) return false;
   const offer = "ALPNProtocols" in server && server.ALPNProtocols;
@@ -62,7 +68,10 @@ function invalidServer(what: string, todo: string): ProtocolError {
   return new ProtocolError({ code: "InvalidInput", what: `the option server ${what}`, todo });
 }
 
-/** Without a path, the route takes every path. Returns how to remove it. */
+/**
+ * Routes a subprotocol's upgrades at `path`, or at every path by default. Returns a function that
+ * removes the route.
+ */
 export function route(
   server: HttpServer,
   subprotocol: string,
@@ -87,7 +96,7 @@ export function route(
   };
 }
 
-/** The path as a client sends it, without a query. */
+/** Normalizes a path to the form that a client sends, without a query. */
 function requested(path: string): string {
   return new URL(`http://host${path}`).pathname;
 }

@@ -1,4 +1,7 @@
-/** Finds what a prompt's step takes for an answer, so that any process can check one without running the role. */
+/**
+ * Finds the schema that each prompt's answer must fit, so that any process can validate an answer
+ * without running the role.
+ */
 import { isPassed } from "../../../dsl/model/contract.ts";
 import { isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -11,12 +14,15 @@ import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import { secretFields } from "../../../runtime/value/secret-fields.ts";
 import type { SecretFields } from "../../../runtime/value/secret-fields.ts";
 
-/** By the prompt's `step`. A label can stand in several branches, with a schema in each. */
+/**
+ * The expected answers, by the prompt's `step`. A label can occur in several branches, with a
+ * different schema in each.
+ */
 type AskedSteps = ReadonlyMap<string, readonly Expected[]>;
 
 const cache = new WeakMap<Script, AskedSteps>();
 
-/** The steps that are left to `ask`, or may be once the script has its actions. */
+/** Returns the steps whose action is `ask`, or may be once the script's actions are passed. */
 export function askedSteps(script: Script): AskedSteps {
   return getOrMake(cache, script, () => {
     const steps = new Map<string, Expected[]>();
@@ -26,7 +32,7 @@ export function askedSteps(script: Script): AskedSteps {
   });
 }
 
-/** The fields of an answer to this step that are secret in any version of the protocol. */
+/** Returns the fields of a step's answer that are marked secret in any version of the protocol. */
 export function askedSecrets(served: Parameters<typeof versionsOf>[0], step: string): SecretFields {
   return versionsOf(served)
     .flatMap(({ scripts }) => Object.values(scripts))
@@ -36,7 +42,7 @@ export function askedSecrets(served: Parameters<typeof versionsOf>[0], step: str
 
 const boundCache = new WeakMap<Script, readonly string[]>();
 
-/** The steps that are left to `ask` in a script that has its actions. */
+/** Returns the steps whose action is `ask`, in a script whose actions have been bound. */
 export function promptedSteps(bound: Script): readonly string[] {
   return getOrMake(boundCache, bound, () => [...new Map(stepsIn(bound, "", asks)).keys()]);
 }

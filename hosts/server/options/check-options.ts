@@ -25,13 +25,22 @@ import type { ServiceContext } from "./context.ts";
 import { UnsealedSteps } from "./unsealed-steps.ts";
 import { requireHttpServer } from "../http/upgrades.ts";
 
-/** A lease is renewed after a third of its time, on a clock that counts whole seconds. */
+/**
+ * The shortest allowed lease. A lease is renewed after a third of its time, on a clock that counts
+ * whole seconds.
+ */
 const MIN_LEASE_SECONDS = 2;
-/** This bounds how long a sleeping session keeps its secrets in memory, its spans open and the result of `actions` in use. */
+/**
+ * How long an idle session stays cached. This bounds how long its secrets stay in memory, its spans
+ * stay open and the result of `actions` is reused.
+ */
 const CACHE_SECONDS = 60;
 const KEY = 'a Uint8Array of 32 secret bytes, such as Buffer.from(hex, "hex")';
 
-/** @throws ProtocolError `InvalidInput` for an invalid option, or a protocol that needs an account */
+/**
+ * Validates the options of `serve`, and builds the context that its sessions share.
+ * @throws ProtocolError `InvalidInput` for an invalid option, or a protocol that needs an account
+ */
 export function contextOf(served: AnyProtocol, given: Settings): ServiceContext {
   const settings = isRoleless(given) ? withoutRole(given) : given;
   const roles = [settings.role].flat();
@@ -98,7 +107,10 @@ function isKey(key: unknown): boolean {
   return isBytes(key) && key.length === 32;
 }
 
-/** With `invitedOnly`, the clients may connect to another process on the store. */
+/**
+ * Checks the options for accepting clients. With `invitedOnly` and a store they are optional, since
+ * clients may connect to another process.
+ */
 function requireReception(settings: Settings, clientRoles: readonly string[]): void {
   const { server, authenticate, invitedOnly, store } = settings;
   for (const name of ["reauthenticate", "invitedOnly"] as const)
@@ -119,11 +131,16 @@ function requireReception(settings: Settings, clientRoles: readonly string[]): v
   requireHttpServer(server);
 }
 
-/** @throws ProtocolError `InvalidInput` if options that only a role uses show that it was forgotten */
+/**
+ * Returns true if the server plays no role.
+ * @throws ProtocolError `InvalidInput` if `save`, `actions` or `inputs` shows that `role` was
+ * forgotten
+ */
 function isRoleless({ role, save, actions, inputs }: Partial<Settings>): boolean {
   if ([role ?? []].flat().length > 0) return false;
   const hasActions = typeof actions === "function" || Object.keys(actions ?? {}).length > 0;
-  // The types ask for the inputs of a choreography that has some.
+  // Tolerate `inputs` beside an explicit `role: []`, because the types require it for a
+  // choreography that has inputs.
   const hasInputs = inputs !== undefined && role === undefined;
   if (save === undefined && !hasInputs && !hasActions) return true;
   throw new ProtocolError({

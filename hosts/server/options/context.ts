@@ -1,4 +1,4 @@
-/** What the sessions of one service share. */
+/** The settings and helpers that all sessions of one service share. */
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Origins } from "./origins.ts";
@@ -8,7 +8,7 @@ import type { UnsealedSteps } from "./unsealed-steps.ts";
 
 export interface ServiceContext {
   readonly settings: Settings;
-  /** With all versions. */
+  /** The served protocol, including its earlier versions. */
   readonly served: AnyProtocol;
   readonly roles: readonly string[];
   readonly time: TimeSource;
@@ -19,10 +19,10 @@ export interface ServiceContext {
   readonly seconds: Readonly<
     Record<"handshake" | "close" | "lease" | "retention" | "room" | "cache", number>
   >;
-  /** Whether a session of this version may have a side effect on the server. */
+  /** Returns true if a session of this version may have a side effect on the server. */
   readonly hasEffects: (version: AnyProtocol) => boolean;
-  /** The steps that the role may leave to `ask`. */
+  /** Returns the role's steps whose action may be `ask`. */
   readonly askedOf: (version: AnyProtocol, role: string) => readonly string[];
-  /** As `orderClock`. */
+  /** Returns a strictly increasing time in microseconds, for ordering sessions and prompts. */
   readonly nextOrder: () => number;
 }

@@ -1,4 +1,7 @@
-/** Which pages may connect. Browsers send cookies with a WebSocket of any page, and apply no CORS (RFC 6455, section 10.2). */
+/**
+ * Checks which web pages may connect. Browsers send cookies with any page's WebSocket, and do not
+ * apply CORS to it (RFC 6455, section 10.2).
+ */
 import type { IncomingMessage } from "node:http";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { printable } from "../../../runtime/event/show.ts";
@@ -10,7 +13,10 @@ export class Origins {
   readonly #isAllowed: ((origin: string) => unknown) | undefined;
   #hasWarned = false;
 
-  /** @throws ProtocolError `InvalidInput` unless it is a list of origins, or a function */
+  /**
+   * @throws ProtocolError `InvalidInput` unless the `origins` option is a list of origins or a
+   * function
+   */
   constructor(given: Settings["origins"]) {
     if (given === undefined || typeof given === "function") this.#isAllowed = given;
     else {
@@ -20,7 +26,10 @@ export class Origins {
     }
   }
 
-  /** A client that sends no `Origin` is no browser, and so has nobody else's cookies. */
+  /**
+   * Returns true if the request's origin may connect. A client that sends no `Origin` is allowed,
+   * since it is not a browser and has nobody else's cookies.
+   */
   async allows({ headers }: IncomingMessage): Promise<boolean> {
     const { origin, cookie } = headers;
     if (origin === undefined) return true;
@@ -37,7 +46,10 @@ export class Origins {
   }
 }
 
-/** A proxy may have replaced `Host`. A page can set none of these headers. */
+/**
+ * Returns true if the origin is the server's own. Forwarding headers count, because a proxy may
+ * have replaced `Host`, and a page can set none of them.
+ */
 function isOwn(origin: string, headers: IncomingMessage["headers"]): boolean {
   const hosts = [
     headers.host,
@@ -53,7 +65,10 @@ function listedOrigin(entry: unknown, at: number): string {
   return origin;
 }
 
-/** As a browser sends it. `URL.origin` has none for an app's own scheme, such as `capacitor:`. */
+/**
+ * Normalizes an origin to the form that a browser sends. `URL.origin` is not used, since it is
+ * opaque for an app's own scheme such as `capacitor:`.
+ */
 function originOf(text: string): string | undefined {
   if (!/^(?!wss?:)[\w+.-]+:\/\/[^/*?#@,]+\/?$/i.test(text.trim()) || !URL.canParse(text))
     return undefined;

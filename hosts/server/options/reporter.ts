@@ -1,4 +1,7 @@
-/** Calls the application's callbacks for a server. None of them can crash it. */
+/**
+ * Calls the application's callbacks and reports their errors, so that none of them can crash the
+ * server.
+ */
 import { inspect } from "node:util";
 import { isError } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -15,12 +18,12 @@ type Client = ServedSession<unknown, unknown>;
 
 export class Reporter {
   readonly #onError: Settings["onError"];
-  /** The callbacks that have not returned. */
+  /** The number of callbacks that have not returned yet. */
   #running = 0;
   readonly returns = new Notifier();
   readonly #invoke: (callback: () => unknown) => unknown;
 
-  /** @param invoke calls each callback */
+  /** @param invoke wraps each call of a callback */
   constructor({ onError }: Settings, invoke = (callback: () => unknown): unknown => callback()) {
     this.#onError = onError;
     this.#invoke = invoke;
@@ -30,7 +33,10 @@ export class Reporter {
     return this.#running > 0;
   }
 
-  /** @param isRoutine a client's doing, which is worth no warning */
+  /**
+   * Passes an error to `onError`, or else emits a process warning.
+   * @param isRoutine true if a client caused the error, which then needs no warning
+   */
   error(failure: unknown, client?: Client, isRoutine = false): void {
     const onError = this.#onError;
     if (onError === undefined) return void (isRoutine || warn(described(failure, client)));
@@ -38,7 +44,8 @@ export class Reporter {
       try {
         return onError(failure, client && forLoggers(client));
       } catch (error) {
-        // A general reporter may have a second parameter of its own, with a default, which the client does not fit.
+        // Retry without the client, since a generic error reporter may have an optional second
+        // parameter of another type.
         if (
           client === undefined ||
           onError.length > 1 ||
@@ -55,17 +62,17 @@ export class Reporter {
     });
   }
 
-  /** Never rejects: the callback's error is reported. */
+  /** Calls a callback and reports its error. Never rejects. */
   call(callback: () => unknown, client: Client | undefined): Promise<void> {
     return this.track(callback).catch((error: unknown) => this.error(error, client));
   }
 
   async idle(): Promise<void> {
-    // A callback that fails is followed by a call of onError.
+    // Check again after a moment, since a failed callback is followed by a call of `onError`.
     while (this.isBusy) await waitUntil(() => !this.isBusy, this.returns).then(flushMicrotasks);
   }
 
-  /** Rejects with the callback's error. */
+  /** Calls a callback and counts it as running until it settles. Rejects with its error. */
   async track(callback: () => unknown): Promise<void> {
     const running = new Promise((resolve) => resolve(this.#invoke(callback)));
     this.#running += 1;
@@ -76,7 +83,10 @@ export class Reporter {
   }
 }
 
-/** Node prints only a warning's message, so that gets the session's id and the cause. */
+/**
+ * Adds the session's id and the cause to an error's message, since Node prints only the message of
+ * a warning.
+ */
 function described(failure: unknown, client: Client | undefined): unknown {
   if (client === undefined) return failure;
   const session = `Session ${printable(JSON.stringify(client.id ?? client.session))}`;

@@ -1,4 +1,7 @@
-/** The options of `serve`. */
+/**
+ * The public types of `serve`: its options, the arguments of its callbacks, and the service that it
+ * returns.
+ */
 import type { IncomingMessage } from "node:http";
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { TypeWitness } from "../../../dsl/model/global-type.ts";
@@ -32,27 +35,37 @@ export interface ServedClient<Params, User> {
   readonly params: Params;
   /** The session's id. */
   readonly session: string;
-  /** Who plays each role: `"server"`, or the id that the server gave this client. Outside a room, it cannot choose. */
+  /**
+   * The party that plays each role: `"server"`, or the id that the server gave this client. Outside
+   * a room, the client cannot choose this.
+   */
   readonly participants: Participants;
 }
 
 /**
- * A {@link ServedClient} with its room. There, `user` is that of the client that entered first, or the first of `service.start`.
+ * A {@link ServedClient} with its room and users. In a room, `user` is the user of the client that
+ * entered first, or the first user named in `service.start`.
  * @tier everyday
  */
 export interface ServedSession<Params, User> extends ServedClient<Params, User> {
-  /** That of `service.start`. */
+  /** The id passed to `service.start`, if that started the session. */
   readonly id?: string;
   readonly room?: string;
-  /** In a room, each client's user, by its id in `participants`. Also those of `service.start`: by role, or by a member's id. */
+  /**
+   * In a room, each client's user, keyed by its id in `participants`. The users of `service.start`
+   * are included too, keyed by role or by a member's id.
+   */
   readonly users?: Readonly<Record<string, User>>;
 }
 
 /** A session that has not ended or is stalled, as `service.list()` shows it. @tier everyday */
 export interface OpenSession {
-  /** For the service's other methods: the id of `service.start`, or one that the server has made. */
+  /**
+   * The id to pass to the service's other methods. It is the one given to `service.start`, or one
+   * that the server generated.
+   */
   readonly id: string;
-  /** The id that callbacks and receipts have. Absent until the session has begun. */
+  /** The session's id in callbacks and receipts. Absent until the session has begun. */
   readonly session?: string;
   readonly room?: string;
   readonly since: Date;
@@ -62,38 +75,57 @@ export interface OpenSession {
     /** The value that `authenticate` returned. */
     readonly user: unknown;
   }[];
-  /** Empty while the server works. */
+  /**
+   * The messages, answers and timers that the session is waiting for. Empty while the server is
+   * working.
+   */
   readonly waiting: readonly {
-    /** Absent while a room waits for clients. */
+    /** The awaited step. Absent while a room waits for clients. */
     readonly step?: string;
     readonly roles: readonly string[];
     /** The ids of the awaited parties. */
     readonly from: readonly string[];
     /**
-     * A wait without a deadline has the latest possible date, `new Date(8.64e15)`: a step with `interrupts`, a prompt whose
-     * `deadline` is `undefined`, or a stream that waits for a client to catch up.
+     * The wait's deadline. A wait without one has the latest possible date, `new Date(8.64e15)`.
+     * That applies to a step with `interrupts`, a prompt whose `deadline` is `undefined`, and a
+     * stream that waits for a client to catch up.
      */
     readonly deadline: Date;
   }[];
-  /** The server's actions that run or wait for their next attempt, if any. Those of another process can be seconds old. */
+  /**
+   * The server's actions that are running or waiting for their next attempt, if any. The entries
+   * from another process can be a few seconds old.
+   */
   readonly running?: readonly {
     /** The step's label, or `"save"`. */
     readonly step: string;
-    /** It counts from 1. */
+    /** The attempt's number, counting from 1. */
     readonly attempt: number;
-    /** When the attempt starts. Absent while it runs. */
+    /** The time at which the attempt starts. Absent while it is running. */
     readonly retryAt?: Date;
     /** The message of the previous attempt's error. */
     readonly cause?: string;
   }[];
-  /** The server cannot run the session for now. It may have ended, and have steps left to undo. */
+  /**
+   * Present if the server cannot run the session for now. The session may have ended, and still
+   * have steps to undo.
+   */
   readonly stalled?: {
-    /** With `onFailure: "stall"`, the label of the step that has failed, or `"save"`. It waits for `retry` or `cancel`. */
+    /**
+     * With `onFailure: "stall"`, the label of the failed step, or `"save"`. The session then waits
+     * for `retry` or `cancel`.
+     */
     readonly step?: string;
     readonly cause: string;
-    /** How many attempts in a row have failed. None is made without the session's version. */
+    /**
+     * The number of consecutive failed attempts. No attempt is made while the server lacks the
+     * session's version.
+     */
     readonly attempts: number;
-    /** Absent during an attempt, with `step`, and without the session's version. */
+    /**
+     * The time of the next automatic attempt. Absent during an attempt, if `step` is set, and if
+     * the server lacks the session's version.
+     */
     readonly retryAt?: Date;
   };
 }
@@ -109,56 +141,81 @@ export type FamilySizes<Who> = {
  * @tier everyday
  */
 export interface ServeLimits {
-  /** Connections that are not authenticated yet. Defaults to 256. */
+  /** The most connections that may be waiting for authentication. Defaults to 256. */
   readonly handshakes?: number;
-  /** Open sessions. Defaults to 1,000, or to 100,000 with a store. */
+  /** The most open sessions. Defaults to 1,000, or to 100,000 with a store. */
   readonly sessions?: number;
   /**
-   * Open sessions of one user other than `true`. Defaults to no limit, or to 100 with a store. Those of
-   * `service.start` do not count, nor do rooms that the user has finished or left.
+   * The most open sessions per user, unless the user is `true`. Defaults to no limit, or to 100
+   * with a store. Sessions from `service.start` do not count, nor do rooms that the user has
+   * finished or left.
    */
   readonly sessionsPerUser?: number;
-  /** Bytes that a client may send in one session. Defaults to 4 MiB. */
+  /** The most bytes that a client may send in one session. Defaults to 4 MiB. */
   readonly sessionBytes?: number;
-  /** Stored sessions that one process wakes in a second because they are due. Defaults to 50. */
+  /**
+   * The most stored sessions that one process wakes per second when they are due. Defaults to 50.
+   */
   readonly wakesPerSecond?: number;
-  /** Stored sessions that stay in memory for a minute after a call, so that the next needs no replay. Defaults to 500. 0 keeps none. */
+  /**
+   * The most stored sessions that stay cached in memory for a minute after a call, so that the next
+   * call needs no replay. Defaults to 500. Use 0 to disable the cache.
+   */
   readonly cachedSessions?: number;
-  /** The heap that those sessions may take together, as estimated from their roles and data. Defaults to 32 MiB. */
+  /**
+   * The most heap that cached sessions may take together, as estimated from their roles and data.
+   * Defaults to 32 MiB.
+   */
   readonly cachedBytes?: number;
 }
 
 /**
- * A function that needs only the error, and may have optional parameters of its own. With two unlike signatures it gives no
- * contextual type, so an inline `onError` still gets that of its client.
+ * An error reporter that needs only the error, and may have optional parameters of its own. Its two
+ * different signatures keep it from providing a contextual type, so an inline `onError` still gets
+ * a typed `client`.
  */
 interface ErrorReporter {
   (error: unknown): void;
   <Thrown>(errors: Record<string, Thrown>): void;
 }
 
-/** These are needed only if clients connect. */
+/** The options of `serve` that are needed only if clients connect. */
 interface ClientSettings<Who, User> {
-  /** An `http` or `https` server, or that of a framework. */
+  /** An `http` or `https` server, or a framework's underlying server. */
   readonly server: HttpServer;
-  /** Returns the user, as a string or with an `id`, or a falsy value to refuse the client. `() => true` admits everyone. */
+  /**
+   * Authenticates a client. Return the user, as a string or an object with an `id`, or a falsy
+   * value to refuse the client. `() => true` admits everyone.
+   */
   readonly authenticate: (client: {
     readonly credential: string | undefined;
     readonly request: IncomingMessage;
-    /** Who will play each role, as in `ServedClient`. In a room, it has only this client and the server. */
+    /**
+     * The party that will play each role, as in `ServedClient`. In a room, it lists only this
+     * client and the server.
+     */
     readonly participants: Participants;
-    /** In a room, the function is called for each role that the client asks for. Otherwise this is the client's first. */
+    /**
+     * The role that the client asks for. In a room, `authenticate` is called once for each such
+     * role. Otherwise this is the client's first role.
+     */
     readonly role: keyof Who & string;
     readonly room: string | undefined;
   }) => Awaitable<User | false | null | undefined>;
 }
 
 export interface PromptSettings<Actions, User> {
-  /** Called for each prompt once it is stored, as to send a mail. While the prompt is open, a failure or a crash repeats the call. */
+  /**
+   * Called for each prompt once it is stored, for example to send a mail. While the prompt is open,
+   * the call is repeated after a failure or a crash.
+   */
   readonly onPrompt?: (prompt: ServedPromptsIn<Actions, User>) => unknown;
 }
 
-/** `server` needs `authenticate`. `Http` is inferred from `server`, since a union would lengthen every message. */
+/**
+ * Makes the client options optional, but requires `authenticate` with `server`. `Http` is inferred
+ * from `server`, since a union would lengthen every compiler message.
+ */
 export type MaybeClients<Who, User, Http> = Partial<ClientSettings<Who, User>> & {
   readonly server?: Http | HttpServer;
 } & ([Http] extends [undefined] ? unknown : { readonly authenticate: {} });
@@ -171,15 +228,18 @@ interface ServerSettings<Params, Who, Result, User> {
   /** Hides this protocol's WebSockets from the server's other `upgrade` listeners, for plugins that answer every upgrade. */
   readonly exclusive?: boolean;
   /**
-   * Clients begin no session. They only enter the rooms of `service.start`. With a `store`, a process that only starts
-   * and answers sessions then needs no `server`.
+   * Keeps clients from starting sessions, so that they can only enter the rooms of `service.start`.
+   * With a `store`, a process that only starts and answers sessions then needs no `server`.
    */
   readonly invitedOnly?: boolean | undefined;
-  /** The type of users, as `type<User>()`, where there is no `authenticate` to infer it from. */
+  /**
+   * Declares the type of users, as `type<User>()`, if there is no `authenticate` to infer it from.
+   */
   readonly user?: TypeWitness<User>;
   /**
-   * Calls `authenticate` for every connection, as cookies and revoked users need. By default, a client that returns to its
-   * session is authenticated only if its credential has changed.
+   * Calls `authenticate` for every connection, which is needed for cookies and for revoking users.
+   * By default, a client that returns to its session is authenticated only if its credential has
+   * changed.
    */
   readonly reauthenticate?: boolean | undefined;
   /**
@@ -193,11 +253,15 @@ interface ServerSettings<Params, Who, Result, User> {
    */
   readonly store?: string | undefined;
   /**
-   * What happens when an action fails for good or uses up its step's time, or when `save` throws. `"abort"`, the default,
-   * ends the session and undoes its steps. `"stall"` needs a `store`, and keeps the session until `retry` or `cancel`.
+   * The reaction when an action fails permanently or runs out of time, or when `save` throws.
+   * `"abort"`, the default, ends the session and undoes its steps. `"stall"` needs a `store`, and
+   * keeps the session until `retry` or `cancel`.
    */
   readonly onFailure?: "abort" | "stall" | undefined;
-  /** How long the store keeps a session after its end, for receipts and missed results. Defaults to `"30d"`, but only an explicit value shortens what a store has had. */
+  /**
+   * How long the store keeps a session after its end, for receipts and missed results. Defaults to
+   * `"30d"`. If the store used a longer period before, only an explicit value shortens it.
+   */
   readonly retention?: number | Duration;
   /** How long a process may be silent before another takes its stored sessions over. Defaults to `"10s"`. */
   readonly lease?: number | Duration;
@@ -210,17 +274,19 @@ interface ServerSettings<Params, Who, Result, User> {
   /** Receives the signed record of each session that has ended, completed or not. */
   readonly onReceipt?: (receipt: Receipt, client: ServedSession<Params, NoInfer<User>>) => unknown;
   /**
-   * Receives each action whose answer is in no result, such as a charge in a session that the client cancelled. Without
-   * it, `onError` gets those of `once` steps, with the reason `Orphaned`.
+   * Called for each action that no session result accounts for, such as a charge in a session that
+   * the client cancelled. By default, orphans of `once` steps go to `onError`, with the reason
+   * `Orphaned`.
    */
   readonly onOrphan?: (
     orphan: Orphan & { readonly user: NoInfer<User> },
     client: ServedSession<Params, NoInfer<User>>,
   ) => unknown;
   /**
-   * Receives failed sessions and errors thrown by these callbacks, with the client if the error is its session's. By
-   * default, all but a client's faults are process warnings. There is no client for `LockLost`, or for a failure of
-   * `authenticate`, `families` or the store.
+   * Receives the errors of failed sessions and of the other callbacks, with the client if the error
+   * belongs to its session. There is no client for `LockLost`, or for a failure of `authenticate`,
+   * `families` or the store. By default, errors become process warnings unless a client caused
+   * them.
    */
   readonly onError?:
     | ((error: unknown, client?: ServedSession<Params, NoInfer<User>>) => void)
@@ -235,19 +301,20 @@ interface ServerSettings<Params, Who, Result, User> {
   /** 32 secret bytes that sign the server's events and encrypt its store. Defaults to the store's key, or a new one. */
   readonly secretKey?: Uint8Array;
   /**
-   * Further keys of stored sessions. A session keeps the key that began it, and new ones take `secretKey`. With this
-   * option, even empty, `secretKey` is required, and a key that lies in the store is not used.
+   * Earlier secret keys, for stored sessions that began under them. New sessions use `secretKey`.
+   * With this option, even if it is empty, `secretKey` is required and a key kept in the store is
+   * not used.
    */
   readonly previousKeys?: readonly Uint8Array[] | undefined;
   /** Bounds on handshakes, open sessions and bytes per session. */
   readonly limits?: ServeLimits;
-  /** Receives each step of each session, without payloads. */
+  /** Called with a notice for each step of each session. Notices contain no payloads. */
   readonly observe?: Observer;
-  /** Defaults to the wall clock. */
+  /** The clock for timeouts. Defaults to the wall clock. */
   readonly time?: TimeSource;
 }
 
-/** The options without their types. */
+/** The options of `serve` with their type parameters erased, for internal use. */
 export type Settings = ServerSettings<unknown, Participants, unknown, unknown> &
   Partial<ClientSettings<Participants, unknown>> &
   PromptSettings<unknown, unknown> & {
@@ -274,7 +341,10 @@ export type RoleSettings<Params, Who, Inputs, Result, User, Actions, Listed> = S
 > & {
   /** The server's private inputs, or a function that returns them for each session. */
   readonly inputs?: Inputs | ((client: ServedSession<Params, NoInfer<User>>) => Awaitable<Inputs>);
-  /** By role and by label, the functions that a contract leaves out; or a function that returns them for each session. */
+  /**
+   * The actions that a contract leaves to its roles, by role and label, or a function that returns
+   * them for each session.
+   */
   readonly actions?:
     | Listed
     | ((client: ServedSession<Params, NoInfer<User>>) => Awaitable<Actions>);
@@ -282,16 +352,18 @@ export type RoleSettings<Params, Who, Inputs, Result, User, Actions, Listed> = S
   (unknown extends Actions ? unknown : object extends Actions ? unknown : { readonly actions: {} });
 
 /**
- * `Actions`, unless the option is written as a function: the compiler points to a mistake inside a function only if it
- * expects nothing else. `Written & null` admits no value, and serves to infer what is written.
+ * Resolves to `Actions` unless the `actions` option is written as a function, because the compiler
+ * points to a mistake inside a function only if it expects nothing else. `Written & null` admits no
+ * value, and only serves to infer `Written`.
  */
 export type IfListed<Actions, Written> =
   | ([Written] extends [(client: never) => unknown] ? never : Actions)
   | (Written & null);
 
 /**
- * `never`, once `Written` is inferred. The compiler fixes the return type of an `actions` function before that, and
- * without this context would widen `delay: "1s"` to `string`.
+ * Keeps duration literals in an `actions` function's result, and becomes `never` once `Written` is
+ * inferred. The compiler fixes that return type earlier, and would otherwise widen `delay: "1s"` to
+ * `string`.
  */
 export type KeepDurations<Written> = [Written] extends [unknown] ? never : Durations;
 
@@ -302,58 +374,64 @@ interface Durations {
 /** A protocol that `serve` is serving. @tier advanced */
 export interface Service {
   /**
-   * The server's key in the receipts of new sessions, in hex. It signs for the party `server`, which is the first member if the server
-   * plays no single role. Derived keys sign for the other members.
-   *
+   * The server's public key in the receipts of new sessions, in hex. It signs for the party
+   * `server`, which is the first member if the server plays no single role. Derived keys sign for
+   * the other members.
    * @throws ProtocolError `InvalidState` before `ready`, if the key is kept in PostgreSQL
    */
   readonly publicKey: string;
-  /** How many sessions are open. */
+  /** The number of open sessions. */
   readonly sessions: number;
   /**
-   * Takes no new session. Stored sessions are handed over. Others are aborted, or get `closeTimeout` to finish if they
-   * have had a side effect. Then it detaches from the HTTP server, which keeps running.
+   * Shuts the service down and stops admitting sessions. Stored sessions are left for another
+   * process to resume. Others are aborted, or get `closeTimeout` to finish if they have had a side
+   * effect. The service then detaches from the HTTP server, which keeps running.
    */
   close(): Promise<void>;
 }
 
 /** The part of a service that does not depend on its protocol. @tier advanced */
 export interface SessionService extends Service {
-  /** Resolves when the store is open. If it rejects, `onError` is told too, and the service keeps trying. */
+  /**
+   * Resolves when the store is open. If it rejects, `onError` also gets the error, and the service
+   * keeps trying.
+   */
   readonly ready: Promise<void>;
-  /** The open and the stalled sessions, of all processes on the store, the oldest first. */
+  /** Lists the open and the stalled sessions of all processes on the store, oldest first. */
   list(): Promise<readonly OpenSession[]>;
   /**
-   * Aborts a session. Its clients can read the reason. One that cannot resume gets a last attempt at its `undo` functions, and
-   * otherwise its steps go to `onOrphan`. That attempt is skipped if an action is missing, a `save` was cut off, or
-   * the undoing keeps crashing the process.
+   * Aborts a session. Its clients can read the reason.
    *
-   * @param id its `id` or its `session`
-   * @returns false if it has ended or its `save` has begun, unless it is stalled
+   * A session that cannot resume gets one last attempt to run its `undo` functions, after which its
+   * steps go to `onOrphan`. That attempt is skipped if an action is missing, a `save` was
+   * interrupted, or undoing keeps crashing the process.
+   * @param id the session's `id` or `session`, as in `list`
+   * @returns false if the session has ended or its `save` has begun, unless it is stalled
    */
   cancel(id: string, reason?: string): Promise<boolean>;
   /**
-   * Starts the next attempt at a stalled session now. It does not wait for the outcome.
-   *
-   * @param id its `id` or its `session`
-   * @returns false if it is not stalled, or only lacks its version
+   * Starts the next attempt at a stalled session now, without waiting for its outcome.
+   * @param id the session's `id` or `session`, as in `list`
+   * @returns false if the session is not stalled, or is stalled only because the server lacks its
+   * version
    */
   retry(id: string): Promise<boolean>;
-  /** The signed record of a session that is open, or that the store still keeps. */
+  /** Returns the signed record of a session that is open, or that the store still keeps. */
   receipt(id: string): Promise<Receipt | undefined>;
   /**
-   * Deletes an ended session before its retention has passed. It waits a few seconds for the session's last callbacks.
-   *
-   * @param id its `id` or its `session`
+   * Deletes an ended session before its retention has passed. It waits a few seconds for the
+   * session's last callbacks.
+   * @param id the session's `id` or `session`, as in `list`
+   * @throws ProtocolError `InvalidState` if the session is open or stalled, or an action, `undo` or
+   * report is still due
    * @returns false if there is no such session
-   * @throws ProtocolError `InvalidState` if it is open or stalled, or an action, `undo` or report is still due
    */
   forget(id: string): Promise<boolean>;
   /**
-   * Deletes all sessions of a key that is lost, including open ones. Their steps are neither undone nor reported.
-   *
-   * @param publicKey as `aura sessions --keys` prints it
-   * @returns how many it has deleted
+   * Deletes all sessions of a key that is lost, including open ones. Their steps are neither undone
+   * nor reported.
+   * @param publicKey the lost key's public key, as `aura sessions --keys` prints it
+   * @returns the number of deleted sessions
    * @throws ProtocolError `InvalidState` if this process or the store has the key
    */
   forgetLostKey(publicKey: string): Promise<number>;
@@ -380,17 +458,22 @@ export interface WorkflowService<
 >
   extends SessionService, Workflows<Given, Who, Result, Asked, User> {
   /**
-   * The session's messages so far, with those of its calls. With `user` or `role`, only those that their roles have sent or
-   * counted. Either one as `undefined` is refused, so a request without a login sees nothing. An entry's `user` has sent it.
+   * Returns the session's messages so far, including those of its calls. Each entry's `user` is its
+   * sender.
    *
+   * With `user` or `role`, it returns only the messages that those roles have sent or counted.
+   * Passing either as `undefined` is an error, so a request without a login sees nothing.
    * @throws ProtocolError `InvalidInput` with the reason `UnknownSession` if there is no such session
    */
   history(
     id: string,
     filter?: { readonly user?: unknown; readonly role?: keyof Who & string },
   ): Promise<readonly (Entry & { readonly user?: User })[]>;
-  /** The open sessions, the oldest first, or the ended ones. With `id`, that session in either state. */
+  /**
+   * Lists the open sessions, oldest first, or with `ended` the ended ones. With `id`, it lists that
+   * session in either state.
+   */
   list(filter: SessionFilter): Promise<readonly ListedSession<Params, Who, Result, User>[]>;
-  /** The open and the stalled sessions, of all processes on the store, the oldest first. */
+  /** Lists the open and the stalled sessions of all processes on the store, oldest first. */
   list(): Promise<readonly OpenSession[]>;
 }

@@ -1,4 +1,7 @@
-/** What the server knows of its own roles before a session begins. */
+/**
+ * Determines the scripts and possible side effects of the server's roles, before any session
+ * begins.
+ */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { hasOnceStep } from "../../../runtime/monitor/local-types.ts";
 import { takesActions } from "../../../runtime/session/actions/empty-message.ts";
@@ -7,8 +10,8 @@ import type { Versioned } from "../../../runtime/session/host/passed-actions.ts"
 import type { Settings } from "./serve-options.ts";
 
 /**
- * The scripts of the server's roles, with their actions unless those are made for each session.
- *
+ * Returns the scripts of the server's roles, with their actions bound unless `actions` is a
+ * per-session function.
  * @throws ProtocolError `InvalidInput` for actions that do not fit
  */
 export function servedScripts(protocol: Versioned, { role, actions }: Settings): readonly Script[] {
@@ -18,7 +21,10 @@ export function servedScripts(protocol: Versioned, { role, actions }: Settings):
     : bindRoles(protocol.scripts, roles, ownActions(protocol, actions));
 }
 
-/** Whether a session may have a side effect. Actions that are not made yet may come with an `undo`, and so be `once`. */
+/**
+ * Returns true if a session may have a side effect on the server. Per-session actions are assumed
+ * to, since they may come with an `undo`.
+ */
 export function mayHaveEffects(protocol: Versioned, settings: Settings): boolean {
   const scripts = servedScripts(protocol, settings);
   const isOpen = typeof settings.actions === "function" && takesActions(scripts);

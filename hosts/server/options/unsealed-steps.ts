@@ -1,16 +1,19 @@
-/** Warns of the payloads that a client's types call unknown and that it can read, because it gets every event. */
+/**
+ * Warns about unencrypted messages that are not addressed to a client. Its types hide them, but it
+ * can read them, because each client gets every event of its session.
+ */
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { nothing } from "../../../runtime/schema.ts";
 import { isWait } from "../../../runtime/session/host/passed-actions.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 
-/** A role's part in a message. */
+/** A role's send or receive of one message. */
 interface Part {
-  /** The labels of the calls around the step, and its own. */
+  /** The step's label, prefixed with the labels of the enclosing calls. */
   readonly path: string;
   readonly node: ScriptNode;
-  /** It is in a call with `each`. */
+  /** True if the step is inside a call with `each`. */
   readonly isPerMember: boolean;
 }
 
@@ -22,7 +25,9 @@ export class UnsealedSteps {
     this.#served = served;
   }
 
-  /** For a client with these roles. Each step is named once. */
+  /**
+   * Warns about the steps that a client with these roles can read. Each step is reported only once.
+   */
   warn(version: AnyProtocol, roles: readonly string[], isInRoom: boolean): void {
     const isEarlier = version.digest !== this.#served.digest;
     const keyOf = (path: string): string => `${version.digest} ${path}`;

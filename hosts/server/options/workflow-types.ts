@@ -12,19 +12,28 @@ export interface ServedPrompt<
 > {
   /** The session's id, for `service.answer`. */
   readonly id: string;
-  /** Names this prompt. A form that passes it to `service.answer` can answer no other. A reassignment gives it a new id, and the old one stays valid. */
+  /**
+   * Identifies this prompt. A form that passes it to `service.answer` cannot answer another by
+   * accident. A reassignment gives the prompt a new id, and the old one stays valid.
+   */
   readonly promptId: string;
   readonly role: Role;
-  /** The step's label. Inside a call it follows the call's label, as in `"Pay.Bill"`. */
+  /** The step's label. Inside a call it is prefixed with the call's label, as in `"Pay.Bill"`. */
   readonly step: Step;
   /**
-   * The params, and the values that the role knows at this step, by label. Values that are not plain data are left
-   * out, and `onError` is told.
+   * The params, and the values that the role knows at this step, by label. Values that are not
+   * plain data are left out and reported to `onError`.
    */
   readonly context: Context;
-  /** Of a choice: the branches that are open. A loop's last iteration lacks those that would exceed `atMost`, and a branch closes at its first message's date. */
+  /**
+   * For a choice: the branches that are open. A loop's last iteration lacks those that would exceed
+   * `atMost`, and a branch closes at its first message's date.
+   */
   readonly branches?: readonly Branch[];
-  /** When the first peer may stop waiting, in milliseconds like `Date.now()`. */
+  /**
+   * The time at which the first peer may stop waiting for the answer, in milliseconds like
+   * `Date.now()`.
+   */
   readonly deadline: number | undefined;
   /** The role's current user, if `service.start` has named one. */
   readonly user?: User;
@@ -33,7 +42,7 @@ export interface ServedPrompt<
 /** A {@link ServedPrompt} for each action in the option `actions`: a union that narrows on `step`. */
 export type ServedPromptsIn<Actions, User> = Served<PromptsIn<Actions>, User>;
 
-/** `Only` are the roles whose prompts are wanted. */
+/** Maps `Prompt` types to `ServedPrompt` types, keeping only those of the roles in `Only`. */
 type Served<Asked, User, Only = string> =
   Asked extends Prompt<infer Step, infer Context, infer _Answer, infer Role>
     ? [string extends Role ? Role : Role & Only] extends [never]
@@ -51,7 +60,10 @@ type Unstored = "device" | "entropy" | "signal" | "account" | "epoch" | "cast";
 
 type StepsOf<Asked> = Asked extends { readonly step: infer Step } ? Step : never;
 
-/** The prompts, and a stand-in for each branch whose first step has none. */
+/**
+ * The prompts that `answer` accepts: the real ones, and a stand-in for each branch whose first step
+ * has no prompt.
+ */
 type Answerable<Asked> = Asked | BarePrompt<Exclude<BranchSteps<Asked>, StepsOf<Asked>>>;
 
 type BarePrompt<Step> = Step extends string ? Prompt<Step, unknown, Ignored> : never;
@@ -72,28 +84,34 @@ type StepsWithoutValue<Asked> =
       : never
     : never;
 
-/** A literal step must be one of the service's. The compiler's message then lists those. */
+/**
+ * Restricts a literal step name to the service's steps, so that a compiler error lists the valid
+ * ones.
+ */
 type KnownStep<Asked, Step> = string extends Step
   ? Step
   : Step extends StepsOf<Asked>
     ? Step
     : StepsOf<Asked>;
 
-/** The compiler checks a value only if it knows both its type and its step. The schema checks all. */
+/**
+ * The type that an answer's value must have. The compiler checks it only if both its type and its
+ * step are known. The schema always checks it at run time.
+ */
 type CheckedValue<Asked, Step, Value> = unknown extends Value
   ? Value
   : string extends Step | StepsOf<Asked>
     ? Value
     : AnswerAt<Asked, Step>;
 
-/** With a union of steps, it must fit each. */
+/** The answer type of a step. For a union of steps, it is the type that fits all of them. */
 type AnswerAt<Asked, Step> =
   TakerAt<Asked, Step> extends (value: infer Value) => void ? Value : never;
 
 type TakerAt<Asked, Step> =
   Asked extends Prompt<Step & string, unknown, infer Value> ? (value: Value) => void : never;
 
-/** By role, a user, or a list of users for a family. */
+/** The user of each role, or a list of users for a family. */
 type UsersByRole<Who, User> = {
   readonly [Role in keyof Who]?: Who[Role] extends string ? User : Members<Who[Role], User>;
 };
@@ -102,36 +120,47 @@ type Members<Players, User> = string extends Players ? User | readonly User[] : 
 
 /** The argument of `service.start`. */
 type StartOptions<Params, Who, User> = {
-  /** Your own name for the session, of at most 256 characters. It is the same session until `retention` after its end. */
+  /**
+   * Your own name for the session, of at most 256 characters. It identifies the same session until
+   * `retention` after its end.
+   */
   readonly id: string;
-  /** Who may answer for each role, or connect to play it. Each is a string or has an `id`, and is stored. */
+  /**
+   * The users who may answer for each role, or connect to play it. Each is a string or an object
+   * with an `id`, and is stored.
+   */
   readonly users?: UsersByRole<Who, User>;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
 
 interface AnswerOptions {
-  /** Who answers. Leave the field out for a role that has no user. */
+  /** The user who answers. Leave the field out for a role that has no user. */
   readonly user?: unknown;
   /**
-   * Names this answer, as a webhook's event id does. A repeat does nothing, and an early answer is kept for the step's
-   * next prompt. An early answer causes no `onPrompt`. Once no prompt can take it, it goes to the step's `undo` or to
-   * `onOrphan`, with this `idempotencyKey`. A further answer to a step that has one is never undone.
+   * An idempotency key for this answer, such as a webhook's event id. A repeat does nothing, and an
+   * early answer is kept for the step's next prompt, without calling `onPrompt`.
+   *
+   * If no prompt can take the answer, it goes to the step's `undo` or to `onOrphan`, with this key
+   * as `idempotencyKey`. A second answer to a step that already has one is never undone.
    */
   readonly key?: string | number | undefined;
-  /** In a loop, the only iteration that this answer is for: the `turn` of the action that has asked for it. */
+  /**
+   * In a loop, the iteration that this answer is for. Pass the `turn` of the action that asked for
+   * it.
+   */
   readonly turn?: number | undefined;
   /**
-   * The prompt that is meant. A step that has been asked before needs this, `turn` or `key`. If several prompts of one
-   * step are open, only this will do.
+   * The prompt to answer. A step that has been asked before needs this, `turn` or `key`. If several
+   * prompts of one step are open, it is required.
    */
   readonly promptId?: string | undefined;
 }
 
 interface Filter {
-  /** Only of this session. */
+  /** Restricts the list to the session with this id. */
   readonly id?: string;
-  /** Only of this user. */
+  /** Restricts the list to this user's entries. */
   readonly user?: unknown;
-  /** The size of a page. By default, there is one page. */
+  /** The most entries to return. By default, all are returned. */
   readonly limit?: number | undefined;
 }
 
@@ -143,19 +172,23 @@ interface PromptFilter<Role = string> extends Filter {
 
 export interface SessionFilter extends Filter {
   /**
-   * Lists the sessions that have ended, the newest first, in place of the open ones. One that a client began, and in
-   * which the server had no prompt, is listed only with a store, and without its result if a step is sealed.
+   * Lists the ended sessions, newest first, instead of the open ones. A session that a client
+   * began, and in which the server had no prompt, is listed only with a store, and without its
+   * result if a step is sealed.
    */
   readonly ended?: boolean | undefined;
   /** The last `id` of the previous page. */
   readonly after?: string | undefined;
 }
 
-/** What `service.list` adds to each session if it gets a filter. */
+/** The fields that `service.list` adds to each session when it is given a filter. */
 export interface SessionDetails<Params, Who, Result, User> {
-  /** Also `undefined` until a session that a client begins has its params. */
+  /**
+   * The session's params. They are `undefined` until a session that a client begins has received
+   * them.
+   */
   readonly params: Params;
-  /** Those of `service.start`, or of the latest `service.reassign`. */
+  /** The users named in `service.start`, with later reassignments applied. */
   readonly users: UsersByRole<Who, User>;
   readonly endedAt?: Date;
   readonly result?: Result;
@@ -173,9 +206,11 @@ export interface Workflows<Given, Who, Result, Asked, User> {
    */
   start(options: StartOptions<Given, Who, User>): Promise<void>;
   /**
-   * The open prompts, the oldest first. After `start` or `answer` it has the next ones, unless an asynchronous action
-   * comes first, another process runs the session, or a client has just disconnected. A `user` or `id` of `undefined`
-   * is refused, so a request without a login sees nothing.
+   * Lists the open prompts, oldest first. After `start` or `answer` it includes the next ones,
+   * unless an asynchronous action comes first, another process runs the session, or a client has
+   * just disconnected.
+   *
+   * Passing `user` or `id` as `undefined` is an error, so a request without a login sees nothing.
    */
   prompts<Role extends keyof Who & string = keyof Who & string>(
     filter?: PromptFilter<Role>,
@@ -183,10 +218,11 @@ export interface Workflows<Given, Who, Result, Asked, User> {
   /** Answers a prompt that takes no value, such as that of an empty message. */
   answer(id: string, step: StepsWithoutValue<Answerable<Asked>>): Promise<void>;
   /**
-   * Answers a prompt, and resolves once the answer is stored. `step` can be any `string`, and `value` can be `unknown`.
-   * While a choice is open, the step of a branch takes the choice and that branch's first message, or neither. With a
-   * `key`, it does so only if it has the choice's `promptId`.
+   * Answers a prompt, and resolves once the answer is stored. `step` can be any `string`, and
+   * `value` can be `unknown`.
    *
+   * While a choice is open, naming a branch's step answers both the choice and that branch's first
+   * message, atomically. With a `key`, that also needs the choice's `promptId`.
    * @throws ProtocolError `NotAdmitted` for another user than the role's; `InvalidInput` with `issues` for an invalid
    *   value; `InvalidState` if the step is not open, with the reason `TooLate` if the prompt of a keyed answer is over
    */
@@ -219,8 +255,9 @@ export interface Workflows<Given, Who, Result, Asked, User> {
     users: { readonly from: unknown; readonly to: User; readonly role?: keyof Who & string },
   ): Promise<void>;
   /**
-   * The session's result, now or when it ends. Rejects with its error. `signal` ends only this wait. It is
-   * `InvalidState` if the result is not plain data, or the server has no role.
+   * Resolves with the session's result, now or when it ends, or rejects with its error. `signal`
+   * cancels only this wait. It rejects with `InvalidState` if the result is not plain data, or the
+   * server has no role.
    */
   result(id: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<Result>;
 }

@@ -1,4 +1,7 @@
-/** The sessions of a service: those in memory, and the way to those in its store. */
+/**
+ * The registry of a service's sessions. It tracks those in memory, and finds, loads and creates
+ * those in its store.
+ */
 import { isError } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
@@ -24,11 +27,11 @@ import { CLOSED } from "../store/session-store.ts";
 import type { SessionRecord, SessionStore } from "../store/session-store.ts";
 import { listed } from "../views.ts";
 import { SessionCache } from "./session-cache.ts";
-import { Turns } from "./turns.ts";
+import { KeyedQueue } from "./keyed-queue.ts";
 import { SessionWatchers } from "./watchers.ts";
 
 interface NewSession<Result> {
-  /** Nothing if the session is not wanted any more. */
+  /** Returns the new session's initial fields, or `undefined` if it is not wanted any more. */
   readonly manifest: (
     key: ServerKey,
   ) => Pick<Manifest, "serverRoles" | "seats" | "room" | "start"> | undefined;
@@ -37,24 +40,30 @@ interface NewSession<Result> {
 
 type Work<Result> = (session: ServerSession) => Result | undefined | Promise<Result | undefined>;
 
-/** A store or a login service that fails does so for every session, and is reported this seldom. */
+/**
+ * The minimum time between two reports of the same error. A failing store or login service would
+ * otherwise be reported for every session.
+ */
 const QUIET_SECONDS = 60;
 
 export class ServedSessions {
-  /** By id. This includes ended sessions whose actions or callbacks still run. */
+  /**
+   * The sessions in memory, by id. This includes ended sessions whose actions or callbacks are
+   * still running.
+   */
   readonly resident = new Map<string, ServerSession>();
   readonly cache: SessionCache;
   readonly changes = new Notifier();
   readonly watchers = new SessionWatchers();
   readonly store: SessionStore;
   readonly #context: ServiceContext;
-  readonly #loads = new Turns();
+  readonly #loads = new KeyedQueue();
   readonly #quiet = new Map<string, number>();
-  /** New sessions, until their first write. */
+  /** The new sessions that have not been written yet. */
   readonly #unstored = new Set<ServerSession>();
   #isClosing = false;
 
-  /** @param keeping the database, or the key of a service that keeps its sessions in memory */
+  /** @param keeping the database, or for an in-memory service its server key */
   constructor(context: ServiceContext, keeping: DatabaseLocation | ServerKey) {
     this.#context = context;
     this.cache = new SessionCache(context);
@@ -86,17 +95,17 @@ export class ServedSessions {
     const own = [...this.resident.values()].filter(({ manifest }) =>
       manifest.seats.some((seat) => seat.owner === owner),
     );
-    // The user may just have cancelled one.
+    // Wait for pending writes before counting, since the user may just have cancelled a session.
     await Promise.all(own.map((session) => session.flushed()));
     return this.store.countOf(owner);
   }
 
-  /** As `SessionStore.find`, also for a session that is not stored yet. */
+  /** Finds a session's id like `SessionStore.find`, including a session that is not stored yet. */
   async find(by: "token" | "room" | "session", value: string): Promise<string | undefined> {
     return by === "token" && this.resident.has(value) ? value : this.store.find(by, value);
   }
 
-  /** The entry of `service.list`. */
+  /** Builds a session's entry for `service.list`. */
   listed({ id, manifest: stored, users = new Map() }: ManifestRow): OpenSession {
     const stall = stallOf(stored, this.#context.served);
     const manifest = { ...stored, stall, ...this.resident.get(id)?.activity };
@@ -104,17 +113,19 @@ export class ServedSessions {
   }
 
   /**
-   * Runs the work on the session, which it loads if necessary, and again if the work returns nothing.
-   *
-   * @param optimistic is tried first on a cached copy, without a read before it. It must confirm its own result.
-   * @returns nothing if there is no such session
+   * Runs `work` on a session, loading it if necessary. If `work` returns `undefined`, it runs again
+   * on a fresh copy.
+   * @param optimistic is tried first on a cached copy, without reading the store. It must confirm
+   * its own result
+   * @returns `undefined` if there is no such session
    */
   async use<Result>(
     id: string,
     work: Work<Result>,
     optimistic?: Work<Result>,
   ): Promise<Result | undefined> {
-    // A load under way would take the unconfirmed copy for one that has just been read.
+    // Do not revive a cached copy during a load, which would mistake it for one that has just been
+    // read.
     const cached = optimistic && !this.#loads.isBusy(id) ? this.#revive(id) : undefined;
     const early = cached && (await cached.use(() => optimistic?.(cached), true));
     if (early !== undefined) return early;
@@ -128,7 +139,10 @@ export class ServedSessions {
     }
   }
 
-  /** Makes the attempt on the row that an application's id stands for. */
+  /**
+   * Calls `attempt` with each row id that a public session id may stand for, until one gives a
+   * result.
+   */
   async lookUp<Found>(
     id: string,
     attempt: (rowId: string) => Promise<Found | undefined>,
@@ -136,7 +150,10 @@ export class ServedSessions {
     return (await attempt(startedId(id))) ?? this.lookUpMade(id, attempt);
   }
 
-  /** For an id that the server has made: that of a row, or of a session on its ledger. */
+  /**
+   * Calls `attempt` with the row id for an id that the server generated, which is a row id or a
+   * ledger session id.
+   */
   async lookUpMade<Found>(
     id: string,
     attempt: (rowId: string) => Promise<Found | undefined>,
@@ -145,7 +162,7 @@ export class ServedSessions {
     return attempt((await this.find("session", id)) ?? id);
   }
 
-  /** Makes a session. Returns nothing if another has its id, or it is not wanted any more. */
+  /** Creates a session. Returns `undefined` if another has its id, or it is not wanted any more. */
   async create<Result>(
     id: string,
     protocol: AnyProtocol,
@@ -157,7 +174,7 @@ export class ServedSessions {
     const secret = isKeyed ? random(32) : undefined;
     const sealingKey = secret && toHex(await sealingKeyOf(secret));
     const isFull = (): boolean => this.store.count + this.#unstored.size >= limits.sessions;
-    // Other processes may have ended sessions.
+    // Recount before refusing, since other processes may have ended sessions.
     if (isFull()) await this.store.recount();
     const record = await this.store.create(id);
     const own = record && making.manifest(record.key);
@@ -193,7 +210,7 @@ export class ServedSessions {
     reporter.error(error);
   }
 
-  /** No session enters memory after this. */
+  /** Stops loading and waking sessions, for a shutdown. */
   stop(): void {
     this.#isClosing = true;
     this.cache.clear();
@@ -221,7 +238,8 @@ export class ServedSessions {
     const cached = this.cache.get(id);
     if (cached !== undefined && (await cached.isCurrent())) this.#revive(id);
     if (this.resident.has(id)) return this.resident.get(id);
-    // A write may follow the read, before there is a session to tell.
+    // Collect the notifications that arrive during the load, before there is a session to receive
+    // them.
     const heard: number[] = [];
     const stop = this.watchers.add(id, (version) => void heard.push(version));
     try {
@@ -247,7 +265,8 @@ export class ServedSessions {
         this.watchers.tell(id, version, manifest);
       },
       onStoreError: (error) => {
-        // Answers to cached sessions would all wait for the store, whereas a call that must load one fails at once.
+        // Clear the cache after a store error. Calls on cached sessions would all wait for the
+        // store, whereas a call that must load one fails at once.
         this.cache.clear();
         this.reportSeldom(error);
       },
@@ -256,7 +275,7 @@ export class ServedSessions {
         this.resident.delete(id);
         this.cache.add(id, session);
       },
-      // If this fails, the store wakes the session and reports the error.
+      // Ignore a failure here: the sweeper will wake the session and report the error.
       onOvertaken: () => void this.#attend(id).catch(() => undefined),
       onGone: () => {
         this.#unstored.delete(session);

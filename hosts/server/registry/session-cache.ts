@@ -1,6 +1,7 @@
 /**
- * The stored sessions that have recently become idle, with their roles, so that the next call need not replay them.
- * A cached copy holds no lease and no unwritten change, so it can be discarded at any time.
+ * An LRU cache of stored sessions that have recently become idle, with their roles, so that the
+ * next call need not replay them. A cached copy holds no lease and no unwritten change, so it can
+ * be discarded at any time.
  */
 import type { ServiceContext } from "../options/context.ts";
 import type { ServerSession } from "../session/server-session.ts";
@@ -14,7 +15,7 @@ interface Entry {
 
 export class SessionCache {
   readonly #context: Pick<ServiceContext, "limits" | "time" | "seconds">;
-  /** By id, from the least recently used. */
+  /** The cached sessions by id, least recently used first. */
   readonly #entries = new Map<string, Entry>();
   #bytes = 0;
   #cancelTimer: (() => void) | undefined;
@@ -27,7 +28,7 @@ export class SessionCache {
     return this.#entries.keys();
   }
 
-  /** A copy whose time is over is discarded first, in case the timer is late. */
+  /** Returns a cached session. Expired ones are discarded first, in case the timer is late. */
   get(id: string): ServerSession | undefined {
     this.#trim();
     return this.#entries.get(id)?.session;
@@ -43,7 +44,7 @@ export class SessionCache {
     this.#trim();
   }
 
-  /** Forgets a copy that is in use again, or has been discarded. */
+  /** Removes the entry of a session that is in use again, or has been discarded. */
   remove(id: string): void {
     this.#bytes -= this.#entries.get(id)?.bytes ?? 0;
     this.#entries.delete(id);
@@ -64,7 +65,10 @@ export class SessionCache {
     }
   }
 
-  /** A timer that is already set is for an earlier time. */
+  /**
+   * Schedules the next eviction, unless a timer is already set, which is always for an earlier
+   * time.
+   */
   #trimAt(epoch: number): void {
     const onTime = (): void => {
       this.#cancelTimer = undefined;

@@ -1,12 +1,15 @@
-/** Those who follow the writes to a session that need not be in memory. */
+/** Lets callers subscribe to the writes of a session, which need not be in memory. */
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Manifest } from "../state/manifest.ts";
 
-/** It gets the manifest of this process's own writes, and the version `Infinity` if it must read again. */
+/**
+ * A listener for a session's writes. `manifest` is given only for this process's own writes. The
+ * version `Infinity` means that the listener must read the session again.
+ */
 type Watcher = (version: number, manifest?: Manifest) => void;
 
 export class SessionWatchers {
-  /** No further write will be told. */
+  /** True once no further writes will be reported. */
   isClosed = false;
   readonly #byId = new Map<string, Set<Watcher>>();
 
@@ -14,7 +17,7 @@ export class SessionWatchers {
     return this.#byId.keys();
   }
 
-  /** Returns how to stop. */
+  /** Subscribes to a session's writes, and returns a function that unsubscribes. */
   add(id: string, watcher: Watcher): () => void {
     const watchers = getOrMake(this.#byId, id, () => new Set()).add(watcher);
     return () => void (watchers.delete(watcher) && watchers.size === 0 && this.#byId.delete(id));

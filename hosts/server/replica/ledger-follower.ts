@@ -1,4 +1,7 @@
-/** A ledger that follows a session's log, and adds its own new events to it. */
+/**
+ * Keeps an in-memory ledger in step with a session's stored log, and appends the ledger's own new
+ * events to that log.
+ */
 import { assumeSigned } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { recordStep } from "../../../runtime/event/record.ts";
@@ -11,7 +14,7 @@ import { withSaveDone } from "../state/progress.ts";
 import { withoutCrashes } from "../state/stall.ts";
 import type { SessionReplica } from "./session-replica.ts";
 
-/** Running roles, which take the events as they come. */
+/** Lets running roles hold an event back, and notifies them of each one that is delivered. */
 interface Reader {
   readonly mustWait: (event: SignedEvent) => boolean;
   readonly onEvent: () => void;
@@ -20,12 +23,16 @@ interface Reader {
 export class LedgerFollower {
   readonly party: PartyLedger;
   readonly #replica: SessionReplica;
-  /** How many of the log's events the ledger has, and the version at which that log was last replaced. */
+  /**
+   * The number of log events that the ledger has, and the version at which that log was last
+   * compacted.
+   */
   #position = { count: 0, replacedAt: 0 };
 
   constructor(replica: SessionReplica, serverKey: Uint8Array) {
     const { manifest } = (this.#replica = replica);
-    // A role completes only after `save` has returned.
+    // The server's completion record shows that `save` has returned, since a role completes only
+    // afterwards.
     const isCompletion = (event: SignedEvent): boolean =>
       event.author === SERVER && isRecord("completed", event, replica.draft);
     this.party = new PartyLedger(partiesOf(manifest, serverKey), SERVER, (added) => {
@@ -37,12 +44,12 @@ export class LedgerFollower {
     if (manifest.room !== undefined) this.party.expected = manifest.session;
   }
 
-  /** Whether the log has events that the ledger lacks. */
+  /** True if the log has events that the ledger lacks. */
   get isBehind(): boolean {
     return this.#replica.events.slice(this.#count).some((event) => !this.party.knows(event));
   }
 
-  /** Takes the log's new events, up to the first that must wait. */
+  /** Adds the log's new events to the ledger, up to the first that the reader holds back. */
   follow(reader?: Reader): PartyLedger {
     const { party } = this;
     const { events, hasStreams } = this.#replica;
@@ -58,7 +65,10 @@ export class LedgerFollower {
     return party;
   }
 
-  /** Takes the events up to the first abort that has come since `save` began. */
+  /**
+   * Adds the log's events to the ledger, holding back other parties' events from the first abort
+   * that arrived after `save` began.
+   */
   followUntilAbort(): void {
     const { draft, events } = this.#replica;
     const left = { ...draft.saved };
@@ -74,7 +84,10 @@ export class LedgerFollower {
     }
   }
 
-  /** A log that was replaced is followed from its start again. */
+  /**
+   * The number of log events already followed. It is 0 after a compaction, so that the log is read
+   * from its start again.
+   */
   get #count(): number {
     const { count, replacedAt } = this.#position;
     return replacedAt === this.#replacedAt ? count : 0;
@@ -84,14 +97,20 @@ export class LedgerFollower {
     return this.#replica.manifest.dropped?.version ?? 0;
   }
 
-  /** The log has only admitted events, under the server's own encryption, so their signatures are not verified again. */
+  /**
+   * Adds a logged event without verifying its signature. The log has only admitted events, and is
+   * under the server's own encryption.
+   */
   #restore(event: SignedEvent): void {
     assumeSigned(event, this.party.ledger.state.member(event.author)?.signingKey);
     this.party.restore(event.bytes);
   }
 }
 
-/** Whether the event is such a record of the session itself, and not of one of its calls. */
+/**
+ * Returns true if the event is a record of this kind for the session itself, not for one of its
+ * calls.
+ */
 export function isRecord(
   kind: string,
   { session, step }: SignedEvent,

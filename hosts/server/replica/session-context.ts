@@ -1,4 +1,6 @@
-/** The constants of one session in this process. */
+/**
+ * The settings and identity of one session in this process, which never change while it is loaded.
+ */
 import type { ServiceContext } from "../options/context.ts";
 import type { Terms } from "../state/terms.ts";
 import type { SessionRecord } from "../store/session-store.ts";

@@ -1,4 +1,7 @@
-/** How long this process may run a session's roles. `state/lease.ts` has the rules of the stored lease. */
+/**
+ * Tracks whether this process's lease on a session is valid, and holds the roles' timers back while
+ * it is not. `state/lease.ts` has the rules of the stored lease.
+ */
 import { exactReadings, nowOf } from "../../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Manifest } from "../state/manifest.ts";
@@ -6,16 +9,22 @@ import { isHolder } from "../state/lease.ts";
 import type { SessionContext } from "./session-context.ts";
 
 export class SessionLease {
-  /** The roles' clock. Its timers wait for the lease, so that roles that another process has taken over do nothing. */
+  /**
+   * The roles' clock. Its timers fire only under a valid lease, so that roles which another process
+   * has taken over do nothing.
+   */
   readonly time: TimeSource;
-  /** When the lease lapses, as of this process's last write. */
+  /** The time at which the lease expires, as of this process's last write. */
   end: number | undefined;
-  /** `assumed` while the roles run under a claim that is not stored yet. No side effect begins before it is. */
+  /**
+   * The state of this process's claim. It is `assumed` while the roles run before the claim is
+   * stored, during which no side effect begins.
+   */
   claim: "none" | "assumed" | "stored" = "none";
   readonly #context: SessionContext;
   readonly #deferred = new Set<() => void>();
 
-  /** @param onNeeded a timer waits for the lease */
+  /** @param onNeeded called when a timer is waiting for the lease */
   constructor(context: SessionContext, onNeeded: () => void) {
     const { time } = (this.#context = context);
     const at: TimeSource["at"] = (epoch, callback, order) => {
@@ -32,14 +41,17 @@ export class SessionLease {
     return this.end === Infinity || nowOf(this.#context.time) < (this.end ?? 0);
   }
 
-  /** Takes note of the manifest's lease, if this copy holds it. */
+  /** Updates the lease's expiry from a manifest, if this copy is the holder. */
   follow(manifest: Manifest, claim: "assumed" | "stored"): void {
     if (!isHolder(manifest, this.#context)) return;
     this.end = manifest.lease?.until;
     this.claim = claim;
   }
 
-  /** The roles stay in memory without the lease. Their timers wait until it is claimed again. */
+  /**
+   * Marks the lease as released while the roles stay in memory. Their timers wait until it is
+   * claimed again.
+   */
   suspend(): void {
     this.end = undefined;
   }

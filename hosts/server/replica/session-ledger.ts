@@ -27,28 +27,32 @@ import type { SessionContext } from "./session-context.ts";
 import type { SessionReplica } from "./session-replica.ts";
 
 /**
- * Which new events the running roles may see. Without the lease they see none, since another process may have taken over.
- * During `save` they see no abort, since they would undo what may be saved.
+ * Which new events the running roles may see. Without the lease they see none, since another
+ * process may have taken over. During `save` they see no abort, since they would undo work that may
+ * be saved.
  */
 export type Intake = "all" | "noAborts" | "none";
 
 interface SessionLedgerOptions {
   readonly context: SessionContext;
   readonly replica: SessionReplica;
-  /** `undefined` while no role runs in this process. */
+  /** Returns the roles' current intake, or `undefined` while no role runs in this process. */
   readonly intake: () => Intake | undefined;
-  /** The roles have an event that came through another process. */
+  /** Called when the roles receive an event that arrived through another process. */
   readonly onForwarded: () => void;
   readonly onEnd: (seat: string, ending: Ending) => void;
 }
 
 export class SessionLedger {
   readonly #options: SessionLedgerOptions;
-  /** The roles' ledger. It is made on first use, because it admits every event. */
+  /** The roles' ledger. It is created on first use, because that replays every event. */
   #main: LedgerFollower | undefined;
-  /** Admits the clients' events once the roles' ledger has had to hold one back. The roles then get them from the log. */
+  /**
+   * A second ledger that admits clients' events once the roles' ledger has had to hold one back.
+   * The roles then get those events from the log.
+   */
   #ahead: LedgerFollower | undefined;
-  /** The clients' messages that wait for the lease. */
+  /** The clients' frames that are waiting for the lease. */
   readonly #queue: (readonly [seat: string, frame: Frame<"events">])[] = [];
 
   constructor(options: SessionLedgerOptions) {
@@ -59,14 +63,14 @@ export class SessionLedger {
     return this.#follow().ledger;
   }
 
-  /** How many events of each party the roles have. */
+  /** The number of events per party that the roles have. */
   get counts(): Readonly<Record<string, number>> {
     const { replica } = this.#options;
     const known = replica.allEvents.filter((event) => this.#main?.party.knows(event) === true);
     return countsOf(known, replica.manifest.dropped?.counts);
   }
 
-  /** Whether the roles have events yet to see. */
+  /** True if there are events that the roles have not seen yet. */
   get isBehind(): boolean {
     return this.#queue.length > 0 || this.#main?.isBehind === true;
   }
@@ -75,7 +79,7 @@ export class SessionLedger {
     return isAborted(this.ledger, this.#options.replica.draft.session ?? "");
   }
 
-  /** Whether all roles of the party `"server"` have completed. */
+  /** True if all roles of the party `"server"` have completed. */
   get hasLeadCompleted(): boolean {
     const { isOpened, serverRoles, session = "" } = this.#options.replica.draft;
     const has = (role: string): boolean =>
@@ -83,7 +87,7 @@ export class SessionLedger {
     return isOpened === true && serverRoles.every(has);
   }
 
-  /** Whether one of the server's parties has completed or aborted its roles. */
+  /** Returns true if the given server party has completed or aborted all its roles. */
   hasEnded(party: string): boolean {
     const { draft } = this.#options.replica;
     if (draft.isOpened !== true) return false;
@@ -92,7 +96,10 @@ export class SessionLedger {
     return roles.every((role) => records.endOf(role, party).hasEnded);
   }
 
-  /** Whether no client of an open room has a step left. One that is offline can still fetch its result after the room has closed. */
+  /**
+   * Returns true if no client of an open room has a step left. An offline client can still fetch
+   * its result after the room has closed.
+   */
   areStepsOver(ledger: Ledger = this.ledger): boolean {
     const { replica, context } = this.#options;
     const { room, session: id = "" } = replica.draft;
@@ -106,7 +113,10 @@ export class SessionLedger {
     );
   }
 
-  /** The ledger for roles that start. */
+  /**
+   * Returns the ledger for roles that are about to start. If `save` has begun, it omits later
+   * aborts.
+   */
   forRoles(): Ledger {
     if (!isSaving(this.#options.replica.draft)) return this.ledger;
     this.#main = this.#newFollower();
@@ -114,7 +124,7 @@ export class SessionLedger {
     return this.#main.party.ledger;
   }
 
-  /** Opens a session that has no client to do so. */
+  /** Writes the opening event of a session that has no client to write it. */
   announce(device: Device, params: string): void {
     const { replica, context } = this.#options;
     const { ledger } = this;
@@ -125,7 +135,7 @@ export class SessionLedger {
     this.#noteEvents(session, ledger);
   }
 
-  /** Returns false for an invalid message. */
+  /** Admits or queues a client's events. Returns false if the frame is invalid. */
   receive(seat: string, frame: Frame<"events">): boolean {
     if (frame.events.length === 0 && !frame.isDone) return true;
     if (this.#queue.length === 0 && this.#options.intake() !== "none")
@@ -134,7 +144,7 @@ export class SessionLedger {
     return true;
   }
 
-  /** Gives the roles what has arrived, as far as they may see it. */
+  /** Delivers the events that have arrived to the roles, as far as their intake allows. */
   catchUp(): void {
     const { intake, onEnd } = this.#options;
     if (intake() === "none") return;
@@ -161,13 +171,16 @@ export class SessionLedger {
     );
   }
 
-  /** The ledger that admits these events. An abort that waits for `save` must not hold up the other clients. */
+  /**
+   * Returns the ledger that should admit these events. A second one is used if needed, so that an
+   * abort which waits for `save` does not block the other clients.
+   */
   #admitting(events: readonly SignedEvent[]): PartyLedger {
     if (this.#ahead !== undefined) return this.#ahead.follow();
     const main = this.#follow();
     if (this.#main?.isBehind !== true && !events.some((each) => this.#mustWait(each))) return main;
     const ahead = (this.#ahead = this.#newFollower()).follow();
-    // The log lacks the events that are not stored yet.
+    // Copy the events that are not stored yet, which the log lacks.
     for (const { hash, bytes } of main.events)
       if (ahead.ledger.get(hash) === undefined) ahead.restore(bytes);
     return ahead;
@@ -177,7 +190,8 @@ export class SessionLedger {
     const { replica, context, onEnd } = this.#options;
     const seat = replica.draft.seats.find((each) => each.id === id);
     if (isGathering(replica.manifest)) return frame.events.length === 0;
-    // Events that a client sent before it left still count.
+    // Events that a client sent before it disconnected still count. After any other ending, they
+    // are ignored.
     const { reason = "Disconnected" } = seat?.ending ?? replica.draft.ending ?? {};
     if (seat === undefined || reason !== "Disconnected") return true;
     const events = readEvents(frame.events);
@@ -211,7 +225,8 @@ export class SessionLedger {
     const news = { session, stream, isAborted: isAborted(ledger, session) };
     if (news.isAborted && replica.draft.serverRoles.length === 0) {
       const records = ledger.events({ session }).flatMap((event) => abortCauseOf(event) ?? []);
-      // The abort of a family's member need not have ended the session.
+      // Prefer a single role's abort as the cause, since a family member's abort need not have
+      // ended the session.
       const cause =
         records.find(({ author }) => Object.values(opened.participants).includes(author)) ??
         records[0];
@@ -221,7 +236,10 @@ export class SessionLedger {
   }
 }
 
-/** Clients do not confirm each other's events, so the server takes only the first version of each step. */
+/**
+ * Returns true if the events equivocate, by giving a second version of a step. Clients do not
+ * confirm each other's events, so the server must accept only the first.
+ */
 function hasSecondVersion(party: PartyLedger, events: readonly SignedEvent[]): boolean {
   const firsts = new Map<string, string>();
   return events.some(({ session, step, iteration, author, hash }) => {

@@ -1,6 +1,7 @@
 /**
- * This process's copy of a session: its manifest, events and secrets. Changes are committed together, and only if nobody else
- * has written since the last read. Otherwise they are applied again, to the newer manifest.
+ * This process's copy of a session's manifest, events and secrets, with optimistic concurrency
+ * control. Changes are committed together, and only if no other process has written since the last
+ * read. Otherwise they are applied again to the newer manifest.
  */
 import { CONTINUED } from "../../../runtime/event/continued.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
@@ -20,44 +21,53 @@ import type { SessionContext } from "./session-context.ts";
 interface ReplicaOptions extends Pick<RecordWriteOptions, "refusal"> {
   readonly context: SessionContext;
   readonly record: SessionRecord;
-  /** The draft or the status has changed. */
+  /** Called when the draft or the status has changed. */
   readonly onChange: () => void;
-  /** Called after each write of this process, with the manifest before it if the session existed. */
+  /** Called after each write by this process, with the previous manifest if the session existed. */
   readonly onWritten: (manifest: Manifest, before: Manifest | undefined) => void;
   /** Called after each read, before the next write. */
   readonly onRead: (manifest: Manifest, hasNews: boolean) => void;
-  /** The session was deleted or set back in the store, its room is another session's, or a speculation has failed. */
+  /**
+   * Called when this copy must be dropped: the session was deleted or rolled back in the store,
+   * another session has its room, or a speculation has failed.
+   */
   readonly onGone: () => void;
-  /** The store has failed. The replica tries again. */
+  /** Called when the store fails. The replica then retries. */
   readonly onError: (error: unknown) => void;
 }
 
 const RETRY_SECONDS = 1;
 
 export class SessionReplica {
-  /** The stored events, in the order in which every process sends them. They are replaced whenever `manifest.dropped` changes. */
+  /**
+   * The stored events, in the order in which every process sends them. The list is replaced
+   * whenever `manifest.dropped` changes.
+   */
   readonly events: SignedEvent[] = [];
   readonly secrets = new SessionSecrets(() => this.touch());
-  /** Whether old segments may be dropped. Otherwise a client could make some up, to get round its limit of bytes. */
+  /**
+   * True if the protocol has a stream, whose old segments may be dropped. In any other protocol a
+   * client could fake segments to evade its byte limit.
+   */
   readonly hasStreams: boolean;
-  /** The stored manifest, or the first one until that is stored. */
+  /** The manifest as last stored, or the initial one until the first write. */
   manifest: Manifest;
-  /** The manifest with the changes that are not stored yet. */
+  /** The manifest with the pending changes applied. */
   draft: Manifest;
-  /** 0 until the session is stored. */
+  /** The version of the last write or read, which is 0 until the session is stored. */
   version = 0;
   readonly #options: ReplicaOptions;
   readonly #hashes = new Set<string>();
   readonly #progress = new Notifier();
   #changes: Change[] = [];
   #unstored: SignedEvent[] = [];
-  /** Counters of the requests to write and to read, and of those that are met. */
+  /** Counts the requested and completed writes. `#reads` does the same for reads. */
   readonly #writes = { wanted: 0, done: 0 };
   readonly #reads = { wanted: 0, done: 0 };
-  /** A role has left a segment since the last look. */
+  /** True if a role has left a stream segment since the last check for segments to drop. */
   #mayDrop = false;
   #isSpeculative = false;
-  /** A write has been sent, and its outcome is not known. */
+  /** True while a write has been sent and its outcome is unknown. */
   #isWriting = false;
   #io: "idle" | "busy" | "closed" = "idle";
 
@@ -73,22 +83,27 @@ export class SessionReplica {
     return this.#writes.done < this.#writes.wanted ? "dirty" : "clean";
   }
 
-  /** Whether a change is stored together with all those before it. */
+  /**
+   * True if no write is in flight, so that a new change is stored together with all pending ones.
+   */
   get isCollecting(): boolean {
     return !this.#isWriting;
   }
 
-  /** Whether the draft is either stored as it is, or given up with this copy. */
+  /** True if the draft will either be stored exactly as it is, or discarded with this copy. */
   get isSpeculating(): boolean {
     return this.#isSpeculative && !this.#isWriting;
   }
 
-  /** The roles run ahead of the next write. If another comes first, their work is void, and the copy is given up. */
+  /**
+   * Lets the roles run ahead of the next write. If another process writes first, their work is
+   * invalid and this copy is dropped.
+   */
   speculate(): void {
     this.#isSpeculative = true;
   }
 
-  /** With the events that are not stored yet. */
+  /** All events, including those that are not stored yet. */
   get allEvents(): readonly SignedEvent[] {
     return [...this.events, ...this.#unstored];
   }
@@ -108,7 +123,7 @@ export class SessionReplica {
     this.touch();
   }
 
-  /** Asks for a write, even if nothing has changed. */
+  /** Requests a write, even if nothing has changed. */
   touch(): void {
     if (this.#isClosed()) return;
     this.#writes.wanted += 1;
@@ -120,23 +135,32 @@ export class SessionReplica {
     if (this.status === "dirty") void this.#run(() => this.#write());
   }
 
-  /** Resolves when the changes so far are stored: with false, if the replica closes first. */
+  /**
+   * Resolves with true when the changes so far are stored, or with false if the replica closes
+   * first.
+   */
   flushed(): Promise<boolean> {
     return this.#until(this.#writes);
   }
 
-  /** Reads what others have written, or waits until a new session is stored. Resolves like `flushed`. */
+  /**
+   * Reads other processes' writes, or waits until a new session is stored. Resolves with false if
+   * the replica closes first.
+   */
   refresh(): Promise<boolean> {
     if (this.version === 0) return this.flushed();
-    // Memory has no other writer.
+    // The memory store has no other writer, so the copy is always current.
     if (!this.#options.context.store.isDurable) return Promise.resolve(true);
     this.#reads.wanted += 1;
-    // Otherwise the coming write shows whether the copy is current, so that reads cannot starve writes.
+    // Read only if no write is pending. A write also shows whether the copy is current, and reads
+    // must not starve it.
     if (this.status === "clean") void this.#run(() => this.#read());
     return this.#until(this.#reads);
   }
 
-  /** Deletes the session. Resolves with false, having read the news, if another write has come first. */
+  /**
+   * Deletes the session. If another write came first, it reads that write and resolves with false.
+   */
   async delete(): Promise<boolean> {
     const { record, onGone } = this.#options;
     const isDeleted = await record.delete();
@@ -145,7 +169,7 @@ export class SessionReplica {
     return isDeleted;
   }
 
-  /** Discards what is not stored. */
+  /** Closes the replica, discarding any changes that are not stored. */
   close(): void {
     this.#io = "closed";
     this.#progress.notify();
@@ -170,7 +194,7 @@ export class SessionReplica {
         const isRead = this.#reads.done >= this.#reads.wanted;
         if (isRead || this.#writes.done < this.#writes.wanted) break;
       } catch (error) {
-        // A write that failed may have taken effect, which the next read shows.
+        // Back off and then read, since a write that failed may still have taken effect.
         await this.#backOff(error);
       }
     if (!this.#isClosed()) this.#io = "idle";
@@ -191,7 +215,8 @@ export class SessionReplica {
     if (this.#isClosed()) return;
     if (news === "lost") return onGone();
     if (news !== "current") {
-      // Only this copy can have made a session of its id with this first seat.
+      // A stored session with another first seat was created by another process, and not by this
+      // copy's own first write.
       const isForeign =
         this.version === 0 && news.manifest.seats[0]?.id !== this.manifest.seats[0]?.id;
       if (this.#isSpeculative || isForeign) return onGone();
@@ -238,7 +263,7 @@ export class SessionReplica {
     const version = this.version + 1;
     const passed = this.#passed();
     const gone = passed.size === 0 ? [] : this.events.filter(({ session }) => passed.has(session));
-    // Replacing the log writes all of it again, so that waits until it saves enough.
+    // Compaction rewrites the whole log, so do it only once a third of the events can go.
     const isReplaced = gone.length * 3 > this.events.length;
     const secrets = isReplaced ? this.secrets.snapshot() : this.secrets.edits();
     const manifest = {
@@ -277,7 +302,8 @@ export class SessionReplica {
       this.#mayDrop ||= event.type === CONTINUED;
     }
     this.#unstored = this.#unstored.filter(({ hash }) => !this.#hashes.has(hash));
-    // The write that erased the secrets also removed the edits that would say so.
+    // Clear the stored secrets here, because the write that erased them also removed their edits
+    // from the log.
     if (manifest.isErased === true || isReplaced) this.secrets.forgetStored();
     this.secrets.apply(secrets);
   }

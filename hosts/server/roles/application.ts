@@ -19,25 +19,31 @@ import type { Client } from "../views.ts";
 import { ResumeFailure } from "./failures.ts";
 import type { RunScope } from "./run-scope.ts";
 
-/** The party for which a function is called. */
+/** The party on whose behalf an application function is called. */
 export interface Caller {
   readonly client: Client;
   readonly cancelling: AbortController;
-  /** Fires when nobody waits for the function any more. */
+  /** Fires when the server stops waiting for the function. */
   readonly abandoned: AbortSignal;
   readonly callbacks: Callbacks;
   readonly onError: (error: unknown) => void;
 }
 
-/** How long `inputs` or `actions` may take for a session that is woken. None of its deadlines fires meanwhile. */
+/**
+ * The time limit for `inputs` or `actions` when a session is woken. None of its deadlines fires
+ * meanwhile.
+ */
 const OPTION_SECONDS = 60;
 
 export class ApplicationCalls {
   /** The state of `save` in this run. */
   save: "unused" | "running" | "returned" | "failed" = "unused";
-  /** Whether no client waits for the roles to begin, so that a failure of `inputs` or `actions` can stall the session. */
+  /**
+   * True if no client is waiting for the roles to begin, so that a failure of `inputs` or `actions`
+   * can stall the session instead of ending it.
+   */
   readonly isWoken: boolean;
-  /** As `PlayingRoles.hasAsyncOption`. */
+  /** True if `inputs` or `actions` has returned a promise. See `PlayingRoles.hasAsyncOption`. */
   hasAsyncOption = false;
   readonly #scope: RunScope;
   readonly #made = new Map<string, Promise<unknown>>();
@@ -51,12 +57,15 @@ export class ApplicationCalls {
       wasJoined === true || (context.store.isDurable && (start !== undefined || hasAbsentee));
   }
 
-  /** Whether an earlier run's `save` was cut off, and none has succeeded since. */
+  /** True if an earlier run's `save` was interrupted, and none has succeeded since. */
   get isSaveInDoubt(): boolean {
     return this.#scope.before.saved !== undefined && this.save !== "returned";
   }
 
-  /** Whether a stored session's `save` has begun, here or before a restart, and has not ended here. Aborts wait for it. */
+  /**
+   * True if a stored session's `save` has begun, here or before a restart, and has not ended here.
+   * Aborts wait for it.
+   */
   get isSavePending(): boolean {
     const { context, replica } = this.#scope;
     const isOver = this.save === "returned" || this.save === "failed";
@@ -64,7 +73,7 @@ export class ApplicationCalls {
     return context.store.isDurable && saved !== undefined && failures === undefined && !isOver;
   }
 
-  /** The value of an option that can be a function of the session. */
+  /** Returns the value of the `inputs` or `actions` option, calling it once if it is a function. */
   async option(name: "inputs" | "actions", caller: Caller): Promise<unknown> {
     const option = this.#scope.context.settings[name];
     if (typeof option !== "function") return option;
@@ -77,17 +86,21 @@ export class ApplicationCalls {
     return this.isWoken ? this.#callToResume(name, call, caller) : this.#callToBegin(call, caller);
   }
 
-  /** @param flush resolves when the manifest's changes are stored */
+  /**
+   * Stores the result in the manifest, and calls the application's `save`.
+   * @param flush resolves when the manifest's changes are stored
+   */
   async saveResult(result: unknown, caller: Caller, flush?: () => Promise<void>): Promise<void> {
     const { context, replica, events, before, callerContext } = this.#scope;
     const { settings, protocol } = context;
     const { client, cancelling, abandoned, callbacks } = caller;
-    // A result that follows from sealed steps would outlast their keys, so only a workflow keeps one.
+    // Only a workflow stores a result derived from sealed steps, since it would outlive the erasure
+    // of their keys.
     const isKept = isWorkflow(replica.draft) || !isSealed(Object.values(protocol?.scripts ?? {}));
     const snapshot = isKept && snapshotOf(result);
     if (typeof snapshot === "string") replica.update(withResult(snapshot));
     if (settings.save === undefined || before.isSaved === true) return;
-    // A retry repeats a call that has failed.
+    // Reset the state, since this may be a retry of a failed call.
     this.save = "unused";
     replica.update(withSaveBegun(events.counts));
     await flush?.();
@@ -100,7 +113,8 @@ export class ApplicationCalls {
       settings.onFailure === "stall" && !isRefusal(error) && !abandoned.aborted;
     const onError = (error: unknown): void => void (stalls(error) || caller.onError(error));
     try {
-      // The call can outlast this method, which is all that the host follows.
+      // Track the call itself, because it can outlast this method, which is all that the host
+      // tracks.
       const save = (): unknown => settings.save?.(result, client);
       const call = (): unknown => callbacks.follow(client.session, callerContext.run(save));
       await this.#callUntil(abandoned, call, { ...caller, onError });
@@ -116,9 +130,9 @@ export class ApplicationCalls {
   #callToBegin(call: () => Promise<unknown>, caller: Caller): Promise<unknown> {
     const { ledger } = this.#scope;
     const { client, cancelling } = caller;
-    // The session may have ended while the other option was computed.
+    // The session may have ended while the other of `inputs` and `actions` was being computed.
     if (cancelling.signal.aborted) throw this.#cancellation(caller);
-    // No role runs yet that would notice the client's abort.
+    // Watch for the client's abort here, since no role is running yet to notice it.
     const onEvent = (event: SignedEvent): void => {
       const cause = abortCauseOf(event);
       const isFatal = ledger.state.session(client.session)?.status === "Aborted";
@@ -130,9 +144,9 @@ export class ApplicationCalls {
   }
 
   /**
-   * A cancelled role still needs its `undo` functions, so it waits for them until `closeTimeout`.
-   *
-   * @throws ResumeFailure
+   * Calls `inputs` or `actions` for a woken session, with a time limit. A cancelled role still
+   * needs its `undo` functions, so it waits for them until `closeTimeout`.
+   * @throws ResumeFailure if the function throws or takes too long
    */
   #callToResume(name: string, call: () => Promise<unknown>, caller: Caller): Promise<unknown> {
     const { time } = this.#scope.lease;
@@ -156,7 +170,10 @@ export class ApplicationCalls {
     }).finally(() => stops.forEach((stop) => stop()));
   }
 
-  /** Stops waiting for the function when the signal fires. Its error is reported even after that. */
+  /**
+   * Calls a function, but stops waiting for it when the signal fires. Its error is reported even
+   * after that.
+   */
   #callUntil(signal: AbortSignal, call: () => unknown, caller: Caller): Promise<unknown> {
     return new Promise((resolve, reject) => {
       signal.addEventListener("abort", () => reject(this.#cancellation(caller)), { once: true });
@@ -172,7 +189,10 @@ export class ApplicationCalls {
   }
 }
 
-/** Replaces the call of `onOrphan` while `save` is in doubt, so that no handler undoes a step of a saved result. */
+/**
+ * Returns the error that is reported instead of calling `onOrphan` while `save` is in doubt, so
+ * that no handler undoes a step of a saved result.
+ */
 export function doubtfulOrphan({ session, role, step, idempotencyKey }: Orphan): ProtocolError {
   return new ProtocolError({
     code: "Aborted",

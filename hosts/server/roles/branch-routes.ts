@@ -10,7 +10,10 @@ import type { Question } from "../../../runtime/session/actions/asking.ts";
 import { isEmptyEvent } from "../../../runtime/session/actions/empty-message.ts";
 import type { Route } from "../state/manifest.ts";
 
-/** `undefined` unless the prompt is a choice's. */
+/**
+ * Returns the routes into a choice's open branches, or `undefined` if the prompt is not for a
+ * choice.
+ */
 export function routesOf({ step, state }: Question): readonly Route[] | undefined {
   return step.purpose === "branch" ? routesFrom(state, state) : undefined;
 }

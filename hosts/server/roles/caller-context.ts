@@ -1,22 +1,23 @@
 /**
- * Roles run in the `AsyncLocalStorage` context of the call that has woken their session, where applications keep the request's
- * user or transaction. The promises of cached roles still carry the context of an earlier call, so they enter the new one here.
+ * Runs a session's roles in the `AsyncLocalStorage` context of the call that woke it, where
+ * applications keep the request's user or transaction. Cached roles still carry an earlier call's
+ * context in their promises, so they must enter the new one explicitly.
  */
 import { AsyncResource } from "node:async_hooks";
 import { drive } from "../../../runtime/task.ts";
 import type { Pause, Task } from "../../../runtime/task.ts";
 
 export class CallerContext {
-  /** Absent until the session is taken from the cache. */
+  /** The context of the call that revived the session. Absent until it is taken from the cache. */
   #resource: AsyncResource | undefined;
 
-  /** Runs the tasks of roles, as `Hosting.drive`. */
+  /** Implements `Hosting.drive` by running each step of a role's task in the captured context. */
   readonly drive: typeof drive = (task, ...rest) => drive(this.#within(task), ...rest);
 
   readonly run = <Result>(work: () => Result): Result =>
     this.#resource === undefined ? work() : this.#resource.runInAsyncScope(work);
 
-  /** Takes the context of the current call. */
+  /** Captures the async context of the current call. */
   capture(): void {
     this.#resource = new AsyncResource("aura.session");
   }

@@ -1,4 +1,4 @@
-/** The keys and secrets of the server's parties in a session. */
+/** Builds the `Device` of each server party in a session, with its keys and secrets. */
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { withSealingSecret } from "../../../runtime/session/parties/sealing.ts";

@@ -1,9 +1,12 @@
-/** Sorts the errors with which a party's roles fail. */
+/** Classifies the errors with which a server party's roles fail. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { thrownCause } from "../../../runtime/session/actions/own-error.ts";
 import { causeOf } from "../../../runtime/session/journal/cause.ts";
 
-/** The application's `actions` or `inputs` have failed, or the journal cannot be used. The roles have not ended. */
+/**
+ * The roles could not be resumed, because the application's `actions` or `inputs` failed or the
+ * journal is unusable. They have not ended.
+ */
 export class ResumeFailure extends Error {}
 
 const CLIENT_FAULTS: ReadonlySet<string> = new Set(["Aborted", "Timeout", "Rejected"]);
@@ -13,12 +16,12 @@ export function resumeFailure(cause: unknown): ResumeFailure {
   return cause instanceof ResumeFailure ? cause : new ResumeFailure(causeOf(cause), { cause });
 }
 
-/** The application's own error, if there is one. */
+/** Unwraps a `ResumeFailure` to the application's own error, if it has one. */
 export function thrownBy(failure: unknown): unknown {
   return failure instanceof ResumeFailure ? (failure.cause ?? failure) : failure;
 }
 
-/** Whether a client or a person has caused the error, so that it is worth no warning. */
+/** Returns true if a client or a person caused the error, so that it needs no warning. */
 export function isRoutine(failure: unknown): boolean {
   return (
     failure instanceof ProtocolError &&
@@ -28,7 +31,7 @@ export function isRoutine(failure: unknown): boolean {
   );
 }
 
-/** Whether the lead fails with the same error as a member, and so reports it. */
+/** Returns true if a family member's error also fails the lead party, which then reports it. */
 export function reachesLead(failure: unknown): boolean {
   return failure instanceof ProtocolError && ["Aborted", "Infeasible"].includes(failure.code);
 }

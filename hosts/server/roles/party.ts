@@ -1,4 +1,7 @@
-/** Joins one of the server's parties to its session, on a `SessionHost` of its own, and reports its errors and orphans. */
+/**
+ * Runs one of the server's parties in a session, on its own `SessionHost`, and reports its errors
+ * and orphans.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
@@ -46,7 +49,10 @@ export interface PartyScope extends RunScope {
   readonly abandoned: AbortSignal;
 }
 
-/** An end of which the ledger may have no record, or why the party could not resume. */
+/**
+ * How a party stopped: with an ending that the ledger may not record, with a failure to resume, or
+ * `undefined` if the ledger tells all.
+ */
 export type PartyEnd = Ending | ResumeFailure | undefined;
 
 type Invited = Invitation<unknown, Participants, unknown, unknown>;
@@ -62,9 +68,9 @@ export class ServerParty {
   readonly reporter: Reporter;
   readonly #scope: PartyScope;
   readonly #cancelling = new AbortController();
-  /** `returned` once its scripts have their result. */
+  /** The party's progress. It is `returned` once its scripts have their result. */
   #stage: "joining" | "joined" | "returned" | "stopped" = "joining";
-  /** The options with which its roles have started. */
+  /** The options with which the party's roles were started. */
   #joined: object | undefined;
   #lastError: unknown;
 
@@ -109,17 +115,17 @@ export class ServerParty {
     return this.#cancelling.signal.aborted;
   }
 
-  /** Whether its roles have yet to reach the point at which they stopped. */
+  /** True until the party's roles have replayed to the point at which they stopped. */
   get isReplaying(): boolean {
     return this.isJoining || (this.#stage === "joined" && this.progress.isReplaying);
   }
 
-  /** Whether a `once` action, `save` or a callback is running. */
+  /** True while a `once` action, `save` or a callback is running. */
   get isActing(): boolean {
     return this.host.settlement.isBusy || this.reporter.isBusy;
   }
 
-  /** Why a step is still to be undone or reported, if an attempt has failed. */
+  /** The reason why a step is still to be undone or reported, if an attempt has failed. */
   get unhandled(): string | undefined {
     const { hasUnhandled, hasUndo } = this.host.settlement;
     const error = this.#lastError;
@@ -128,12 +134,15 @@ export class ServerParty {
     return `${hasUndo ? "an undo" : "onOrphan"} has failed: ${causeOf(cause)}`;
   }
 
-  /** No action starts after this. */
+  /** Cancels the party's roles, so that no further action starts. */
   cancel({ reason, why }: Ending): void {
     this.#cancelling.abort(new Cancellation(reason, why));
   }
 
-  /** Runs the roles to their end, or only their `undo` functions if they have ended before. Never rejects. */
+  /**
+   * Runs the roles to their end, or only their `undo` functions if they had already ended. Never
+   * rejects.
+   */
   async play(): Promise<PartyEnd> {
     const end = await (this.#scope.before.isDone ? this.#finishUndo() : this.#playSteps());
     this.#stage = "stopped";
@@ -147,7 +156,7 @@ export class ServerParty {
     return this.#settle();
   }
 
-  /** Resolves when no action and no callback runs. */
+  /** Resolves when no action or callback is running. */
   async drain(): Promise<void> {
     await this.host.settlement.drain({ signal: this.#scope.abandoned });
     await this.reporter.idle();
@@ -178,7 +187,7 @@ export class ServerParty {
     return this.#join(invitation, client).catch((error: unknown) => this.#fail(error, invitation));
   }
 
-  /** Joins the session again if a role that has ended still has steps to undo. */
+  /** Rejoins the session if a role that has ended still has steps to undo. */
   async #finishUndo(): Promise<ResumeFailure | undefined> {
     const { context, client, before, off } = this.#scope;
     await this.#settle();
@@ -189,7 +198,8 @@ export class ServerParty {
     try {
       await this.#join(invitation, client);
     } catch (error) {
-      // The session's own error has been reported before. Steps that get no `undo` here go to `onOrphan`.
+      // Ignore the session's own error, which was reported earlier. Steps that cannot be undone
+      // here go to `onOrphan`.
       if (this.#stage !== "joining" || off.aborted) return;
       if (this.#mayStall(invitation)) return resumeFailure(error);
       this.reporter.error(thrownBy(error), client);
@@ -225,7 +235,10 @@ export class ServerParty {
     if (!off.aborted) await this.#run(invitation, options);
   }
 
-  /** A role that joins with a fired signal gets no actions, and so no `undo`. So it is cancelled after joining. */
+  /**
+   * Joins the session and awaits its result. A pending cancellation is applied only after joining,
+   * because a role that joins with an aborted signal gets no actions, and so no `undo`.
+   */
   async #run(invitation: Invited, options: object): Promise<void> {
     const { replica, before } = this.#scope;
     const { signal } = this.#cancelling;
@@ -250,7 +263,8 @@ export class ServerParty {
     replica.update(withCause(thrownCause(failure) ?? replica.draft.failures?.[0]?.cause));
     const hasCalledSave = this.id === SERVER && application.save !== "unused";
     const hasSaveFailed = hasCalledSave && failure instanceof Reported;
-    // Otherwise the clients learn of the failure only through an ending.
+    // Unless a record or a cancellation explains the failure, the clients need an ending to learn
+    // of it.
     const isExplained = (hasRecord && !hasSaveFailed) || this.#cancelling.signal.aborted;
     if (!(failure instanceof Reported)) this.#report(failure, isExplained);
     const ending = hasCalledSave ? NOT_SAVED : (this.#peersAbort(invitation) ?? NOT_STARTED);
@@ -258,7 +272,10 @@ export class ServerParty {
     return isExplained ? undefined : ending;
   }
 
-  /** A session that a client has aborted ends for that reason, also if the server could not resume it. */
+  /**
+   * Returns a client's abort as the session's ending, for use when the server's roles could not
+   * even be resumed.
+   */
   #peersAbort({ session }: Invited): Ending | undefined {
     const { events, ledger } = this.#scope;
     if (this.#stage !== "joining" || !events.isAborted) return undefined;
@@ -268,7 +285,10 @@ export class ServerParty {
     return cause && { reason: cause.reason, why: cause.detail ?? "a party has aborted it" };
   }
 
-  /** The lead's error becomes the session's. A member reports only what the lead does not. */
+  /**
+   * Reports a party's failure. The lead's error becomes the session's, and a member reports only
+   * errors that the lead does not.
+   */
   #report(failure: unknown, isExplained: boolean): void {
     const { replica, client } = this.#scope;
     const isQuiet = isExplained && isRoutine(failure);
@@ -280,7 +300,10 @@ export class ServerParty {
       this.reporter.error(thrownBy(failure), client);
   }
 
-  /** A cancelled role needs its actions only for their `undo` functions. */
+  /**
+   * Returns true if a failure should stall the session for another attempt. A cancelled role needs
+   * one only if it may have steps to undo.
+   */
   async #needsAnotherAttempt(invitation: Invited): Promise<boolean> {
     if (
       !this.#scope.application.isWoken ||
@@ -291,7 +314,10 @@ export class ServerParty {
     return !this.#cancelling.signal.aborted || this.host.settlement.mayUndo(invitation.session.id);
   }
 
-  /** The roles may still complete after the abort of a role that has optional steps. */
+  /**
+   * Returns true if the session may be stalled instead of ended. An optional role's abort does not
+   * rule that out, since the server's roles may still complete.
+   */
   #mayStall({ session }: Invited): boolean {
     const { context, replica, ledger } = this.#scope;
     const { draft } = replica;
@@ -308,14 +334,20 @@ export class ServerParty {
     return context.store.isDurable && !isExpendable({ ...draft, isAborted });
   }
 
-  /** Records the roles' end. Without a record they could resume, and so would report no orphans. */
+  /**
+   * Writes the roles' abort record. Without it they could still resume, and so would report no
+   * orphans.
+   */
   async #abort(invitation: Invited, ending: Ending): Promise<undefined> {
     this.cancel(ending);
     const options = this.#joined ?? { signal: this.#cancelling.signal };
     await this.#run(invitation, options).catch(() => undefined);
   }
 
-  /** Whether the roles run and nothing has failed. Their orphans, such as a lost block's, are then in no result. */
+  /**
+   * Returns true if the roles are running and nothing has failed. An orphan that arises then, such
+   * as one from a race's losing block, cannot be part of a saved result.
+   */
   #isOnCourse(): boolean {
     const { application, events, before } = this.#scope;
     if (this.#stage === "joining" || this.#stage === "stopped" || before.isDone) return false;

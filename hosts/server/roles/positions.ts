@@ -1,4 +1,6 @@
-/** Where each of the server's roles stands, in one run of a session. */
+/**
+ * Tracks the position of each server role in its script, to decide which steps can still be asked.
+ */
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { Position } from "../../../runtime/interpreter/position.ts";
 import { mayBeAsked } from "../../../runtime/interpreter/reach.ts";
@@ -19,7 +21,7 @@ export class RolePositions {
   readonly of = (party: string, role: string): Position =>
     getOrMake(this.#positions, `${party} ${role}`, () => new Position());
 
-  /** Whether a role has come to another step since the last `mark`. */
+  /** True if a role has reached another step since the last `mark`. */
   get hasMoved(): boolean {
     const states = statesOf([...this.#positions.values()]);
     return (

@@ -1,4 +1,7 @@
-/** For the lease's holder: stores the prompts that the running roles open, and gives them the stored answers. */
+/**
+ * Connects the running roles to the stored inbox in the lease holder: it stores the prompts that
+ * they open, and delivers the stored answers to them.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Prompt } from "../../../dsl/application/prompt.ts";
 import { isEventWrite } from "../../../dsl/projection/script.ts";
@@ -40,26 +43,32 @@ import { routesOf } from "./branch-routes.ts";
 import { RolePositions } from "./positions.ts";
 import type { RunScope } from "./run-scope.ts";
 
-/** The fields of a context that are not stored. The inputs in `device` are those of all the server's roles. */
+/**
+ * The fields of an action's context that are not stored with a prompt. `device` is among them,
+ * because it holds the inputs of all the server's roles.
+ */
 const UNSTORED = new Set(["device", "entropy", "signal", "account", "epoch", "cast"]);
-/** The longest that overdue timers wait for the steps that follow from an earlier answer. */
+/** The longest time that overdue timers are held back while the roles process an earlier answer. */
 const HOLD_SECONDS = 30;
 
 export class SessionPrompts {
-  /** Whether an answer has just been handed over, and its role has not run since. */
+  /** True if an answer has just been delivered, and its role has not run since. */
   isHandingOver = false;
   readonly positions: RolePositions;
   readonly #scope: RunScope;
   readonly #lateness: Lateness;
   readonly #open: () => readonly Prompt[];
   readonly #routes = new WeakMap<Prompt, readonly Route[] | undefined>();
-  /** The tickets of the answers that a role is taking. */
+  /** The tickets of the answers that are being delivered to a role. */
   readonly #delivering = new Set<string>();
-  /** From the earliest answer that was taken since the roles were last idle, to the moment at which the last was. */
+  /**
+   * The range of deadlines that are held back. It runs from the arrival of the earliest answer
+   * taken since the roles were last idle, to the moment when the last one was taken.
+   */
   #held: { readonly from: number; readonly to: number; readonly cancel: () => void } | undefined;
   #lastStep: string | undefined;
 
-  /** @param open the prompts of the running roles */
+  /** @param open returns the open prompts of the running roles */
   constructor(scope: RunScope, lateness: Lateness, open: () => readonly Prompt[]) {
     this.positions = new RolePositions(scope);
     this.#scope = scope;
@@ -69,12 +78,15 @@ export class SessionPrompts {
       openingsOf(scope.replica.manifest.inbox?.prompts ?? []).get(call) ?? Infinity;
   }
 
-  /** Whether the session has had a prompt or an answer. */
+  /** True if the session has had a prompt or an answer. */
   get isInUse(): boolean {
     return this.#scope.replica.draft.inbox !== undefined || this.#open().length > 0;
   }
 
-  /** Whether the manifest differs from the roles' prompts, or has an answer for one or for a step that is over. */
+  /**
+   * True if the inbox needs an `update`: its prompts differ from the roles', or it has an answer to
+   * deliver or discard.
+   */
   get isBehind(): boolean {
     const { draft } = this.#scope.replica;
     if (!takesAnswers(draft) || !this.isInUse) return false;
@@ -91,12 +103,15 @@ export class SessionPrompts {
     );
   }
 
-  /** An answer that was stored before a deadline counts, however late its role runs. So that deadline waits for it. */
+  /**
+   * Returns true if this deadline must wait for an answer. An answer stored before a deadline
+   * counts, however late its role runs.
+   */
   precedes(deadline: number): boolean {
     const { draft } = this.#scope.replica;
     if (!takesAnswers(draft)) return false;
     this.#holdForEarly(deadline);
-    // A prompt that has just opened may take an early answer.
+    // Include early answers while a prompt has just opened, since it may take one of them.
     const answers =
       this.#unstored().length > 0
         ? (draft.inbox?.answers ?? [])
@@ -105,9 +120,9 @@ export class SessionPrompts {
   }
 
   /**
-   * Call once the roles have replayed, so that a stored prompt which they lack is over.
-   *
-   * @param until answers that came later are not delivered yet
+   * Synchronizes the inbox with the roles' prompts, and delivers pending answers. Call it only
+   * after the replay, since a stored prompt that the roles lack is closed.
+   * @param until answers that arrived after this time are not delivered yet
    */
   update(activity: Activity, until: number): void {
     const { replica, context, events, off } = this.#scope;
@@ -116,29 +131,31 @@ export class SessionPrompts {
     const closed = this.#storedCalls().filter((call) => !live.has(call));
     if (closed.length > 0) this.#change((inbox) => withClosedCalls(inbox, closed));
     const former = leftBehind(replica.draft);
-    this.#giveUp(former);
-    // The next user may repeat such a key, and must not take its answer for stored.
+    this.#markUnused(former);
+    // Mark a former user's answers as refused, so that a new user who repeats one of their keys is
+    // not told that it was stored.
     if (former.length > 0) this.#change((inbox) => refusing(inbox, former));
     for (const [call, prompt] of this.#unstored()) this.#store(call, prompt);
     const amendments = this.#amendments();
     if (amendments.size > 0) this.#change((inbox) => withAmendments(inbox, amendments));
-    this.#giveUp([...this.#stranded(), ...this.#cutOff(activity)]);
+    this.#markUnused([...this.#stranded(), ...this.#cutOff(activity)]);
     if (activity === "idle") this.release();
     if (hasOpenTenure(replica.draft) && !isSending(activity) && !off.aborted)
       replica.update(handedOver(replica.draft, events.counts));
     const pending = pendingAnswers(replica.draft).filter(
       (answer) => answer.at <= until && !awaitsHandOver(replica.draft, answer),
     );
-    // In a race the earlier answer must win, so they are delivered one at a time.
+    // In a protocol with a race, deliver answers one at a time, so that the earlier one wins.
     const isOrdered =
       pending.length > 1 && Object.values(context.protocol?.scripts ?? {}).some(hasRace);
     const due = pending.slice(0, isOrdered ? 1 : undefined).toReversed();
-    // One answer to a step may fill its quorum. The next then finds its prompt closed, and is reported.
+    // Deliver one answer per step at a time. It may complete the quorum, in which case the next
+    // finds its prompt closed and is reported.
     for (const answer of new Map(due.map((each) => [each.step, each])).values())
       if (this.#lastStep !== answer.step || !isSending(activity)) this.#deliver(answer, live);
   }
 
-  /** Lets the timers fire that have waited for the steps after an answer. */
+  /** Releases the timers that were held back while the roles processed an answer. */
   release(): void {
     this.#held?.cancel();
     this.#held = undefined;
@@ -146,8 +163,9 @@ export class SessionPrompts {
   }
 
   /**
-   * A step that is reached after its date ends at once. Its prompt must open first if an early answer waits for it.
-   * Several such steps can have one deadline, so the timers are held again whenever a role has moved since their release.
+   * Holds a deadline back for an early answer to a step with a date. A step reached after its date
+   * ends at once, so its prompt must open first. Several such steps can share a deadline, so the
+   * hold is renewed whenever a role has moved.
    */
   #holdForEarly(deadline: number): void {
     if (this.#holds(deadline) || !this.positions.hasMoved) return;
@@ -177,7 +195,10 @@ export class SessionPrompts {
     this.#held = { from, to, cancel };
   }
 
-  /** By call, the deadlines that a stall has postponed, the dates that a race has set, and the routes that a deployment or an upgrade has changed. */
+  /**
+   * Returns the corrections to stored prompts, by call: deadlines that a stall extended, dates that
+   * a race set, and routes that a deployment or an upgrade changed.
+   */
   #amendments(): ReadonlyMap<string, Amendment> {
     const live = this.#live();
     return new Map(
@@ -202,7 +223,10 @@ export class SessionPrompts {
     return getOrMake(this.#routes, prompt, () => question && routesOf(question));
   }
 
-  /** The tickets of the answers whose role has taken the choice before them, but has not come to their prompt. */
+  /**
+   * Returns the tickets of answers that came with a choice, and whose role has taken that choice
+   * without reaching their prompt.
+   */
   #cutOff(activity: Activity): readonly string[] {
     const { draft } = this.#scope.replica;
     const pending = pendingAnswers(draft);
@@ -219,7 +243,7 @@ export class SessionPrompts {
       .map(({ ticket }) => ticket);
   }
 
-  /** The tickets of the early answers whose steps can no longer be asked. */
+  /** Returns the tickets of early answers whose steps cannot be reached any more. */
   #stranded(): readonly string[] {
     const { answers = [] } = this.#scope.replica.draft.inbox ?? {};
     return answers
@@ -227,7 +251,7 @@ export class SessionPrompts {
       .map(({ ticket }) => ticket);
   }
 
-  /** The calls that have an open prompt or a pending answer in the manifest. */
+  /** Returns the action calls that have an open prompt or a pending answer in the manifest. */
   #storedCalls(): readonly string[] {
     const { draft } = this.#scope.replica;
     return [...openPrompts(draft), ...pendingAnswers(draft)].flatMap(({ call }) => call ?? []);
@@ -244,13 +268,16 @@ export class SessionPrompts {
     return new Map(this.#open().map((prompt) => [callOf(prompt), prompt]));
   }
 
-  /** The prompts of roles that have been stopped close only in this process. */
+  /**
+   * Changes the inbox, unless the roles have been stopped. Stopping closes their prompts only in
+   * this process, not in the store.
+   */
   #change(change: (inbox: Inbox) => Inbox): void {
     const { replica, off } = this.#scope;
     if (!off.aborted) replica.update(holderChange(replica.draft, change));
   }
 
-  #giveUp(tickets: readonly string[]): void {
+  #markUnused(tickets: readonly string[]): void {
     if (tickets.length > 0)
       this.#change((inbox) => withUnused(inbox, ({ ticket }) => tickets.includes(ticket)));
   }
@@ -279,7 +306,7 @@ export class SessionPrompts {
     };
     const fields = this.#fieldsOf(prompt);
     this.#change((inbox) => withPrompt(inbox, stored, fields));
-    // Nobody can answer before the write.
+    // Count the time until the write as server lateness, since nobody can answer before it.
     void this.#scope.replica.flushed().then(this.#lateness.begin());
   }
 
@@ -301,11 +328,15 @@ export class SessionPrompts {
     });
   }
 
-  /** The answer leaves the manifest with the write that adds it to the journal. */
+  /**
+   * Delivers an answer to its prompt. The same write adds it to the journal and removes it from the
+   * inbox.
+   */
   #deliver(answer: StoredAnswer, live: ReadonlyMap<string, Prompt>): void {
     const { ticket, call = "", step, value, reading, at } = answer;
     const { replica, onChange } = this.#scope;
-    // Until it is stored, another process may store a rival.
+    // Deliver only an answer that is stored or speculative, since otherwise another process may
+    // still store a competing one.
     const isCertain =
       replica.isSpeculating || replica.manifest.inbox?.tickets.includes(ticket) === true;
     const prompt = live.get(call);
@@ -329,7 +360,10 @@ export class SessionPrompts {
 
 const openings = new WeakMap<readonly StoredPrompt[], ReadonlyMap<string, number>>();
 
-/** By call, the second at which each prompt was stored. In a family, each member's wait asks for all of them. */
+/**
+ * Returns the time at which each prompt was stored, by call. It is cached, because in a family each
+ * member's wait asks for all of them.
+ */
 function openingsOf(prompts: readonly StoredPrompt[]): ReadonlyMap<string, number> {
   return getOrMake(
     openings,
@@ -338,7 +372,9 @@ function openingsOf(prompts: readonly StoredPrompt[]): ReadonlyMap<string, numbe
   );
 }
 
-/** Whether the role's message has a date, or is an interrupt and so may race one. */
+/**
+ * Returns true if the role's message has a date, or is an interrupt and so may race against a date.
+ */
 function mayHaveDate(script: Script, path: readonly string[]): boolean {
   return nodesAt(script, path)
     .filter(isEventWrite)

@@ -6,9 +6,9 @@ import type { Lateness } from "../../../runtime/wait/lateness.ts";
 interface RoleBacklogOptions {
   readonly clients: Backlog;
   readonly lateness: Lateness;
-  /** Whether the roles may do nothing now. */
+  /** Returns true while the roles must not act at all. */
   readonly isBlocked: () => boolean;
-  /** Whether input that was stored before this deadline is still on its way to the roles. */
+  /** Returns true if input that was stored before this deadline has yet to reach the roles. */
   readonly precedes: (deadline: number) => boolean;
 }
 
@@ -17,7 +17,7 @@ export class RoleBacklog implements Backlog {
   readonly #options: RoleBacklogOptions;
   readonly #releases = new Notifier();
   readonly #heldDeadlines = new Set<number>();
-  /** Set while a role waits because it is blocked. */
+  /** Ends the current period of lateness. Set while a role is blocked. */
   #endOutage: (() => void) | undefined;
 
   constructor(options: RoleBacklogOptions) {
@@ -43,7 +43,7 @@ export class RoleBacklog implements Backlog {
     return () => stops.forEach((stop) => stop());
   }
 
-  /** Wakes the roles if they were held and are free now. */
+  /** Wakes the roles if they were held back and are free to continue. */
   release(): void {
     const { isBlocked, precedes } = this.#options;
     if (isBlocked()) return;

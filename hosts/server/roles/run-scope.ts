@@ -15,7 +15,7 @@ export interface SessionCopy {
   readonly lease: SessionLease;
   readonly events: SessionLedger;
   readonly callerContext: CallerContext;
-  /** Asks for another transition. */
+  /** Schedules another transition of the session's state machine. */
   readonly onChange: () => void;
 }
 
@@ -25,6 +25,8 @@ export interface RunScope extends SessionCopy {
   readonly ledger: Ledger;
   /** The argument of the application's callbacks. Absent if the ledger lacks the session's opening. */
   readonly client: Client | undefined;
-  /** Fires when the run stops without a record. */
+  /**
+   * Fires when the roles are stopped without recording an end, so that they can be resumed later.
+   */
   readonly off: AbortSignal;
 }

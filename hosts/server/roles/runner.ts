@@ -1,8 +1,9 @@
 /**
- * One run of a session's roles in this process. It takes the transition's commands, and reports what the roles do.
+ * One run of a session's roles in this process. It executes the transition's commands, and reports
+ * the roles' state.
  *
- * The *lead* party plays the server's single roles, and decides the outcome. Each member of a family is a party of its own,
- * which follows the lead as a client does.
+ * The *lead* party plays the server's single roles, and decides the outcome. Each member of a
+ * family is a separate party, which follows the lead as a client does.
  */
 import { setMaxListeners } from "node:events";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -63,11 +64,11 @@ export class RoleRunner {
   readonly #off = new AbortController();
   readonly #abandoning = new AbortController();
   readonly #leadEnd = new AbortController();
-  /** Ends the outage that lasts from when the roles were due until they can act. */
+  /** Ends the period of lateness that runs from when the roles were due until they can act. */
   #endOutage: () => void;
   #state: RunState = { stage: "playing" };
   #cancelTimer: (() => void) | undefined;
-  /** How many reassignments the callbacks' argument shows. */
+  /** The number of reassignments that the callbacks' `client` argument already reflects. */
   #reassignments = 0;
 
   /** Starts the roles. */
@@ -84,7 +85,8 @@ export class RoleRunner {
     const backlog = (this.#backlog = new RoleBacklog({
       clients,
       lateness,
-      // An abort that has waited for `save` may keep other events waiting.
+      // Block the roles after `save` until they have caught up, since an abort that waited for it
+      // may be holding back other events.
       isBlocked: () =>
         !lease.isValid ||
         (application.save !== "unused" && events.isBehind) ||
@@ -126,7 +128,7 @@ export class RoleRunner {
     };
   }
 
-  /** Whether stopping now would cut off a cancellation, a side effect or a callback. */
+  /** True if stopping now would interrupt a cancellation, a side effect or a callback. */
   get isActing(): boolean {
     const { stage } = this.#state;
     return (
@@ -144,7 +146,7 @@ export class RoleRunner {
     return this.#parties.map(({ host }) => host.settlement);
   }
 
-  /** The application's error, if it has kept the roles from resuming. */
+  /** The application's error, if one has kept the roles from resuming. */
   get thrown(): unknown {
     return this.#state.stage === "failed" ? this.#state.failure.cause : undefined;
   }
@@ -155,7 +157,10 @@ export class RoleRunner {
     return this.#application.isSavePending ? "noAborts" : "all";
   }
 
-  /** Stores the roles' prompts, and gives them the answers and departures in the manifest. Call it under a valid lease. */
+  /**
+   * Stores the roles' prompts, and delivers the manifest's answers and departures to them. Call it
+   * only under a valid lease.
+   */
   exchange(): void {
     this.#followUsers();
     this.#shared.timeline.stalls.retries = this.#scope.replica.manifest.retries ?? 0;
@@ -163,7 +168,8 @@ export class RoleRunner {
       this.#endOutage();
       if (this.#prompts.isInUse) {
         const pauses = this.#pauses();
-        // An answer that came after a timer's end waits for that timer.
+        // Deliver only answers up to the first timer, so that a later answer waits for that timer
+        // to fire.
         this.#prompts.update(this.#activity(pauses), this.#firstTimer());
       }
     }
@@ -175,7 +181,9 @@ export class RoleRunner {
     else lateness.probe();
   }
 
-  /** Continues roles that have been without the lease since all their changes were stored. */
+  /**
+   * Resumes cached roles, which have been without the lease since all their changes were stored.
+   */
   unsuspend(): void {
     const { context, replica } = this.#scope;
     this.#endOutage = this.#backlog.lateness.begin(dueSince(replica.draft, context.time.epoch()));
@@ -186,7 +194,8 @@ export class RoleRunner {
     const { time, seconds } = this.#scope.context;
     if (this.#state.stage !== "playing" || this.#application.isSavePending) return;
     this.#state = { stage: "cancelled" };
-    // A session whose result is about to be saved should count as completed.
+    // While `save` is running, give it until `closeTimeout` to return, so that the session can
+    // still count as completed.
     if (this.#application.save === "running")
       this.#cancelTimer = time.at(secondAfter(time, seconds.close), () =>
         this.abandon(`${ending.why}, and save has not returned`),
@@ -194,7 +203,9 @@ export class RoleRunner {
     else for (const party of this.#parties) party.cancel(ending);
   }
 
-  /** Stops waiting for the actions and the `save` that still run, and reports the orphans. */
+  /**
+   * Stops waiting for the actions and the `save` that are still running, and reports the orphans.
+   */
   abandon(why: string): void {
     for (const party of this.#parties) party.cancel({ reason: "OutcomeUnknown", why });
     for (const settlement of this.settlements) settlement.abandon();
@@ -207,7 +218,7 @@ export class RoleRunner {
     const state = this.#state;
     if (state.stage !== "finished") return;
     this.#state = { ...state, stage: "concluding" };
-    // The receipt must not show an end that a crash could still undo.
+    // Store the end first, so that the receipt shows nothing that a crash could still reverse.
     if (context.settings.onReceipt !== undefined && !(await replica.flushed())) return;
     if (off.aborted) return;
     this.#deliverReceipt();
@@ -216,7 +227,9 @@ export class RoleRunner {
     onChange();
   }
 
-  /** Stops without a record, so that a process can resume the roles from the store. */
+  /**
+   * Stops the roles without recording an end, so that any process can resume them from the store.
+   */
   stop(): void {
     this.#cancelTimer?.();
     this.#prompts.release();
@@ -225,7 +238,10 @@ export class RoleRunner {
     fire(this.#abandoning);
   }
 
-  /** The application's actions hold on to the argument of `actions`, so a reassignment changes it in place. */
+  /**
+   * Applies reassignments to the `client` object in place, because the application's actions keep a
+   * reference to it.
+   */
   #followUsers(): void {
     const { context, replica, ledger, client } = this.#scope;
     const { length } = replica.manifest.reassignments ?? [];
@@ -250,7 +266,10 @@ export class RoleRunner {
     onChange();
   }
 
-  /** One party's failure to resume is that of all, and so is an end of which the ledger may have no record. */
+  /**
+   * Runs all server parties. One party's failure to resume applies to all of them, and so does an
+   * ending that the ledger may not record.
+   */
   #playAll(): Promise<PartyEnd> {
     if (this.#parties.length === 1) return this.#lead.play();
     return new Promise((resolve) => {
@@ -317,7 +336,7 @@ export class RoleRunner {
   #activity(pauses: readonly Pause[]): Activity {
     if (this.#prompts.isHandingOver) return "advancing";
     const activity = busiest(this.#parties.map((party) => party.activity));
-    // Parties that have all stopped are being tidied.
+    // If all parties have stopped, their cleanup is still running, which counts as work.
     return activity === "idle" && pauses.length === 0 ? "working" : activity;
   }
 
@@ -335,13 +354,16 @@ export class RoleRunner {
     return this.#parties.flatMap(({ progress }) => progress.pauses);
   }
 
-  /** The departures of which the ledger has no record yet. */
+  /** Returns the departures that the ledger does not record yet. */
   #departures(): readonly Departure[] {
     const { replica, events } = this.#scope;
     return replica.draft.departures?.filter(({ party }) => !events.hasEnded(party)) ?? [];
   }
 
-  /** The departures that take effect before any further action: after the replay, and after all earlier timers and answers. */
+  /**
+   * Returns the departures that must take effect before any further action. Each waits for the
+   * replay, and for all earlier timers and answers.
+   */
   #dueDepartures(): readonly Departure[] {
     const departures = this.#departures();
     if (departures.length === 0 || this.#state.stage !== "playing") return [];

@@ -1,4 +1,7 @@
-/** The connection to one client of a session. The client gets only stored events, and only those are acknowledged. */
+/**
+ * The server's connection to one client of a session. It sends and acknowledges only events that
+ * are already stored.
+ */
 import { WebSocket } from "ws";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
@@ -17,21 +20,24 @@ export interface ClientLinkOptions {
   readonly id: string;
   readonly time: TimeSource;
   readonly backlog: LinkBacklog;
-  /** The client may have events of an earlier connection to send. */
+  /** True if the client is resuming, and may have events from an earlier connection to send. */
   readonly isResumed: boolean;
   readonly maxBytes: number;
-  /** A stored session may last for weeks, and does not pay for staying connected. Its client hears of each write at once. */
+  /**
+   * True if the session is stored. It may then last for weeks, so pings and reconnections do not
+   * count against its byte limit, and each write is acknowledged at once.
+   */
   readonly isStored: boolean;
-  /** Returns whether the message was valid. */
+  /** Handles the client's events, and returns false if they are invalid. */
   readonly onFrame: (frame: Frame<"events">) => boolean;
-  /** Returns whether the wait was news. */
+  /** Handles the client's reported wait, and returns true if it has changed. */
   readonly onWait: (wait: Frame<"events">["waiting"]) => boolean;
-  /** The client has left, or must. */
+  /** Called when the client has left, or must be expelled. */
   readonly onEnd: (ending: Ending) => void;
   readonly onDisconnect: () => void;
 }
 
-/** What the client is told, beside the events. */
+/** The session state that a client is sent along with the events. */
 export interface Progress {
   readonly roster: () => Frame<"roster"> | undefined;
   readonly isDone: boolean;
@@ -40,20 +46,23 @@ export interface Progress {
   readonly dropped: Manifest["dropped"];
 }
 
-/** What a reconnection and a reported wait count against the session's bytes. */
+/**
+ * The bytes charged against `limits.sessionBytes` for a reconnection. `WAIT_COST` is charged for a
+ * reported wait.
+ */
 const CONNECTION_COST = 4096;
 const WAIT_COST = 256;
 
 export class ClientLink {
-  /** When the client last sent a message. */
+  /** The time of the client's latest message. */
   heardAt: number;
   readonly #options: ClientLinkOptions;
   readonly #link: Link;
   #socket: WebSocket | undefined;
   #attachedAt = 0;
-  /** How many of the session's events have been looked at. */
+  /** The number of the session's events that have been processed for this client. */
   #seen = 0;
-  /** The version at which those events were last replaced. */
+  /** The version of the last log compaction that this link has seen. */
   #replacedAt: number | undefined;
   #bytes = 0;
   #storedBytes = 0;
@@ -79,12 +88,12 @@ export class ClientLink {
     return this.isConnected ? Math.max(this.heardAt, this.#attachedAt) : Infinity;
   }
 
-  /** How many events there are for the client. */
+  /** The number of events that have been offered to the client. */
   get offered(): number {
     return this.#link.offered;
   }
 
-  /** Call `update` first. */
+  /** Starts using a new socket, and sends the welcome. Call `update` first. */
   attach(socket: WebSocket, have: number, welcome: Omit<Frame<"welcome">, "have">): void {
     const { time, isStored, onEnd, onDisconnect } = this.#options;
     this.#socket?.terminate();
@@ -119,7 +128,8 @@ export class ClientLink {
         Object.values(others).reduce((sum, count) => sum + count, 0),
         [],
       );
-      // The limit is on the bytes that are kept.
+      // Reset the counts after a compaction, since the byte limit applies only to the events that
+      // are kept.
       link.received = own;
       this.#seen = 0;
       this.#bytes = 0;
@@ -145,7 +155,10 @@ export class ClientLink {
     this.#stalls = stalls;
   }
 
-  /** @param isComplete whether the client gets its outstanding events first */
+  /**
+   * Sends a refusal, and closes the connection.
+   * @param isComplete true to send the outstanding events first
+   */
   refuse(refusal: Refusal, isComplete: boolean): void {
     const socket = this.#socket;
     if (isComplete) this.#link.sendNow();
@@ -161,7 +174,10 @@ export class ClientLink {
     socket?.close();
   }
 
-  /** The client's clock may differ, so it is told the age of a stall. */
+  /**
+   * Returns the status fields of an events frame. Stalls are sent as ages instead of times, since
+   * the client's clock may differ.
+   */
   #status(): Pick<Frame<"events">, "isOver" | "stall" | "isPaused" | "stallAges"> {
     const { last, isPaused, periods } = this.#stalls;
     const now = this.#options.time.epoch();
@@ -200,7 +216,8 @@ export class ClientLink {
       if (!this.#charge(eventCost + waitCost)) return;
       link.receive(frame);
       if (!onFrame(frame)) return reject("the client sent an invalid message");
-      // During a long upload, the client's pings wait behind its events.
+      // Also reply at least once a second, because during a long upload the client's pings are
+      // queued behind its events.
       if (frame.isDone || frame.events.length === 0 || time.epoch() > this.heardAt) link.flush();
       this.heardAt = time.epoch();
     } catch {

@@ -8,15 +8,24 @@ import type { Manifest } from "../state/manifest.ts";
 
 const ROLE_BYTES = 80_000;
 const EVENT_BYTES = 6000;
-/** For the session itself, and for each of its calls. */
+/** The overhead of the session itself, and of each of its calls. */
 const SESSION_BYTES = 12_000;
-/** Stored data is in memory both encoded and decoded. The roles share an event's strings, and a journal also keeps its pages. */
+/**
+ * The number of in-memory copies of stored data, which is held both encoded and decoded. The roles
+ * share an event's strings, and a journal also keeps its pages.
+ */
 const EVENT_COPIES = 3;
 const SECRET_COPIES = 4;
 const MANIFEST_COPIES = 2;
-/** Each role has its own copy of every object, array and number in a payload, and so has the ledger. */
+/**
+ * The size of one object, array or number in a payload. The ledger and each role have their own
+ * copy.
+ */
 const ITEM_BYTES = 70;
-/** Sealed payloads and params are encoded, so their items are guessed from their length. */
+/**
+ * The assumed size of an item in sealed payloads and params, whose items cannot be counted because
+ * they are encoded.
+ */
 const BYTES_PER_ENCODED_ITEM = 16;
 
 const itemCounts = new WeakMap<SignedEvent, number>();
@@ -33,7 +42,7 @@ export function footprintOf({ manifest, events, secrets }: SessionReplica): numb
   return events.reduce((sum, event) => sum + bytesOf(event), sessions * SESSION_BYTES + rest);
 }
 
-/** The length of the application's data in a manifest. */
+/** Returns the total length of the application's data in a manifest. */
 function textIn({ start, inbox, reassignments = [] }: Manifest): number {
   const texts = [
     start?.params ?? "",

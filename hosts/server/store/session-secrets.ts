@@ -1,17 +1,20 @@
-/** The secrets of the server's role. A change counts at once, and is stored with the session's next write. */
+/**
+ * Holds the secrets and journals of a session's server roles. A change takes effect at once, and is
+ * stored with the session's next write.
+ */
 import { concatBytes } from "../../../runtime/crypto/hash.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import type { SecretEdit } from "./session-row.ts";
 
-/** Fewer superseded bytes are not worth a rewrite. */
+/** The amount of superseded data below which the secrets are not worth rewriting. */
 const MIN_WASTE = 128 * 1024;
 
 export class SessionSecrets {
   readonly erasable: ErasableSecrets;
-  /** Both have `undefined` for an erased secret. */
+  /** The secrets as stored. Here and in `#changed`, an erased secret is `undefined`. */
   readonly #stored = new Map<string, Uint8Array | undefined>();
   readonly #changed = new Map<string, Uint8Array | undefined>();
-  /** The bytes in the log that later edits have superseded. */
+  /** The number of bytes in the log that later edits have superseded. */
   #waste = 0;
 
   constructor(onChange: () => void) {
@@ -27,7 +30,10 @@ export class SessionSecrets {
     };
   }
 
-  /** The members of a family name their secrets alike. */
+  /**
+   * Returns a view that prefixes each name with a party's id, because the members of a family use
+   * the same names.
+   */
   of(party: string): ErasableSecrets {
     const { erasable } = this;
     return {
@@ -42,7 +48,7 @@ export class SessionSecrets {
     return names.every((name) => this.load(name) === undefined);
   }
 
-  /** The size of the stored secrets, with their names. */
+  /** The total size of the stored secrets and their names. */
   get bytes(): number {
     const sizes = [...this.#stored].map(([name, secret]) => name.length + (secret?.length ?? 0));
     return sizes.reduce((sum, size) => sum + size, 0);
@@ -52,7 +58,10 @@ export class SessionSecrets {
     return this.#changed.has(name) ? this.#changed.get(name) : this.#stored.get(name);
   }
 
-  /** A journal's page mostly grows, so only its new end is written. If the log is wasteful, the edits replace all earlier ones. */
+  /**
+   * Returns the edits for the next write. A journal page mostly grows, so only its new suffix is
+   * written. If the log is wasteful, the edits replace all earlier ones.
+   */
   edits(): readonly SecretEdit[] {
     if (this.isWasteful) return this.#rewrite();
     return [...this.#changed].map(([name, secret]) => {
@@ -63,23 +72,29 @@ export class SessionSecrets {
     });
   }
 
-  /** Whether the log has much more of superseded secrets than of current ones. A role's record grows with each `wait`, and is replaced whole. */
+  /**
+   * True if the log holds much more superseded than current data. That happens because a role's
+   * record grows with each `wait`, and is replaced whole.
+   */
   get isWasteful(): boolean {
     return this.#waste >= MIN_WASTE && this.#waste > 2 * this.bytes;
   }
 
-  /** The edits that make all secrets from nothing. */
+  /** Returns edits that recreate all secrets in an empty log. */
   snapshot(): readonly SecretEdit[] {
     return this.#rewrite().filter(([name, , rest]) => rest !== null || this.#changed.has(name));
   }
 
-  /** The edits that stand for all earlier ones in the log, also in a process that has read only some of those. */
+  /**
+   * Returns edits that replace all earlier ones in the log, even for a process that has read only
+   * some of those.
+   */
   #rewrite(): readonly SecretEdit[] {
     const names = new Set([...this.#stored.keys(), ...this.#changed.keys()]);
     return [...names].map((name) => [name, 0, this.load(name) ?? null]);
   }
 
-  /** Takes note of edits that the store has. */
+  /** Applies edits that have been written to or read from the store. */
   apply(edits: readonly SecretEdit[]): void {
     for (const [name, kept, rest] of edits) {
       const before = this.#stored.get(name) ?? new Uint8Array();
@@ -93,12 +108,12 @@ export class SessionSecrets {
       if (isSame(secret, this.#stored.get(name))) this.#changed.delete(name);
   }
 
-  /** The log has only the edits that were applied last. */
+  /** Resets the waste count, after a write that replaced all earlier edits. */
   forgetWaste(): void {
     this.#waste = 0;
   }
 
-  /** The store has no secrets of this session. */
+  /** Forgets the stored secrets, after the store has deleted them. */
   forgetStored(): void {
     this.#stored.clear();
     this.forgetWaste();

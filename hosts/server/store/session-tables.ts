@@ -1,50 +1,67 @@
-/** How a server's sessions are stored. Each has a manifest, which every write replaces, and a log, to which a write may add. */
+/**
+ * The low-level interface to a server's session tables. Each session has a manifest, which every
+ * write replaces, and a log, to which a write may append.
+ */
 
 /** The version that listeners get for a session that has been deleted. */
 export const DELETED = 0;
 export const STAMP_BYTES = 32;
 
-/** Identifies one write by the random nonce in its manifest. Versions cannot, because they repeat if a deleted session's id is used again. */
+/**
+ * Returns the stamp of an encrypted manifest: its random nonce, which identifies one write.
+ * Versions cannot do that, because they repeat if a deleted session's id is reused.
+ */
 export function stampOf(head: Uint8Array): Uint8Array {
   return head.slice(0, STAMP_BYTES);
 }
 
-/** Times are in seconds. Bytes are opaque: the caller has encrypted them. */
+/**
+ * One atomic write of a session. Times are in seconds. The caller has already encrypted all bytes.
+ */
 export interface SessionWrite {
   readonly id: string;
-  /** 1 creates the session. Any other write takes effect only if the stored version is one less. */
+  /**
+   * The new version. Version 1 creates the session, and any other takes effect only if the stored
+   * version is one less.
+   */
   readonly version: number;
   /** If given, the write takes effect only if the stored manifest has this stamp. */
   readonly replaces?: Uint8Array | undefined;
-  /** The protocol's version and the server's key. A process runs only sessions of the kinds that it has. */
+  /**
+   * The protocol's digest and the server's public key. A process runs only sessions whose version
+   * and key it has.
+   */
   readonly kind: string;
   /** A hash of the room's name. At most one open session of a service has it: creating a second one fails. */
   readonly room: string | undefined;
-  /** The id on the ledger, once it is known. */
+  /** The session's id on the ledger, once it is known. */
   readonly session: string | undefined;
-  /** An open session is counted and listed. A closed one never opens again. */
+  /** True while the session is counted and listed as open. A closed session never opens again. */
   readonly isOpen: boolean;
-  /** When some process must look at the session. */
+  /** The time at which some process must next look at the session. */
   readonly due: number | undefined;
   /** The `endMark` of the time at which the session ended. */
   readonly expires: number | undefined;
   /** The encrypted manifest, named after its database column. */
   readonly head: Uint8Array;
-  /** These two are added to the log, under the write's version. */
+  /** The events to append to the log under this version, as are `secrets`. */
   readonly events: Uint8Array | undefined;
   readonly secrets: Uint8Array | undefined;
-  /** Removes `secrets` from the earlier entries of the log. */
+  /** True to remove `secrets` from the log's earlier entries. */
   readonly erasesSecrets: boolean;
-  /** If given, it replaces the session's seats. */
+  /** The session's new seat rows, if they have changed. They replace the stored ones. */
   readonly seats: readonly StoredSeat[] | undefined;
   /** If given, only the seats with these tokens are deleted before `seats` are added. The session must stay open. */
   readonly unseated?: readonly string[] | undefined;
 }
 
 export interface StoredSeat {
-  /** A hash of the client's resumption token, or an index key after `SessionTables.service`. */
+  /**
+   * A hash of the client's resumption token, or else a list's index key prefixed with
+   * `SessionTables.service`.
+   */
   readonly token: string;
-  /** A hash of the user. */
+  /** A hash of the user's id. */
   readonly owner: string | undefined;
 }
 
@@ -62,7 +79,7 @@ interface StoredEntry {
   readonly secrets: Uint8Array | undefined;
 }
 
-/** The index keys between two others. */
+/** A range of index keys, exclusive at both ends. */
 export interface KeyRange {
   readonly above: string;
   readonly below: string;
@@ -82,82 +99,125 @@ export interface DueSession {
 }
 
 export interface TablesListener {
-  /** Another `SessionTables` of this service, in this process or another, has written this version. */
+  /**
+   * Called when another `SessionTables` of this service, in any process, has written this version.
+   */
   readonly onWrite: (id: string, version: number) => void;
-  /** Calls of `onWrite` may have been missed. */
+  /** Called after a reconnection, when calls of `onWrite` may have been missed. */
   readonly onReconnect: () => void;
-  /** The sessions whose writes must not be missed. A shared store polls them, and gives `onWrite` each version that it finds. */
+  /**
+   * Lists the sessions whose writes must not be missed. A shared store polls them, and calls
+   * `onWrite` with each version that it finds.
+   */
   readonly watched?: () => Iterable<string>;
-  /** Called on opening, for each problem that the store works in spite of. */
+  /** Called on opening, for each non-fatal problem with the store. */
   readonly onWarning?: (warning: Error) => void;
 }
 
 export interface RetentionQueries {
-  /** A page of the sessions that an earlier release has ended, each with the time at which that would delete it. */
+  /**
+   * Returns a page of sessions that an earlier release ended, each with the time at which that
+   * release would delete it.
+   */
   readonly undated: () => Promise<readonly (StoredManifest & { readonly expires: number })[]>;
-  /** Stores when the sessions of such a page have ended. */
+  /** Stores the end times of a page of sessions from `undated`. */
   readonly date: (
     sessions: readonly { readonly id: string; readonly end: number }[],
   ) => Promise<void>;
   readonly announceRetention: (seconds: number, now: number) => Promise<void>;
-  /** Each retention that a process has announced, with the time of its last announcement. */
+  /**
+   * Returns each retention period that a process has announced, with the time of its last
+   * announcement.
+   */
   readonly retentions: () => Promise<readonly { readonly seconds: number; readonly at: number }[]>;
 }
 
-/** The sessions of one service. Every call has a deadline, and fails with a `ProtocolError` of the code `Storage`. */
+/**
+ * The stored sessions of one service. Every call has a deadline, and fails with a `ProtocolError`
+ * of the code `Storage`.
+ */
 export interface SessionTables extends RetentionQueries {
-  /** A hash of the service's name. It begins the stored index keys, so that each service has a range of its own. */
+  /**
+   * A hash of the service's name. It prefixes the stored index keys, so that each service has its
+   * own range.
+   */
   readonly service: string;
-  /** Whether other processes may use the database. */
+  /** True if other processes may use the database. */
   readonly isShared: boolean;
   /**
-   * The same for all tables that this process has open on a SQLite folder, and different after they have all closed.
-   * Since no other process can have the folder open, a lease from another opening is void.
+   * A random id for the period in which this process has the store open. No other process can have
+   * a SQLite folder open, so there a lease from another opening is void.
    */
   readonly opening: string;
-  /** Atomic, and durable when it resolves. Returns false, having changed nothing, if the version or the room is taken. */
+  /**
+   * Writes a session atomically and durably. Returns false, having changed nothing, if the version
+   * or the room is taken.
+   */
   readonly write: (write: SessionWrite) => Promise<boolean>;
-  /** The manifest, and the entries of the versions above `after`, in order and from one snapshot. */
+  /**
+   * Reads the manifest and the log entries above version `after`, in order and from one snapshot.
+   */
   readonly read: (
     id: string,
     after: number,
   ) => Promise<(StoredManifest & { readonly entries: readonly StoredEntry[] }) | undefined>;
-  /** Deletes the entries of the versions below `version`. With a stamp, only if that version's events or the manifest have it. */
+  /**
+   * Deletes the log entries below `version`. With a stamp, it does so only if that version's events
+   * or the manifest have that stamp.
+   */
   readonly truncate: (id: string, version: number, stamp?: Uint8Array) => Promise<void>;
   /** Deletes a session with its log and seats, as durably as a write. Returns false unless its manifest has this stamp. */
   readonly delete: (id: string, stamp: Uint8Array) => Promise<boolean>;
-  /** The id of the session with this seat, of this room's open session, or of the session with this id on the ledger. */
+  /**
+   * Finds a session's row id by a seat's token, by the hash of its open room, or by its id on the
+   * ledger.
+   */
   readonly find: (by: "token" | "room" | "session", value: string) => Promise<string | undefined>;
-  /** The sessions of this kind that have a `due`, ordered by it and then by id. */
+  /**
+   * Returns a page of the sessions of this kind that have a `due` time, ordered by that time and
+   * then by id.
+   */
   readonly due: (
     kind: string,
     after: DueSession | undefined,
     limit: number,
   ) => Promise<readonly DueSession[]>;
-  /** The stored bytes of each of a few sessions, with its log. */
+  /** Returns the stored size of each given session in bytes, including its log. */
   readonly sizes: (ids: readonly string[]) => Promise<ReadonlyMap<string, number>>;
-  /** A page of the open sessions, ordered by id. Large manifests end a page before its limit, as `manifest-pages.ts` defines. */
+  /**
+   * Returns a page of the open sessions, ordered by id. Large manifests can end a page before its
+   * limit (see `manifest-pages.ts`).
+   */
   readonly list: (after: string, limit: number) => Promise<readonly StoredManifest[]>;
-  /** The same for those that have ended and still need a process. */
+  /** Like `list`, for the sessions that have ended but still have work due. */
   readonly unsettled: SessionTables["list"];
-  /** The same for all sessions. */
+  /** Like `list`, for all sessions. */
   readonly all: SessionTables["list"];
-  /** A page of the keys in a range, in order. */
+  /** Returns a page of the index keys in a range, in order. */
   readonly indexed: (range: KeyRange) => Promise<readonly KeyedManifest[]>;
   /** Adds index keys to the sessions that exist and lack them. */
   readonly addKeys: (
     keys: readonly { readonly id: string; readonly key: string }[],
   ) => Promise<void>;
-  /** The number of open sessions, by kind. */
+  /** Returns the number of open sessions of each kind. */
   readonly counts: () => Promise<ReadonlyMap<string, number>>;
-  /** The kinds of some of the oldest and the latest ended sessions. No index has those of all. */
+  /**
+   * Returns the kinds of a sample of ended sessions, the oldest and the newest. No index covers the
+   * kinds of all of them.
+   */
   readonly endedKinds: () => Promise<readonly string[]>;
-  /** The number of open sessions in which this user has a seat. */
+  /** Returns the number of open sessions in which this user has a seat. */
   readonly countOf: (owner: string) => Promise<number>;
-  /** Deletes the sessions that had ended by that time and are not due for anything, in batches, and gives much unused space back. */
+  /**
+   * Deletes in batches the sessions that ended by this time and have no work due, and then reclaims
+   * unused space.
+   */
   readonly expire: (endedBy: number) => Promise<void>;
-  /** A value that all services and processes on the database share. With `initial`, it is stored unless there is one. */
+  /**
+   * Reads a setting that all services and processes on the database share. If it is missing,
+   * `initial` is stored first.
+   */
   readonly setting: (name: string, initial?: string) => Promise<string | undefined>;
-  /** Calls in progress may fail. It can be called again. */
+  /** Closes the tables. Calls in progress may fail. It is idempotent. */
   readonly close: () => Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** Sessions in a SQLite file, for one process at a time. */
+/** Implements the session tables in a SQLite file, which only one process can serve at a time. */
 import { join } from "node:path";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { sqliteError } from "../../database/sqlite-errors.ts";
@@ -28,7 +28,7 @@ const HAS_SETTINGS = "SELECT 1 FROM sqlite_schema WHERE name = 'aura_session_set
 const DELETE_EXPIRED = `
   DELETE FROM aura_sessions WHERE rowid IN (
     SELECT rowid FROM aura_sessions WHERE ${IS_EXPIRED} LIMIT $3)`;
-/** About how many rows a session has in all tables. */
+/** The approximate number of rows that a session has in all tables. */
 const SESSION_ROWS = 10;
 
 export async function openSqliteSessions(
@@ -54,7 +54,7 @@ export async function openSqliteSessions(
       return true;
     },
     delete: async (writer, id, stamp) => {
-      // A loop of deletions must not block the event loop.
+      // Pause first, so that a loop of deletions does not block the event loop.
       await file.nextBatch();
       const changes = await file.write(() =>
         file.run(DELETE_SESSION, [writer.service, id, Buffer.from(stamp)]),
@@ -83,7 +83,10 @@ export async function openSqliteSessions(
   };
 }
 
-/** An existing database is only read, so that it opens while the disk is full. */
+/**
+ * Opens the database, and creates its tables if needed. An existing one is only read, so that it
+ * opens even on a full disk.
+ */
 async function openFile(path: string, clock: TimeSource): Promise<SqliteFile> {
   const file = new SqliteFile(path, clock, SERVER);
   const hasTables = (): boolean => {

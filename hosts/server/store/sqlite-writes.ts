@@ -1,4 +1,7 @@
-/** Writes to a SQLite file's sessions. Those of one turn of the event loop share a transaction, and so one fsync. */
+/**
+ * Writes sessions to SQLite with group commit. The writes of one event loop iteration share a
+ * transaction, and so one fsync.
+ */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { soon } from "../../../runtime/time/wall-clock.ts";
 import { DEADLINE_MS, ROW_BYTES } from "../../database/connection.ts";
@@ -10,7 +13,10 @@ import type { SessionWrite } from "./session-tables.ts";
 const PREVIOUS = `service = $1 AND id = $2 AND version = $3 - 1 AND ($11 IS NULL OR ${STAMP} = $11)`;
 const CREATE = `
   INSERT INTO aura_sessions VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING`;
-/** SQLite rewrites the index entries of every column that is set, so the usual write sets only those that change. */
+/**
+ * The common update, which sets only the columns that change, because SQLite rewrites the index
+ * entries of every column that is set.
+ */
 const ADVANCE = `
   UPDATE aura_sessions SET version = $3, due = $8, expires = $9, head = $10
   WHERE ${PREVIOUS}
@@ -62,7 +68,8 @@ export class SqliteWrites {
       );
       batch.forEach(({ resolve }, at) => resolve(results[at] === true));
     } catch (error) {
-      // The cause may be a single write, such as one that is too large for the disk.
+      // Retry a failed batch one write at a time, since the cause may be a single write, such as
+      // one too large for the disk.
       const triesEach = batch.length > 1 && this.#clock.epoch() < deadline;
       for (const pending of batch) {
         if (triesEach) void this.#commit([pending]);

@@ -1,4 +1,7 @@
-/** Reads the sessions of all services in a store, beside the servers that run them. */
+/**
+ * Reads the sessions of all services in a store for `aura sessions`, while servers may be running
+ * them.
+ */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { readRecord } from "../../../runtime/event/record.ts";
@@ -48,11 +51,12 @@ export interface KeyCount {
 
 export interface StoredSession {
   readonly manifest: Manifest;
-  /** Absent until the session has begun. */
+  /** The session's receipt. Absent until the session has begun. */
   readonly receipt: Receipt | undefined;
 }
 
 /**
+ * Opens a store read-only, and calls `read` with a reader for each of its services.
  * @param store a folder, or a PostgreSQL URL
  * @throws ProtocolError `InvalidInput` or `Storage` without a readable store; `Outdated` for a newer one
  */
@@ -100,9 +104,8 @@ export class ServiceReader {
   }
 
   /**
-   * Each session, or why it cannot be read.
-   *
-   * @param scope `active` leaves out those that have ended and need no process
+   * Yields each session, or the error that keeps it from being read.
+   * @param scope `active` omits the sessions that have ended and have no work due
    */
   async *sessions(scope: "all" | "active"): AsyncGenerator<ManifestRow | ProtocolError> {
     const { all, unsettled, list } = this.#tables;
@@ -110,7 +113,10 @@ export class ServiceReader {
       for await (const page of pagesOf(query)) for (const row of page) yield this.#decrypted(row);
   }
 
-  /** Counts the sessions page by page, so a key can come several times. It needs no key. */
+  /**
+   * Counts the sessions of each public key, without needing any secret key. It counts page by page,
+   * so a key can appear several times.
+   */
   async *keyCounts(): AsyncGenerator<KeyCount> {
     for (let after: string | undefined = ""; after !== undefined;) {
       const rows: unknown = await this.#database.query(KINDS, [this.#tables.service, after]);
@@ -120,11 +126,14 @@ export class ServiceReader {
     }
   }
 
-  /** The tables have only a hash of the name, so it is unknown until some session has begun. */
+  /**
+   * Returns the protocol's name from a session's opening event. The tables have only its hash, so
+   * it is unknown until some session has begun.
+   */
   async protocol(): Promise<string | undefined> {
     for await (const row of this.sessions("all")) {
       if (row instanceof ProtocolError || row.manifest.isOpened !== true) continue;
-      // Another session may be undamaged.
+      // Skip a damaged session, since another may be readable.
       const [first] = (await this.#revision(row.id).catch(() => undefined))?.events ?? [];
       const record = first && readRecord(first);
       if (record?.kind === "opened") return record.session.protocol;
@@ -132,7 +141,10 @@ export class ServiceReader {
     return undefined;
   }
 
-  /** The rows with this id of the application, this open room, or this beginning of a row's or a ledger's id. */
+  /**
+   * Finds row ids by a `service.start` id, an open room's name, or a prefix of a row id or a ledger
+   * id.
+   */
   async find(name: string): Promise<readonly string[]> {
     const [started] = await this.#manifests(`${MANIFESTS} AND id = $2`, startedId(name));
     const exact = started?.id ?? (await this.#tables.find("room", roomHash(name)));
@@ -147,7 +159,10 @@ export class ServiceReader {
     return [...new Set([...(await by("id")), ...(await by("session"))].map(({ id }) => id))];
   }
 
-  /** @throws ProtocolError without its key, or if it is damaged or of a newer format */
+  /**
+   * Reads a session's manifest and receipt.
+   * @throws ProtocolError if its key is missing, or it is damaged or has a newer format
+   */
   async read(id: string): Promise<StoredSession | undefined> {
     const revision = await this.#revision(id);
     if (revision === undefined) return undefined;

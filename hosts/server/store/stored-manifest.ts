@@ -1,4 +1,4 @@
-/** The stored form of a session's manifest. */
+/** Encodes and decodes a session's manifest for storage, and upgrades those of earlier releases. */
 import * as v from "valibot";
 import type { ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
 import { REASONS } from "../../../dsl/errors/reasons.ts";
@@ -222,13 +222,19 @@ export function encodeManifest(value: Manifest): Uint8Array {
   return utf8ToBytes(JSON.stringify({ version: versionOf(value), ...value }));
 }
 
-/** An earlier release refuses a higher version, so only the sessions that it would run wrongly get one. */
+/**
+ * Returns the lowest format version for a manifest. An earlier release refuses a higher version, so
+ * only sessions that it would run wrongly get one.
+ */
 function versionOf(value: Manifest): number {
   if (value.reassignments !== undefined) return VERSION;
   return isWorkflow(value) ? 2 : 1;
 }
 
-/** @throws ProtocolError `Outdated` for the manifest of a newer release */
+/**
+ * Parses a stored manifest.
+ * @throws ProtocolError `Outdated` for the manifest of a newer release
+ */
 export function decodeManifest(bytes: Uint8Array): Manifest {
   const value: unknown = JSON.parse(new TextDecoder().decode(bytes));
   refuseNewer("a session in the server's store", value, VERSION);
@@ -240,7 +246,10 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   };
 }
 
-/** Version 0.3 did not record which prompts took an answer. In doubt one did, so that a further answer is not undone. */
+/**
+ * Fills in which iterations took an answer, which version 0.3 did not record. In doubt it assumes
+ * that one did, so that a second answer is not undone.
+ */
 function withTakenTurns(stored: v.InferOutput<typeof inbox>): Inbox {
   const { prompts, answers, tickets } = stored;
   const unanswered = [...prompts, ...answers.filter(isPending)];
@@ -252,7 +261,7 @@ function withTakenTurns(stored: v.InferOutput<typeof inbox>): Inbox {
   return { ...stored, asked };
 }
 
-/** Version 0.2 knew fewer kinds of ids. */
+/** Recomputes the owner of a seat from version 0.2, which recognized fewer kinds of user ids. */
 function withCurrentOwner(stored: Seat): Seat {
   if (stored.credential !== undefined || stored.user === undefined) return stored;
   return { ...stored, owner: ownershipOf(restore(stored.user)).owner };

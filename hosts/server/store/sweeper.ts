@@ -1,4 +1,6 @@
-/** Brings stored sessions back when they are due, and runs the cleanup. */
+/**
+ * A background loop that wakes stored sessions when they are due, and runs the retention cleanup.
+ */
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
@@ -10,24 +12,33 @@ export interface SweeperOptions {
   /** The most sessions to wake in a second. */
   readonly rate: number;
   readonly tables: () => Promise<SessionTables>;
-  /** The kinds of sessions that this process can run. */
+  /** Returns the kinds (version and key) of sessions that this process can run. */
   readonly kinds: () => readonly string[];
-  /** Resolves when the session's work has begun. */
+  /** Wakes a session, and resolves when its work has begun. */
   readonly attend: (id: string) => Promise<unknown>;
-  /** Called now and then. */
+  /** Called about every `TICK_SECONDS`, on a shared store only. */
   readonly onTick: (tables: SessionTables) => Promise<void>;
-  /** Called at every sweep. Returns when it needs the next one. */
+  /** Called at every sweep. Returns the time at which it next needs to run. */
   readonly cleanUp: (tables: SessionTables) => Promise<number>;
   readonly onError: (error: unknown) => void;
 }
 
-/** After a start, clients get this long to come back with what they wrote while no process ran. */
+/**
+ * The delay before the first sweep. It lets clients reconnect with the events that they wrote while
+ * no process was running.
+ */
 const START_SECONDS = 3;
-/** Other processes add sessions without telling this one. */
+/**
+ * The sweep interval on a shared store, where other processes add sessions without notifying this
+ * one.
+ */
 const SHARED_SECONDS = 2;
 const TICK_SECONDS = 10;
 const BATCH = 32;
-/** The stored size of the sessions that are woken together. In memory they take several times as much. */
+/**
+ * The total stored size of the sessions that are woken together. In memory they take several times
+ * as much.
+ */
 const GROUP_BYTES = 2 * 1024 * 1024;
 const RETRY_SECONDS = 10;
 
@@ -45,7 +56,7 @@ export class Sweeper {
     void detached(() => this.#run());
   }
 
-  /** A session that is not in memory is due then. */
+  /** Schedules a sweep for the time at which an unloaded session is due. */
   expect(due: number): void {
     if (due >= this.#next) return;
     this.#next = Math.max(due, this.#options.time.epoch() + 1);
@@ -73,7 +84,7 @@ export class Sweeper {
     }
   }
 
-  /** Returns when to sweep again. */
+  /** Wakes all due sessions, and returns when to sweep again. */
   async #sweep(): Promise<number> {
     const { time, kinds, onTick, cleanUp } = this.#options;
     const tables = await this.#options.tables();
@@ -88,7 +99,10 @@ export class Sweeper {
     return Math.min(next, tables.isShared ? now + SHARED_SECONDS : cleanupAt);
   }
 
-  /** Waits until sessions may be woken, and returns how many. After an outage, all at once would flood what their actions call. */
+  /**
+   * Waits for the rate limit, and returns how many sessions may be woken. Waking all at once after
+   * an outage would flood the services that their actions call.
+   */
   async #allowance(): Promise<number> {
     const { time, rate } = this.#options;
     const { until: epoch, left } = this.#budget;
@@ -132,7 +146,10 @@ export class Sweeper {
   }
 }
 
-/** Keeps the order. A group ends with the session that reaches `GROUP_BYTES`. */
+/**
+ * Splits sessions into groups to wake together, keeping their order. A group ends with the session
+ * that reaches `GROUP_BYTES`.
+ */
 async function groupsOf(
   tables: SessionTables,
   ids: readonly string[],
