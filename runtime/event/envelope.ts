@@ -42,8 +42,8 @@ export interface EventBody {
   /** The author's sequence number in this session, from 0. */
   readonly nonce: number;
   /**
-   * Hex hash of the author's previous event in any session. Absent in its first event, and in
-   * votes.
+   * Hex hash of the author's previous event in any session, not counting its votes for
+   * constitutions. Absent in its first event.
    */
   readonly previous?: string;
   /** Hex hashes of the latest events that the author had seen: the heads of its causal past. */
