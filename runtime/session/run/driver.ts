@@ -1,4 +1,7 @@
-/** Runs one role's script on one device: takes each instruction from the interpreter, and returns its result. */
+/**
+ * The driver, which runs one role's script on one device. It takes each instruction from the
+ * interpreter, performs it, and passes the result back.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { scriptUnder, scriptsUnder } from "../../compat/scripts.ts";
@@ -78,7 +81,10 @@ export function* scriptTask<const S extends Script>(
   );
 }
 
-/** Completes the options as a host would: with a tracker of side effects, and the scripts in the session's format. */
+/**
+ * Fills in the options that a host would provide: a tracker of side effects, and the scripts in the
+ * session's format.
+ */
 export function standalone<S extends Script>(given: OptionsFor<S>): OptionsFor<S> {
   const { digest } = given.session;
   const script = scriptUnder<S>(given.script, digest);
@@ -89,7 +95,7 @@ export function standalone<S extends Script>(given: OptionsFor<S>): OptionsFor<S
 /** Runs a role's task, and erases its secrets if the role has ended. */
 export function* thenErase<Result>(options: DriverOptions, task: Task<Result>): Task<Result> {
   let result: Result;
-  // Not `finally`, which would also run when a shutdown drops the task.
+  // Do not use `finally`, which would also erase the secrets when a shutdown drops the task.
   try {
     result = yield* task;
   } catch (error) {
@@ -107,7 +113,10 @@ export function* eraseRoleSecrets(options: DriverOptions): Task<void> {
   yield* eraseKeys(options, options.session);
 }
 
-/** Runs a role to its end, or resumes it from the ledger and its journal. Its secrets stay, for the caller to erase. */
+/**
+ * Runs a role to its end, or resumes it from the ledger and its journal. The caller must erase its
+ * secrets.
+ */
 export function* roleTask<const S extends Script>(
   given: OptionsFor<S>,
   caller?: Stages,
@@ -117,13 +126,16 @@ export function* roleTask<const S extends Script>(
   if (shared !== undefined && replaysFirst(secret)) {
     shared.timeline.beginReplay(lastActive(options));
     shareAdopted(secret, shared.accepted);
-    // A server loads its journals from memory. All of its roles do so before any judges an event.
+    // Yield once, so that all of a server's roles have loaded their journals from memory before any
+    // judges an event.
     if (effects?.hosting.flush !== undefined) yield* settled(flushMicrotasks());
   }
   return yield* openRole<Outcome<S>>(options, secret, caller).play();
 }
 
-/** The epoch of the device's last event in the session, or else of the session's opening. */
+/**
+ * Returns the epoch of the device's last event in the session, or else of the session's opening.
+ */
 function lastActive({ ledger, device, session }: DriverOptions): number {
   const [opening] = ledger.events({ session: session.id, step: openedStep });
   return Math.max(lastEpoch(ledger, device.id, session.id), opening?.epoch ?? 0);
@@ -168,7 +180,8 @@ export function openRole<Result>(
     : options.shared?.positionOf?.(options.device.id, script.role);
   const task = (breakpoint?: Breakpoint): Task<unknown> =>
     withUndo(stages, stages.settlement, (error) => play(stages, error, { breakpoint, position }));
-  // The interpreter is untyped: the script's type says what it has learnt.
+  // The cast is needed because the interpreter is untyped. The script's type determines the
+  // outcome's.
   return { stages, play: (breakpoint) => task(breakpoint) as Task<Result> };
 }
 
@@ -180,7 +193,10 @@ function rootThread({ settlement: { commits }, env }: Stages): Thread | undefine
   return commits && new Thread(commits, env);
 }
 
-/** @param error ends the role before its first step */
+/**
+ * Runs a role from its preparation to its end, and then closes its stages.
+ * @param error if given, aborts the role before its first step
+ */
 function* play(
   stages: Stages,
   error: ProtocolError | undefined,
@@ -318,9 +334,11 @@ function* runCall(
   const node = nodeOf(state.frames);
   const before = thread?.fork(call.label);
   const run = function* (plan: CallPlan): Task<InstructionResult> {
-    // An optional call precedes the next step only if it succeeds.
+    // An optional call gets its own thread, because its side effects precede the next step only if
+    // it succeeds.
     const own = plan.onAbort ? before?.fork(plan.member?.id ?? "") : thread;
-    // A collector's sessions with the members begin at different times, so it has no position inside the call.
+    // The collecting role of a call with `each` has no single position inside it, because the
+    // members' sessions begin at different times.
     const isCollector = plan.member !== undefined && plan.member.family !== state.script.role;
     const playing = { thread: own, position: isCollector ? undefined : position?.enter() };
     const result = yield* runCallee(stages, plan, state, playing);
@@ -342,7 +360,8 @@ function* runCallee(
   const { env, calls } = stages;
   const { script, onAbort, member, inputs } = call;
   const { journal } = env.secret;
-  // On replay the callee might succeed, with events that came too late the first time.
+  // A failed optional call is journalled, because on replay it might succeed with events that came
+  // too late the first time.
   const key = `call ${env.session.id} ${call.label} ${call.iteration}${member ? ` ${member.id}` : ""}`;
   const earlier = journal.recovered(key);
   if (earlier !== undefined) return earlier === "uncounted" ? UNCOUNTED : ABSENT;
@@ -382,9 +401,11 @@ function* runCallee(
     return { kind: "SubProtocol", result };
   } catch (thrown) {
     if (!(thrown instanceof ProtocolError)) throw thrown;
-    // One member must not be able to fail the others by opening its session with other params.
+    // Skip the check for mismatched params with `each`, or one member could fail the others by
+    // opening its session with other params.
     const error = member ? thrown : explainTimeout(thrown, call, env);
-    // The callee's own failure is an absent value. A wrong call, this device's storage and the caller's end are not.
+    // Only the callee's own failure becomes an absent value. An invalid call, a storage error on
+    // this device and the caller's abort fail the caller.
     const isOwn = error === thrown && (error.code !== "Storage" || error.reason === "ActionFailed");
     if (!onAbort || id === undefined || !isOwn || stages.abort.aborts().decided)
       return { kind: "Failed", error };
@@ -398,7 +419,8 @@ function* runCallee(
 function reportFault({ env }: Stages, error: ProtocolError): void {
   if (env.hosting.settings.onFailure !== "stall" || isRefusal(error)) return;
   const { code, cause, detail } = error;
-  // A timeout between two attempts has the last error as its cause. The cause of a cancellation is its reason.
+  // A timeout between two attempts has the action's last error as its cause. A cancellation's cause
+  // only repeats its reason.
   const hasCause = cause !== undefined && cause !== detail;
   if (hasCause || code === "ActionFailed" || isOwnError(error))
     tellError(error, env.effects.device.options);

@@ -6,7 +6,10 @@ import type { Session } from "../../event/session.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 
-/** The `epochMs` of a new session. */
+/**
+ * Returns the `epochMs` to record in a new session, or `undefined` if it is the default or does not
+ * matter.
+ */
 export function epochLengthFor(
   scripts: readonly Script[],
   { epochMs = 1000 }: TimeSource,
@@ -14,7 +17,7 @@ export function epochLengthFor(
   return epochMs !== 1000 && hasDurations(scripts) ? epochMs : undefined;
 }
 
-/** The error, if this device's epoch length differs from the session's. */
+/** Returns an error if this device's epoch length differs from the session's. */
 export function clockMismatch(
   scripts: readonly Script[],
   session: Session,

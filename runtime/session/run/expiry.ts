@@ -6,9 +6,9 @@ import type { RoleAbort } from "../finish/abort.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 /**
- * A role that has already completed keeps its result.
- *
- * @returns how to cancel the timer
+ * Sets a timer that aborts the role when its session expires. A role that has already completed
+ * keeps its result.
+ * @returns a function that cancels the timer
  * @throws ProtocolError `Timeout` if the session has already expired
  */
 export function abortAtExpiry(role: RoleAbort): () => void {
@@ -20,7 +20,10 @@ export function abortAtExpiry(role: RoleAbort): () => void {
   return time.at(session.expires, () => role.abort(expired(env, checkBeforeRepeat)));
 }
 
-/** The error, if the session has expired. The timer can be late, for example after the process was suspended. */
+/**
+ * Returns an error if the session has expired. The expiry timer alone is not enough, because it can
+ * be late, as after the process was suspended.
+ */
 export function expiryError(env: RoleEnv): ProtocolError | undefined {
   const { expires } = env.session;
   const isExpired =

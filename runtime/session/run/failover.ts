@@ -19,7 +19,10 @@ import type { Stages } from "./stages.ts";
 
 type Wait = Extract<Instruction, { readonly kind: "AwaitEvent" }>;
 
-/** What a device does next: it ends the wait, votes, or looks again at a later time. */
+/**
+ * A device's next move in a vote: end the wait with an outcome or an error, cast a vote, or wait
+ * until a later epoch.
+ */
 type Next =
   | { readonly outcome: boolean }
   | { readonly round: number; readonly vote: boolean }
@@ -27,9 +30,9 @@ type Next =
   | ProtocolError;
 
 /**
- * The leader's event, if a majority counts it. The votes on the ledger fix the outcome, so it needs no journal entry.
- *
- * @throws ProtocolError `Timeout` without an outcome twice `within` after the event was due
+ * Waits for the vote, and returns the leader's event if a majority counts it. The votes on the
+ * ledger fix the outcome, so it needs no journal entry.
+ * @throws ProtocolError `Timeout` if there is no outcome twice `within` after the event was due
  */
 export function* awaitMajority(
   stages: Stages,
@@ -53,7 +56,7 @@ class Ballot {
   readonly #leader: QuorumWait;
   readonly #family: readonly string[];
   readonly #deadline: number;
-  /** By round: until when this device waits for the rest of a split vote. */
+  /** For each round, the epoch until which this device waits for the rest of a split vote. */
   readonly #pauses = new Map<number, number>();
 
   constructor(stages: Stages, wait: Wait) {
@@ -80,7 +83,7 @@ class Ballot {
     }
   }
 
-  /** Waits until there is something else to do than to wait for `until`. */
+  /** Waits until the next move is anything other than waiting for `until`. */
   #change(until: number): Task<Next> {
     const leader = quorumWatch(this.#leader);
     // Observers see the wait for the leader, and then that for the votes.
@@ -121,7 +124,10 @@ class Ballot {
     return this.#failure() ?? { until: this.#deadline };
   }
 
-  /** The pause grows with the rounds, until all members that are online hear the same votes and so vote alike. */
+  /**
+   * Returns the end of the pause before a round's vote. Pauses grow with the rounds, until all
+   * online members receive the same votes and so vote alike.
+   */
   #pauseBefore(round: number): number {
     const { time, keepDeadline } = this.#stages.env;
     const { label, iteration } = this.#wait.wanted;
@@ -164,7 +170,7 @@ class Ballot {
     );
   }
 
-  /** The members that have not voted in the current round. */
+  /** Returns the members that have not voted in the current round. */
   #missing(): readonly string[] {
     const standing = this.#standing();
     const voters = "round" in standing ? this.#votersIn(standing.round) : this.#family;
@@ -175,7 +181,10 @@ class Ballot {
     return this.#written(round).map(({ author }) => author);
   }
 
-  /** The votes whose past has arrived, and whose authors wrote no other. */
+  /**
+   * Returns a round's valid votes: those whose causal past has arrived, and whose authors did not
+   * equivocate.
+   */
   #votesIn(round: number): readonly SignedEvent[] {
     const { monitor } = this.#stages.env;
     const written = this.#written(round);

@@ -1,6 +1,7 @@
 /**
- * Prepares each instruction: refuses a short pin, waits for locks, and tracks what an action reads. It goes by the
- * script's structure, so generated scripts need no annotations.
+ * Run-time checks before each instruction: they reject a pin below its quorum, wait for locks, and
+ * track which values an action reads. They follow from the script's structure, so generated scripts
+ * need no annotations.
  */
 import { nodeAfter, nodeOf } from "../../interpreter/frames.ts";
 import type {
@@ -17,7 +18,7 @@ import type { Stages } from "./stages.ts";
 
 export type Request = Exclude<Instruction, Ending>;
 
-/** The instruction to perform, or the result to use in its place. */
+/** Returns the instruction to perform, or a result to use in its place. */
 export function* guard(
   stages: Stages,
   state: InterpreterState,
@@ -43,7 +44,10 @@ export function* guard(
   return { request: instruction };
 }
 
-/** Members of a family sign each other's contributions while their own are still unsigned. */
+/**
+ * Creates the collector of a group-signed `collect` early, because members must sign each other's
+ * contributions while their own are still unsigned.
+ */
 function expectGroupEvents({ collectors, options }: Stages, state: InterpreterState): void {
   const write = nodeOf(state.frames);
   if (write?.instruction !== "WriteToLedger" || write.event.authorization === "device") return;

@@ -1,11 +1,17 @@
-/** Tells a run's history what the ledger does not show: which messages a wait has counted, and the sealed values. */
+/**
+ * Gives a run's history the facts that the ledger does not show: the messages that each wait has
+ * counted, and the sealed values.
+ */
 import type { Contribution } from "../../../dsl/model/action.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import type { Instruction, InstructionResult, Wanted } from "../../interpreter/instruction.ts";
 import { receivingRole } from "../history/steps.ts";
 import type { Stages } from "./stages.ts";
 
-/** Call with the result of each instruction, also of one that has failed. */
+/**
+ * Records an instruction's result in the run's history. Call it for every instruction, including
+ * one that failed.
+ */
 export function noteForHistory(
   stages: Stages,
   instruction: Instruction,
@@ -25,7 +31,8 @@ export function noteForHistory(
     );
     return;
   }
-  // A member whose wait fails has left, and its family may still count the message.
+  // Ignore a family member's failed wait, because the rest of its family may still count the
+  // message.
   if (result.kind === "Failed" && session.participants[script.role] !== device.id) return;
   const events = eventsIn(result);
   for (const { label, iteration, sealed } of endedWaits(instruction, result)) {
@@ -38,7 +45,10 @@ export function noteForHistory(
   }
 }
 
-/** A `check` can count a message that came too late for its wait. A branch's first step has a wait of its own. */
+/**
+ * Returns the waits that an instruction has ended. A `check` can count a message that came too late
+ * for its wait, and a chosen branch's first step has its own wait.
+ */
 function endedWaits(instruction: Instruction, result: InstructionResult): readonly Wanted[] {
   if (instruction.kind === "AwaitBranch" && result.kind === "Failed")
     return instruction.alternatives.map(({ wanted }) => wanted);

@@ -33,7 +33,10 @@ export class MemberCall {
   readonly #run: RunCallee;
   #callee: OpenCallee | undefined;
   #isStopped = false;
-  /** It completed after this device's abort, which the member may have acted on. */
+  /**
+   * True if the session completed after this device had aborted it. It then does not count, because
+   * the member may have acted on the abort.
+   */
   #isOverruled = false;
   #dropInputs: (() => void) | undefined;
 
@@ -59,7 +62,11 @@ export class MemberCall {
     return ledger.events({ session: session.id, authors: [this.member] }).length > 0;
   }
 
-  /** @param hadCompleted in a collector's replay: how the session ended before the restart */
+  /**
+   * Runs the member's session.
+   * @param hadCompleted in a replay of the collecting role, whether the session had completed
+   * before the restart
+   */
   *run(hadCompleted?: boolean): Task<InstructionResult> {
     if (hadCompleted === false) this.stop();
     const plan = yield* this.#withInputs(hadCompleted === undefined);
@@ -72,12 +79,16 @@ export class MemberCall {
     return this.end;
   }
 
-  /** The abort record also ends the member's wait or action, so a session that has not begun is opened for it. */
+  /**
+   * Aborts the member's session. A session that has not begun is still opened, because the abort
+   * record also ends the member's wait or action.
+   */
   stop(): void {
     this.#isStopped = true;
     this.#dropInputs?.();
     const callee = this.#callee;
-    // A session that completed before a restart counts, because the member may have read that.
+    // Leave a session that completed before a restart, because the member may have seen that
+    // completion.
     const isOver = this.#recordedEnd?.unopposedCompletion !== undefined;
     if (callee === undefined || this.end !== undefined || isOver) return;
     const { protocol, role } = callee.env.script;
@@ -110,7 +121,10 @@ export class MemberCall {
     }
   }
 
-  /** Answering in the function's place fires its `signal`. */
+  /**
+   * Calls the `inputs` function, but resolves without it if the session stops first, which fires
+   * the function's `signal`.
+   */
   #ask(action: Action, context: Facts): unknown {
     if (this.#isStopped) return undefined;
     const dropped = new Promise<void>((resolve) => void (this.#dropInputs = resolve));
@@ -118,7 +132,9 @@ export class MemberCall {
     return isPromise(answer) ? Promise.race([answer, dropped]) : answer;
   }
 
-  /** `undefined` for a wrong call, which fails when it is run. */
+  /**
+   * Returns the member's session, or `undefined` for an invalid call, which fails when it is run.
+   */
   *#session(): Task<Session | undefined> {
     const { calls, env } = this.#stages;
     try {
@@ -129,7 +145,10 @@ export class MemberCall {
     }
   }
 
-  /** Whether all devices of one role have aborted the session, unless this device completed it before a restart. */
+  /**
+   * Checks whether all devices of one role have aborted the session, unless this device completed
+   * it before a restart.
+   */
   #isAborted({ id, participants }: Session): boolean {
     const { ledger, device } = this.#stages.env;
     const records = recordsIn(ledger, id);

@@ -1,4 +1,4 @@
-/** What a role is started with. */
+/** The options with which a role is started. */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Device } from "../../event/device.ts";
@@ -22,8 +22,8 @@ export interface RoleOptions {
   readonly session: Session;
   readonly script: Script;
   /**
-   * The scripts of all roles. They are used to monitor each peer's events, and to know whose confirmation to wait for
-   * at the end. Defaults to this role's script alone.
+   * The scripts of all roles. They are used to monitor each peer's events, and to find the peers
+   * whose confirmation is awaited at the end. Defaults to this role's script alone.
    */
   readonly scripts?: ScriptsByRole;
   readonly device: Device;
@@ -34,7 +34,7 @@ export interface RoleOptions {
   readonly observe?: Observer;
   /** Signs events whose authorization is `"threshold"`. */
   readonly group?: Group | undefined;
-  /** Lets this role approve such events of other devices before they are signed. */
+  /** Lets this role approve other devices' group-signed events before they are signed. */
   readonly drafts?: Drafts | undefined;
   /** Cancels the role. A string reason is written to the ledger, where every participant can read it. */
   readonly signal?: AbortSignal;
@@ -52,24 +52,38 @@ export interface RoleOptions {
   readonly backlog?: Backlog | undefined;
   /** No required wait times out before this epoch: see `Joining.untilExpiry`. */
   readonly waitUntil?: number | undefined;
-  /** See `Joining.sleepsSince`. @internal */
+  /**
+   * Returns the epoch from which a `wait` step counts, as in `Joining.sleepsSince`.
+   * @internal
+   */
   readonly sleepsSince?: (() => number | undefined) | undefined;
-  /** Epochs that a vetoer stays for an overdue sleeper. The simulator shortens it, since idle epochs cost heartbeats. */
+  /**
+   * The most epochs that a role stays to veto another role's overdue sleep. The simulator shortens
+   * it, since idle epochs cost heartbeats.
+   */
   readonly maxVetoStay?: number;
-  /** Epochs that the role waits at its end for its peers to confirm: see `Joining.confirmWithin`. */
+  /**
+   * The epochs that the role waits at its end for its peers to confirm, as in
+   * `Joining.confirmWithin`.
+   */
   readonly confirmWithin?: number | undefined;
   /** @internal */
   readonly siblings?: Siblings;
-  /** For a nested session, how its caller called it. */
+  /** The call site, if the session is nested. */
   readonly call?: CallSite;
 }
 
 export interface DriverOptions extends RoleOptions {
   readonly shared?: SharedRun;
-  /** Publishes the next sealing key in the account. A web client has no account. */
+  /**
+   * Publishes the next sealing key in the account. Absent on a web client, which has no account.
+   */
   readonly renewKey?: typeof renewKey;
-  /** The host has called `requireRunnable` for all of its roles. */
+  /** Set if the host has already called `requireRunnable` for all of its roles. */
   readonly isRunnable?: true;
-  /** The role has neither actions nor inputs, so it runs no `undo`. */
+  /**
+   * True if the device declines the session. The role then has neither actions nor inputs, and runs
+   * no `undo`.
+   */
   readonly isDeclined?: boolean;
 }

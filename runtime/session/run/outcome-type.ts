@@ -1,11 +1,17 @@
-/** The outcome of a role, typed by its script: its result, and what the role knows at the end. */
+/**
+ * Infers the type of a role's outcome from its script: the result, and the role's values at the
+ * end.
+ */
 import type { Collected } from "../../../dsl/model/action.ts";
 import type { Blame } from "../../../dsl/errors/errors.ts";
 import type { AnyEvent, PayloadOf } from "../../../dsl/model/event.ts";
 import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
 import type { Facts } from "../../interpreter/instruction.ts";
 
-/** What a role ends with. @tier advanced */
+/**
+ * The outcome of a role that has completed.
+ * @tier advanced
+ */
 export interface Outcome<S extends Script = Script> {
   /** The choreography's result. */
   readonly result: ResultOf<S>;
@@ -19,8 +25,8 @@ export interface Outcome<S extends Script = Script> {
 export type FactsOf<S extends Script> = ScriptBody extends S["steps"]
   ? Facts
   : {
-      readonly [L in LabelOf<Learning<S>>]:
-        | ValueAt<Learning<S>, L>
+      readonly [L in LabelOf<ValueNodes<S>>]:
+        | ValueAt<ValueNodes<S>, L>
         | (L extends LabelOf<Always<S["steps"][number]>> ? never : undefined);
     };
 
@@ -32,10 +38,10 @@ export type ResultOf<S extends Script> = ScriptBody extends S["steps"]
       // A branch that returns always has the value that it returns.
       | Returned<
           Perhaps<S["steps"][number]>,
-          { readonly [L in LabelOf<Learning<S>>]: ValueAt<Learning<S>, L> }
+          { readonly [L in LabelOf<ValueNodes<S>>]: ValueAt<ValueNodes<S>, L> }
         >;
 
-/** The value of the `Return` nodes among `Node`; a `Return` without a label gives none. */
+/** The value of the `Return` nodes among `Node`. A `Return` without a label gives `undefined`. */
 type Returned<Node, Values> = Node extends { readonly instruction: "Return" }
   ? Node extends { readonly label: infer L extends keyof Values }
     ? Values[L]
@@ -44,7 +50,7 @@ type Returned<Node, Values> = Node extends { readonly instruction: "Return" }
       : undefined
   : never;
 
-/** The nodes that are always performed, those of loops and of blocks among them. */
+/** The nodes that are always performed, including those inside loops and parallel blocks. */
 type Always<Node> = Node extends { readonly instruction: "Loop"; readonly steps: infer Steps }
   ? Always<NodesOf<Steps>>
   : Node extends { readonly instruction: "Fork"; readonly blocks: infer Blocks }
@@ -55,7 +61,7 @@ type Always<Node> = Node extends { readonly instruction: "Loop"; readonly steps:
       ? never
       : Node;
 
-/** The nodes that some branch performs. */
+/** The nodes that are performed only in some branches or race blocks. */
 type Perhaps<Node> = Node extends { readonly instruction: "Loop"; readonly steps: infer Steps }
   ? Perhaps<NodesOf<Steps>>
   : Node extends { readonly instruction: "Fork"; readonly blocks: infer Blocks }
@@ -74,9 +80,11 @@ type NodesOf<Body> = Body extends ScriptBody
   : never;
 
 /** The nodes of `S` that give a value. A family member's own write is part of its collect. */
-type Learning<S extends Script> = Learns<Always<S["steps"][number]> | Perhaps<S["steps"][number]>>;
+type ValueNodes<S extends Script> = WithValue<
+  Always<S["steps"][number]> | Perhaps<S["steps"][number]>
+>;
 
-type Learns<Node> = Exclude<
+type WithValue<Node> = Exclude<
   Node,
   | { readonly instruction: "Return" | "WaitEpochs" | "Again" | "Abort" | "AwaitAbort" }
   | { readonly instruction: "WriteToLedger"; readonly toEach: string; readonly toOnly?: never }

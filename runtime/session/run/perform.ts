@@ -22,23 +22,28 @@ import { awaitMajority } from "./failover.ts";
 import { untilSessionEnd } from "./session-end.ts";
 import type { Stages } from "./stages.ts";
 
-/** Calls and parallel blocks run further scripts, so the driver performs those itself. */
+/**
+ * The instructions that a stage performs. Calls and parallel blocks run further scripts, so the
+ * driver performs those itself.
+ */
 export type Performable = Exclude<
   Instruction,
   Ending | { readonly kind: "RunSubProtocol" | "Fork" }
 >;
 
-/** Where a sequence of steps stands among those that run beside it. */
+/**
+ * The state of one sequence of steps, such as a parallel block, among those that run concurrently.
+ */
 export interface Track {
-  /** Set if the protocol has commit points. */
+  /** The sequence's commit clock. Set if the protocol has commit points. */
   readonly thread?: Thread | undefined;
-  /** The innermost block of a race that the steps are in. */
+  /** The innermost race block that contains the steps. */
   readonly block?: RaceBlock | undefined;
-  /** Set if the host follows where its roles stand. */
+  /** Tracks the sequence's position in the script. Set if the host stores its roles' positions. */
   readonly position?: Position | undefined;
 }
 
-/** Never throws: an error becomes the result `Failed`. */
+/** Performs one instruction. It never throws: an error becomes the result `Failed`. */
 export function* perform(
   stages: Stages,
   instruction: Performable,
@@ -73,7 +78,8 @@ export function* performReturn(
   if (stages.caller === undefined)
     yield* env.timeline.awaitTurn("step", 0, () => stages.abort.waitAt(label ?? step));
   const completing = complete(stages, { result, label, lastStep: step }, options);
-  // A `save` that succeeds in time completes the role after all.
+  // Give `save` a grace period even after an abort, because one that succeeds in time still
+  // completes the role.
   yield* untilSessionEnd(stages, label ?? step, completing, true);
   options.drafts?.retain(env);
 }

@@ -10,8 +10,9 @@ import { scriptFacts } from "../../interpreter/script-facts.ts";
 type Planned = Omit<Session, "id" | "account" | "origin">;
 
 /**
- * @throws ProtocolError `InvalidInput` for a script of another choreography, or a role without a device; `Infeasible`
- *   for a duration or a count that the params or participants make impossible
+ * Checks that scripts match a session, and that its params and participants make them feasible.
+ * @throws ProtocolError `InvalidInput` for a script of another choreography, or a role without a
+ * device; `Infeasible` for a duration or a count that the params or participants make impossible
  */
 export function requireRunnable(scripts: readonly Script[], session: Planned): void {
   requireSameChoreography(scripts, session);
@@ -19,7 +20,10 @@ export function requireRunnable(scripts: readonly Script[], session: Planned): v
   for (const script of scripts) requireAmounts(script, script.steps, session, 1);
 }
 
-/** Devices with different versions would wait for different events. */
+/**
+ * Checks that all scripts have the session's protocol and digest. Devices with different versions
+ * would wait for different events.
+ */
 function requireSameChoreography(scripts: readonly Script[], session: Planned): void {
   const other = scripts.find(
     ({ protocol, digest }) => protocol !== session.protocol || digest !== session.digest,
@@ -33,7 +37,10 @@ function requireSameChoreography(scripts: readonly Script[], session: Planned): 
   });
 }
 
-/** A misspelt role in the participants leaves the real one without a device, and its steps would time out. */
+/**
+ * Checks that every role has a device. A misspelt role in the participants would otherwise show
+ * only as a timeout.
+ */
 function requirePlayers(scripts: readonly Script[], { participants, protocol }: Planned): void {
   const roles = scripts.flatMap(({ role, steps }) => [
     role,
@@ -50,12 +57,15 @@ function requirePlayers(scripts: readonly Script[], { participants, protocol }: 
   });
 }
 
-/** The role whose event `node` waits for, if it waits. */
+/** Returns the role whose event `node` waits for, if it waits. */
 function awaitedBy(node: ScriptNode): readonly string[] {
   return "from" in node ? [node.from] : [];
 }
 
-/** Iterations of a loop that are checked in advance. Later ones are checked when the role reaches them. */
+/**
+ * The number of a loop's iterations that are checked in advance. Later ones are checked when the
+ * role reaches them.
+ */
 const MAX_CHECKED_ITERATIONS = 1000;
 
 /** Checks durations and counts that depend on the params, such as a quorum larger than its family. */
@@ -75,7 +85,10 @@ function requireAmounts(
   }
 }
 
-/** The node's iteration limit, if it is a loop. */
+/**
+ * Evaluates a node's amounts, and throws if they are impossible. Returns its iteration limit, if it
+ * is a loop.
+ */
 function iterationsOf(
   { protocol, role }: Script,
   node: ScriptNode,

@@ -1,19 +1,25 @@
-/** The error of a race that no block can win. */
+/** Builds the error of a race that no block can win. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";
 
-/** What this role knows about a block that has lost. It has neither field if only the arbiter knows the cause. */
+/**
+ * This role's knowledge of why a block has lost. It has neither `failure` nor `uncounted` if only
+ * the arbiter knows the cause.
+ */
 export interface Loss {
   /** The error that stopped this role's part of the block. */
   readonly failure?: ProtocolError | undefined;
   /** The step whose messages did not count. Unlike the error, it survives a restart. */
   readonly uncounted?: string | undefined;
-  /** Absent if the block's interrupt was never sent. */
+  /** The epoch from which the block kept the race open. Absent if its interrupt was never sent. */
   readonly openedAt?: number | undefined;
 }
 
-/** @param arbiter absent at the arbiter itself */
+/**
+ * Builds the error for a race in which every block has lost.
+ * @param arbiter the arbiter's device id; absent at the arbiter itself
+ */
 export function allBlocksLost(
   all: readonly Loss[],
   where: ErrorPlace,

@@ -1,4 +1,7 @@
-/** At an arbiter, a block that begins with an interrupt keeps its race open only once that message has been sent. */
+/**
+ * Handles interrupts at a race's arbiter. A block that begins with an interrupt keeps its race open
+ * only once that message has been sent.
+ */
 import { membersOf } from "../../event/session.ts";
 import type { ScriptBody } from "../../../dsl/projection/script.ts";
 import { leading } from "../../interpreter/frames.ts";
@@ -8,11 +11,14 @@ import type { RoleEnv } from "../role/role-env.ts";
 export interface Timespan {
   /** The epoch from which the block keeps the race open. Absent while it waits for its interrupt. */
   openedAt?: number | undefined;
-  /** The epoch at which it timed out or failed, unless that was before a restart. */
+  /** The epoch at which the block timed out or failed, unless that was before a restart. */
   failedAt?: number | undefined;
 }
 
-/** An arbiter that is late can find an interrupt that was sent after the other blocks had timed out. It does not count. */
+/**
+ * Returns the blocks that keep the race open. An arbiter that is catching up may find an interrupt
+ * sent after the other blocks had timed out, which does not count.
+ */
 export function keepingOpen<Block extends Timespan>(
   open: readonly Block[],
   all: readonly Block[],
@@ -24,7 +30,10 @@ export function keepingOpen<Block extends Timespan>(
   return losses.length === 0 || opened.some(isInTime) ? opened : [];
 }
 
-/** When the block's interrupt was sent. A host takes its own roles' steps in order, so theirs are never too late. */
+/**
+ * Returns the epoch at which a block's interrupt was sent. It is 0 for the host's own roles, whose
+ * steps it takes in order, so they are never too late.
+ */
 export function interruptedAt(env: RoleEnv, body: ScriptBody, block: RaceBlock): number {
   const { session, device, backlog, time } = env;
   const authors = leading(body).flatMap((node) =>

@@ -1,6 +1,7 @@
 /**
- * Keeps an arbiter fair. After a restart or a time offline, the ledger may let several blocks advance at once. So it starts
- * no action and names no winner until each block has taken what it can from there.
+ * Keeps a race's arbiter fair. After a restart or a time offline, the ledger may let several blocks
+ * advance at once. So the arbiter starts no action and names no winner until each block has
+ * processed the events that it can.
  */
 import type { Pause, Task } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
@@ -10,14 +11,14 @@ import type { SessionWait } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { awaitBacklog } from "../role/catch-up.ts";
 
-/** Epochs that a block may stay busy, as in a slow `accept`, before the others go ahead. */
-const PATIENCE = 2;
+/** The epochs that a block may stay busy, as in a slow `accept`, before the others proceed. */
+const MAX_BUSY = 2;
 
 export class RaceTurns {
   readonly #wait: SessionWait;
-  /** Since when each block has been replaying or judging events. */
+  /** The blocks that are replaying or judging events, each with the time at which it began. */
   readonly #busy = new Map<string, number>();
-  /** The blocks that want to act, in order. */
+  /** The blocks that are waiting to act, in order. */
   readonly #queue: { readonly block: string }[] = [];
   readonly #changes = new Notifier();
   #isClosed = false;
@@ -32,14 +33,14 @@ export class RaceTurns {
       this.#busy.set(block, nowOf(this.#wait.time));
   }
 
-  /** Without a pause, the block has stopped. */
+  /** Records that a block has paused. Without `pause`, the block has stopped. */
   pause(block: string, pause?: Pause): void {
     const isActing = pause?.attempts?.[0] !== undefined;
     const isAtRest = pause === undefined || pause.wake !== undefined || isActing;
     if (isAtRest && this.#busy.delete(block)) this.#changes.notify();
   }
 
-  /** A block has ended, so no other gets a turn. */
+  /** Stops all further blocks from acting, because one has ended. */
   close(): void {
     this.#isClosed = true;
   }
@@ -65,7 +66,7 @@ export class RaceTurns {
   /** Waits until every block that can end without a new action has ended. Returns false if the session is aborted. */
   *awaitRest(): Task<boolean> {
     yield* awaitBacklog(this.#wait);
-    yield* this.#until(() => this.#busy.size === 0, Math.max(...this.#busy.values()) + PATIENCE);
+    yield* this.#until(() => this.#busy.size === 0, Math.max(...this.#busy.values()) + MAX_BUSY);
     return !this.#wait.aborts().decided;
   }
 

@@ -48,24 +48,30 @@ import { eventsOf, wantedBy } from "./stream-waits.ts";
 
 type BlockEnd = Step & { readonly instruction: Ending };
 
-/** How far this role has come in one block. */
+/** This role's progress in one block of a race. */
 interface Lane extends Track, Timespan {
   readonly name: string;
   readonly block: RaceBlock;
-  /** The role's steps in it. */
+  /** The labels of the role's steps in the block. */
   readonly labels: readonly string[];
-  /** Set while this role's part is suspended. */
+  /** The error that suspended this role's part of the block, while it is suspended. */
   failure?: ProtocolError | undefined;
   uncounted?: string | undefined;
   end?: InterpreterState;
-  /** Resumes its task, which then stops if the block has lost. */
+  /** Resumes the block's task, which then stops if the block has lost. */
   wake?: (() => void) | undefined;
 }
 
-/** Epochs for a record's causal past to arrive, and for peers to show that they have another record. */
+/**
+ * The epochs allowed for the causal past of the winner's record to arrive, and for peers to show
+ * that they have a different record.
+ */
 const RECORD_WITHIN = 60;
 
-/** Epochs for a record that is under way. A step often fails because its block has lost, which must not end the session. */
+/**
+ * The epochs that an abort waits for an arbiter's record in flight. A step often fails because its
+ * block has lost, which must not end the session.
+ */
 const ABORT_DELAY = 2;
 
 /** Suspends a block whose step has timed out, or whose messages did not count. Returns true if the wait is to be repeated. */
@@ -92,10 +98,10 @@ export class Race {
   readonly #state: InterpreterState;
   readonly #wait: SessionWait;
   readonly #arbiter: string;
-  /** The block of another race of this session that this one is in. */
+  /** The enclosing block, if this race is nested in another race of the same session. */
   readonly #outer: RaceBlock | undefined;
   readonly #thread: Track["thread"];
-  /** Only at the arbiter. */
+  /** Orders the blocks' actions. Set only at the arbiter. */
   readonly #turns: RaceTurns | undefined;
   readonly #lanes: readonly Lane[];
   readonly #changes = new Notifier();
@@ -111,7 +117,8 @@ export class Race {
     this.#arbiter = membersOf(env.session.participants, first).join();
     this.#outer = block;
     this.#thread = thread;
-    // On a server, a message comes first if it arrives first, so no offline client is awaited.
+    // A server ignores its backlog here: messages count in the order of their arrival, so no
+    // offline client is awaited.
     this.#turns =
       first === env.script.role
         ? new RaceTurns(
@@ -122,7 +129,10 @@ export class Race {
     this.#lanes = blocksOf(label).map((name) => this.#openLane(name));
   }
 
-  /** @param firsts the first step of each block that the role takes part in */
+  /**
+   * Runs the role's blocks until the race is decided, and its part of the winner has ended.
+   * @param firsts the first step of each block that the role takes part in
+   */
   *run(
     firsts: readonly Step[],
     runSteps: (first: Step, track: Track) => Task<BlockEnd>,
@@ -223,7 +233,10 @@ export class Race {
     return end;
   }
 
-  /** At an arbiter that is late, a block ends only after all that was due before its last step. */
+  /**
+   * Makes a block at an arbiter that is catching up wait for everything that was due before its
+   * last step.
+   */
   *#awaitEarlier(lane: Lane): Task<void> {
     const { env } = this.#stages;
     const { block } = lane;
@@ -234,7 +247,10 @@ export class Race {
     yield* env.timeline.awaitTurn("end", block.due, () => this.#wait);
   }
 
-  /** After the date of another block's sleep, a block waits for the end of a stall, so that the sleep ends first. */
+  /**
+   * Holds a block until a stall is over if a rival block's dated sleep has expired meanwhile, so
+   * that the sleep ends first.
+   */
   *#awaitHeldDates({ block }: Lane): Task<void> {
     const { timeline, time } = this.#stages.env;
     const isFree = (): boolean =>
@@ -247,7 +263,10 @@ export class Race {
     yield* timeline.awaitTurn("step", block.due, () => this.#wait);
   }
 
-  /** The wait shows no deadline, so that a server keeps the role, and with it the error, in memory. */
+  /**
+   * Delays a block's abort by `ABORT_DELAY`. The wait shows no deadline, so that a server keeps the
+   * role, and with it the error, in memory.
+   */
   *#delayAbort(lane: Lane): Task<void> {
     const { time, backlog } = this.#wait;
     const deadline = nowOf(time) + ABORT_DELAY;
@@ -269,8 +288,9 @@ export class Race {
   }
 
   /**
-   * The arbiter may have got in time what this role has not, and it keeps the deadlines of its own messages. A winner's
-   * failure is that of the block around it.
+   * Suspends a failed block until the race is decided. The arbiter may have received in time what
+   * this role has not, and it enforces the deadlines of its own messages. A winner's failure
+   * suspends the enclosing block instead.
    */
   *#suspend(lane: Lane, failure: ProtocolError, awaited: readonly Wanted[]): Task<boolean> {
     if (lane === this.#winner)
@@ -305,7 +325,10 @@ export class Race {
         this.#lose(lane);
   }
 
-  /** The journal's entry keeps a replay from running the block again, even if a crash has lost the record. */
+  /**
+   * Stops a block that has lost. The journal entry keeps a replay from running it again, even if a
+   * crash has lost the arbiter's record.
+   */
   #lose({ block, wake, uncounted = "" }: Lane): void {
     const { secret, effects } = this.#stages.env;
     secret.journal.record(lostKey(block.options.id), uncounted);
@@ -341,7 +364,10 @@ export class Race {
     }
   }
 
-  /** Returns false if every block has lost. */
+  /**
+   * Decides the race at the arbiter, and records the losers and the winner. Returns false if every
+   * block has lost.
+   */
   *#arbitrate(turns: RaceTurns): Task<boolean> {
     while (!this.#isRecorded()) {
       const mayBeInterrupted =
@@ -367,14 +393,20 @@ export class Race {
     return true;
   }
 
-  /** A record of a loss gives no cause, so the last one would let the other roles report a timeout before the abort arrives. */
+  /**
+   * Checks whether the arbiter should abort without recording the last loss. That record gives no
+   * cause, so other roles would report a timeout before the abort arrives.
+   */
   #abortsWithCause(): boolean {
     return (
       this.#outer === undefined && this.#lanes.some(({ uncounted }) => uncounted !== undefined)
     );
   }
 
-  /** Whether losses have left only streams without an exit, and unsent interrupts. The arbiter has a step in every other block. */
+  /**
+   * Checks whether only streams without an exit and unsent interrupts are left, so that no block
+   * can win. The arbiter has a step in every other kind of block.
+   */
   #isHopeless(): boolean {
     const open = this.#open();
     const bodies = keepingOpen(open, this.#lanes).map(({ name }) => this.#race.node.blocks[name]);
@@ -384,7 +416,7 @@ export class Race {
     );
   }
 
-  /** Of the blocks that have ended. */
+  /** Returns the open block that ended first, if any has ended. */
   #earliest(): Lane | undefined {
     return this.#open()
       .filter(({ end }) => end !== undefined)
@@ -405,7 +437,10 @@ export class Race {
     if (!block.isLost) stages.notices.tell(label, { kind: "wrote", event: event.name });
   }
 
-  /** Returns false if every block has lost, or the arbiter is silent for longer than the open ones can take. */
+  /**
+   * Waits for the arbiter's record of the winner. Returns false if every block has lost, or the
+   * arbiter is silent for longer than the open blocks can take.
+   */
   *#awaitRecord(): Task<boolean> {
     const { time, keepDeadline, call, dates, minDeadline = 0 } = this.#stages.env;
     const {
@@ -414,7 +449,7 @@ export class Race {
     } = this.#race;
     const spans = delaysOf(delays, this.#state.session, turnIn(this.#state));
     const start = keepDeadline(`race ${wanted.label} ${wanted.iteration}`, nowOf(time));
-    // A date can follow from a message in a block, and so move the deadline.
+    // Recompute the deadline each time, because a date can depend on a message in a block.
     const endOf = ({ name }: Lane): number => {
       const path = `${label} ${name}`;
       const span = spans.get(name) ?? Infinity;
@@ -443,7 +478,7 @@ export class Race {
     return true;
   }
 
-  /** The blocks that can still win, as far as this role knows. */
+  /** Returns the blocks that can still win, as far as this role knows. */
   #open(): readonly Lane[] {
     this.#readRecords();
     return this.#lanes.filter(({ block, failure }) => !block.isLost && failure === undefined);
@@ -462,8 +497,7 @@ export class Race {
   }
 
   /**
-   * Returns false at the deadline.
-   *
+   * Waits until the condition holds. Returns false at the deadline.
    * @throws ProtocolError if the session is aborted first
    */
   *#await(condition: () => boolean, more?: Partial<Watch<never, never>>): Task<boolean> {

@@ -1,4 +1,7 @@
-/** The session of a segment. It is called by the session in which its stream begins, which holds segment 0. */
+/**
+ * Derives the session of a stream's segment. It is nested in the session where the stream begins,
+ * which holds segment 0.
+ */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
 import { idOf } from "../../event/session.ts";
@@ -7,7 +10,7 @@ import { decode, encode } from "../../value/cbor.ts";
 import { sessionOn } from "../journal/opened-session.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
-/** The fields of an origin that a segment copies or follows, as they were signed. */
+/** The signed fields of a session's origin that a segment copies, or that link it to its caller. */
 interface Binding {
   readonly params: unknown;
   readonly cast: unknown;
@@ -29,10 +32,9 @@ export function segmentOf(base: Session, stream: Stream, index: number): Session
 }
 
 /**
- * The index of the segment that a session is, or that has called it. It is 0 if the ledger has forgotten the session,
- * and `undefined` outside the stream.
- *
- * @param env of the role in which the stream begins
+ * Returns the index of the segment that a session is, or that called it. It is 0 if the ledger has
+ * dropped the session, and `undefined` outside the stream.
+ * @param env the role in which the stream begins
  */
 export function segmentAround(env: RoleEnv, stream: Stream, id: string): number | undefined {
   const session = sessionOn(env.ledger, id);
@@ -45,7 +47,7 @@ export function segmentAround(env: RoleEnv, stream: Stream, id: string): number 
 }
 
 function bindingOf(session: Session): Binding;
-// Every session's origin has been made here or checked against its shape.
+// An unchecked cast, which is safe because every session's origin was made here or validated.
 function bindingOf({ origin: { bytes } }: Session): unknown {
   return decode(bytes, { maxBytes: bytes.length, maxDepth: 64 });
 }

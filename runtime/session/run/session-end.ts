@@ -17,8 +17,9 @@ import { Cancellation, cancelled } from "./cancel.ts";
 import { expiryError } from "./expiry.ts";
 
 /**
- * Epochs that a promise still gets after the end. A check that is about to finish can name the culprit of a peer's abort.
- * It gets longer if the role could complete without that peer.
+ * The epochs that a user's promise still gets after the session's end, so that a check about to
+ * finish can name the culprit of a peer's abort. `LONG_GRACE` applies if the role could complete
+ * without that peer.
  */
 const GRACE = 2;
 const LONG_GRACE = 60;
@@ -28,26 +29,34 @@ const SAVE_CUT_OFF = new Cancellation(
   "the session has ended, and save has not returned",
 );
 
-/** Whether the abort of a single-device role stops this role. */
+/** Returns true if a single-device role's abort stops this role. */
 type Stops = (abort: SignedEvent, role: Finishing) => boolean;
 
 const always: Stops = () => true;
 
-/** A role can complete without another that every step can do without, or whose steps are over. */
+/**
+ * An abort stops a role's completion unless its author is dispensable, or it came after the last
+ * step.
+ */
 const stopsCompletion: Stops = (abort, { env, records }) =>
   !isDispensableRole(env, recordStep(abort.step)?.role ?? "") && !records.isLate(abort);
 
-/** No session survives the abort of a role without optional steps, so a replay calls no action after it. */
+/**
+ * An abort stops a replay if its author has no optional steps, because no session survives that.
+ */
 const stopsReplay: Stops = (abort, { env }) =>
   !isOptionalRole(env, recordStep(abort.step)?.role ?? "");
 
-/** An `abort` step comes after the steps before it, also those of a role that is behind. */
+/**
+ * An `abort` step does not stop actions, because the steps before it must still run, even in a role
+ * that is behind.
+ */
 const stopsActions: Stops = (abort, role) =>
   stopsCompletion(abort, role) && abortCauseOf(abort)?.reason !== "AbortStep";
 
 /**
- * Waits until the device has read its backlog. The action must start before the task pauses again.
- *
+ * Waits until an action may start, which needs the device's backlog to be read. The action must
+ * start before the task pauses again.
  * @throws ProtocolError if the session has ended
  */
 export function* mayAct(
@@ -61,16 +70,17 @@ export function* mayAct(
     const isHeld = backlog?.isUnread() === true || (once && effects.device.isHeld);
     return sessionEnd(role, label, once ? always : stopsActions) ?? (isHeld ? undefined : true);
   };
-  // A task is dropped at its next pause.
+  // Pause after a shutdown, because a task is dropped only at a pause.
   if (off?.aborted === true) yield* settled(flushMicrotasks());
   const end = check() ?? (yield* waitFor({ ...abortWatch(role.abort.waitAt(label)), check }));
   if (end !== true) throw end;
 }
 
 /**
- * Runs a part of the role that may wait for a user's promise.
- *
- * @param isPatient whether the promise gets a moment longer even if this device has ended the role itself
+ * Runs a part of the role that may wait for a user's promise, and interrupts it once the session
+ * has ended.
+ * @param isPatient if true, the promise gets its grace period even if this device has ended the
+ * role itself
  */
 export function untilSessionEnd<Result>(
   role: Finishing,
@@ -79,7 +89,8 @@ export function untilSessionEnd<Result>(
   isPatient: boolean,
 ): Task<Result> {
   const { abort, env } = role;
-  // A server that saves has decided. Its clients must not undo a result that may yet be stored.
+  // A server that has begun to save has decided the outcome. Its clients must not undo a result
+  // that may yet be stored.
   const isDeciding = (): boolean =>
     isServer(env) && env.effects.isSaving && abort.failure === undefined;
   return interruptible(task, {
@@ -93,7 +104,7 @@ export function untilSessionEnd<Result>(
   });
 }
 
-/** The error, if this device knows that the role's session or a calling one has ended. */
+/** Returns the error if this device knows that the role's session or a calling one has ended. */
 export function sessionEnd(
   role: Finishing,
   label: string,

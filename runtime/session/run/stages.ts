@@ -57,11 +57,12 @@ export interface Stages extends Finishing {
   readonly callees: Stages[];
   /** The label of the step that the role reached last. */
   step: string;
-  /** Ends the role's subscriptions. */
+  /** Functions that end the role's subscriptions and timers. */
   readonly stops: (() => void)[];
 }
 
 /**
+ * Builds a role's stages, and subscribes them to the ledger.
  * @param caller the stages of the calling role, for a nested session
  * @param undoable the steps with an `undo`, for an outermost role that has some
  */
@@ -134,7 +135,10 @@ export function openStages(
   return stages;
 }
 
-/** @param stages gives all of the role's stages, once they are built */
+/**
+ * Builds the stage that runs a role's actions.
+ * @param stages returns all of the role's stages, once they are built
+ */
 function actionsOf(
   built: Pick<Stages, "options" | "env" | "notices" | "waits" | "abort" | "results">,
   stages: () => Stages,
@@ -171,7 +175,10 @@ function settlementOf(role: Finishing, undoable: NamedScript["steps"] | undefine
   return new RoleSettlement(owner, effects, undoable && new Undoer(role, undoable));
 }
 
-/** A completed call stays open until its caller closes, because its events are confirmed with the caller's. */
+/**
+ * Closes a role's stages. A completed call stays open until its caller closes, because its events
+ * are confirmed with the caller's.
+ */
 export function closeStages(stages: Stages): void {
   if (stages.caller?.callees.includes(stages) === true) return;
   for (const callee of stages.callees.splice(0)) closeStages(callee);
@@ -180,13 +187,16 @@ export function closeStages(stages: Stages): void {
   if (stages.caller === undefined) endEffects(stages);
 }
 
-/** Closes a completed call, whose events are no longer confirmed with its caller's. */
+/** Closes a completed call, and removes it from its caller's confirmation. */
 export function forgetCallee({ callees }: Stages, callee: Stages): void {
   callees.splice(callees.indexOf(callee), 1);
   closeStages(callee);
 }
 
-/** Gives the running actions of a lost block or a failed call a while to answer, before the steps that precede them are undone. */
+/**
+ * Gives the running actions of a lost block or a failed call `ACTION_WITHIN` seconds to answer,
+ * before the steps that precede them are undone.
+ */
 export function awaitActions(
   { env: { time, effects }, stops }: Stages,
   running: readonly Effect[],
@@ -206,7 +216,8 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
   const { session, script, scripts = { [script.role]: script }, device, inputs, ledger } = options;
   const { onOrphan, off, effects = new Effects({ off }) } = options;
   const { hosting } = effects;
-  // Among peers, only another device could have ended the session.
+  // A device that plays every role among peers ignores its backlog, because only another device
+  // could have ended the session.
   const isAlone =
     hosting.rule.decider === "peers" &&
     Object.values(session.participants)
@@ -253,7 +264,8 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     choices: caller === undefined ? choicesFor(script, session, hosting) : caller.choices,
     blocks: new Map(),
     dates: caller !== undefined && session.segment ? caller.dates : new Map<string, number>(),
-    // The clock may have gone back during a restart.
+    // Never run behind the device's last event, because the clock may have gone back during a
+    // restart.
     time: clockFrom(options.time, lastEpoch(ledger, device.id, session.id)),
     minDeadline: options.waitUntil,
     sleepsSince: options.sleepsSince,

@@ -1,4 +1,6 @@
-/** Holds a role between two instructions until its caller asks for the next one. */
+/**
+ * Single-stepping: holds a role between two instructions until its caller asks for the next one.
+ */
 import type { InstructionResult } from "../../interpreter/instruction.ts";
 import { drive, settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
@@ -10,7 +12,10 @@ export interface ExecutedInstruction {
   readonly result: InstructionResult;
 }
 
-/** Runs before the outermost script's first instruction, and after each that succeeds. The role continues when it ends. */
+/**
+ * A hook that runs before the outermost script's first instruction, and after each that succeeds.
+ * The role continues when the hook ends.
+ */
 export type Breakpoint = (executed?: ExecutedInstruction) => Task<void>;
 
 type Reply = (executed: ExecutedInstruction | Promise<undefined>) => void;
@@ -23,7 +28,10 @@ export class Stepper<Result> {
   /** The unanswered calls of `step`, oldest first. */
   readonly #requests: Reply[] = [];
 
-  /** @param off drops the role's task, as in `drive` */
+  /**
+   * Starts the role, which stops at its first breakpoint.
+   * @param off drops the role's task, as in `drive`
+   */
   constructor(play: (breakpoint: Breakpoint) => Task<Result>, off: AbortSignal) {
     this.#off = off;
     this.#result = drive(
@@ -55,7 +63,7 @@ export class Stepper<Result> {
 
   *#hold(executed: ExecutedInstruction | undefined): Task<void> {
     if (executed !== undefined) this.#requests.shift()?.(executed);
-    // `drive` drops a task only after a pause.
+    // Pause after a shutdown, because `drive` drops a task only after a pause.
     if (this.#off.aborted) yield* settled(Promise.resolve());
     else if (this.#state === "stepping" && this.#requests.length === 0)
       yield* settled(new Promise<void>((resume) => (this.#resume = resume)));

@@ -1,6 +1,7 @@
 /**
- * Moves a role through the segments of a stream. Each segment is a nested session with stages of its own, so all that a
- * role collects in one is freed with it. The rest of the script, or of its parallel block, runs in the last segment.
+ * Moves a role through the segments of a stream. Each segment is a nested session with its own
+ * stages, so the role's state in it is freed with it. The rest of the script, or of its parallel
+ * block, runs in the last segment.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
@@ -28,19 +29,22 @@ import type { Checkpoint } from "./checkpoint.ts";
 import { segmentOf } from "./segment.ts";
 import { awaitLeader, awaitPeers, hasArrived, pause, wantedBy } from "./stream-waits.ts";
 
-/** A stream pauses after this many instructions. */
+/** A stream yields to the event loop after this many instructions. */
 const BURST = 64;
-/** Notices that a run keeps for readers who start late or are slow. */
+/** The number of notices that a run keeps for late or slow readers. */
 const KEPT_NOTICES = 1000;
 
 export class StreamRun {
-  /** Where the role's next instruction is performed. */
+  /** The stages of the current segment, which perform the role's next instruction. */
   stages: Stages;
-  /** Of the session in which the stream begins. */
+  /** The stages of the session in which the stream begins. */
   readonly #base: Stages;
   readonly #thread: Thread | undefined;
   #streams: readonly Stream[];
-  /** The segment before the current one. It stays open, because peers may still show that they differ there. */
+  /**
+   * The segment before the current one. It stays open, because peers may still show that they
+   * disagree there.
+   */
   #previous: Stages | undefined;
   #count = 0;
 
@@ -48,11 +52,14 @@ export class StreamRun {
     this.#thread = thread;
     const { session, script } = base.env;
     this.stages = this.#base = base;
-    // A parallel block inside a segment ends in it.
+    // A parallel block inside a segment ends in that segment, so it follows no stream.
     this.#streams = session.segment === undefined ? (script.streams ?? []) : [];
   }
 
-  /** Call it before each instruction. Returns the step to perform in its place. */
+  /**
+   * Moves to the next segment if necessary, and returns the step to perform. Call it before each
+   * instruction.
+   */
   *prepare(step: Step): Task<Step> {
     if ((this.#count += 1) % BURST === 0) yield* pause(this.stages);
     const { state, instruction } = step;
@@ -66,14 +73,17 @@ export class StreamRun {
     }
   }
 
-  /** A cancellation reaches the base, whose error must name the segment's step. */
+  /**
+   * Copies the segment's current step to the base session, because a cancellation reaches the base
+   * and its error must name that step.
+   */
   #named(step: Step): Step {
     const named = "wanted" in step.instruction ? step.instruction.wanted : step.instruction;
     if (this.stages !== this.#base && "label" in named) this.#base.step = named.label;
     return step;
   }
 
-  /** Completes the last segment. The base compares the result. */
+  /** Completes the last segment. The base session compares the result. */
   *#finish(): Task<void> {
     const stages = this.stages;
     const base = this.#base;
@@ -88,13 +98,14 @@ export class StreamRun {
     const base = this.#base;
     if (this.stages === base)
       return thrown instanceof ProtocolError ? thrown : abort.errorAt(step, thrown);
-    // A step fails in many ways once the ledger has dropped its segment.
+    // Report a dropped segment as the cause, because a step fails in many misleading ways once the
+    // ledger has dropped it.
     const isGone = env.ledger.hasExpired?.(env.session.id) === true;
     const error = isGone ? leftBehind(env, step) : abort.errorAt(step, thrown);
     return abort.abort(base.abort.failure ?? error);
   }
 
-  /** Passes the segments in which the role has nothing left to do. */
+  /** Skips the segments in which the role has nothing left to do. */
   *#advance(first: Step): Task<Step> {
     let step = first;
     for (;;) {
@@ -103,9 +114,10 @@ export class StreamRun {
       const stream = this.#streams.find((each) => isEntry(state.frames, each));
       if (stream === undefined) return step;
       const isWait = instruction.kind === "AwaitEvent" || instruction.kind === "AwaitBranch";
-      const ways = isWait ? wantedBy(instruction) : [];
-      const inside = ways.filter(({ label }) => stream.steps.includes(label));
-      if (ways.some((way) => !inside.includes(way) && hasArrived(env, way))) return step;
+      const alternatives = isWait ? wantedBy(instruction) : [];
+      const inside = alternatives.filter(({ label }) => stream.steps.includes(label));
+      if (alternatives.some((wanted) => !inside.includes(wanted) && hasArrived(env, wanted)))
+        return step;
       if (this.stages === this.#base && hasCheckpoint(env, stream)) {
         step = yield* this.#enter(state, stream, readCheckpoint(env, stream));
       } else if (
@@ -125,7 +137,10 @@ export class StreamRun {
     return this.stages.env.session.segment?.index ?? 0;
   }
 
-  /** The iteration, if the role can tell that it belongs to the next segment. */
+  /**
+   * Returns the stream's current iteration, if the role can tell that it belongs to the next
+   * segment.
+   */
   #beyond(turns: readonly Turn[], { loop, length }: Stream): Turn | undefined {
     const end = (this.#index + 1) * length;
     return turns.find(
@@ -144,7 +159,8 @@ export class StreamRun {
     stages.writer.writeRecord(continuedStep(script.role, stream.loop), StreamContinued, null);
     if (stages !== base) {
       yield* complete(stages, { result: undefined, lastStep: stages.step }, {});
-      // The slowest role compares now: the ledger may forget the previous segment at any moment.
+      // Compare before waiting too, because for the slowest role the ledger may drop the previous
+      // segment at any moment.
       yield* this.#compare(stream);
       yield* awaitPeers(base, stream, stages.env, this.#previous?.env, () =>
         sessionEnd(base, stream.loop),
@@ -168,7 +184,10 @@ export class StreamRun {
     return yield* this.#enter(state, stream, checkpoint);
   }
 
-  /** @throws ProtocolError `Rejected` or `Disagreement` if peers hold other events or values in the previous segment */
+  /**
+   * Compares the previous segment's events and values with the peers'.
+   * @throws ProtocolError `Rejected` or `Disagreement` if they differ
+   */
   *#compare({ loop }: Stream): Task<void> {
     for (const { collectors, results, env } of withCallees(this.#previous ?? this.#base)) {
       yield* collectors.judgeRemaining();
@@ -212,7 +231,7 @@ export class StreamRun {
     yield* forgetBefore(base, stream, index);
     const outside = <Value>(values: Readonly<Record<string, Value>>): Record<string, Value> =>
       Object.fromEntries(
-        // A count's key ends in its label.
+        // The key of an iteration count is a word followed by the step's label.
         Object.entries(values).filter(([key]) => !stream.steps.includes(key.replace(/^\w+ /, ""))),
       );
     const known = {
@@ -224,7 +243,10 @@ export class StreamRun {
     return enterSegment({ ...state, ...known, ...place }, stream, index);
   }
 
-  /** Observers see one session, which ends once. */
+  /**
+   * Forwards a segment's notices under the base session's id, so that observers see one session
+   * that ends once.
+   */
   readonly #observe = (notice: Notice): void => {
     const { options, env } = this.#base;
     const isOwn = notice.session === this.stages.env.session.id;
@@ -232,7 +254,10 @@ export class StreamRun {
     options.observe?.(isOwn ? { ...notice, session: env.session.id } : notice);
   };
 
-  /** The end of a sleep is journalled, so that it is forgotten with its segment. */
+  /**
+   * Stores the end of a sleep in the journal instead of the role's secret, so that it is dropped
+   * with its segment.
+   */
   readonly #pause: RoleSecret["pause"] = (name, end) => keepPause(this.#base.env.secret, name, end);
 }
 

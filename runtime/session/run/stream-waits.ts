@@ -1,4 +1,7 @@
-/** The waits that a stream adds to those of its script. */
+/**
+ * The waits that a stream adds to those of its script: for a segment's end, and for peers that are
+ * behind.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
@@ -26,13 +29,16 @@ import { segmentOf } from "./segment.ts";
 
 export type Wait = Extract<Instruction, { readonly kind: "AwaitEvent" | "AwaitBranch" }>;
 
-/** Epochs that a device which the stream can do without gets to catch up. */
-const PATIENCE = 10;
+/** The epochs that a device gets to catch up, if the stream can continue without it. */
+const CATCH_UP_WITHIN = 10;
 
-/** Returns at the clock's next turn, so that the rest of the process runs beside steps that never wait. */
+/**
+ * Yields to the clock's timers, so that steps that never wait do not starve the rest of the
+ * process.
+ */
 export function* pause({ abort, env: { time, timeline }, step }: Stages): Task<void> {
   let isDue = false;
-  // The pause must not pass for the end of a replay.
+  // Hold the timeline, which would otherwise mistake this pause for the end of a replay.
   const hold = timeline.isReplaying ? timeline.hold() : undefined;
   try {
     yield* waitFor({
@@ -46,7 +52,9 @@ export function* pause({ abort, env: { time, timeline }, step }: Stages): Task<v
 }
 
 export function wantedBy(wait: Wait): readonly Wanted[] {
-  return wait.kind === "AwaitEvent" ? [wait.wanted] : wait.alternatives.map((way) => way.wanted);
+  return wait.kind === "AwaitEvent"
+    ? [wait.wanted]
+    : wait.alternatives.map((alternative) => alternative.wanted);
 }
 
 export function hasArrived(env: RoleEnv, wanted: Wanted): boolean {
@@ -64,9 +72,8 @@ export function eventsOf(
 }
 
 /**
- * Waits until the event is here, or its author has left the segment without it.
- *
- * @returns the wait with the time that it has left, or nothing if the event is in a later segment
+ * Waits until the awaited event has arrived, or its author has left the segment without writing it.
+ * @returns the wait with its remaining time, or `undefined` if the event is in a later segment
  */
 export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<Wait | undefined> {
   const { env, abort } = stages;
@@ -113,13 +120,12 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
 }
 
 /**
- * Back-pressure: waits until the peers have left the segment before the one that this role has just left. Every role
- * waits here alike, so no step's deadline runs meanwhile. A device that the stream can do without is awaited only
- * briefly, and only if it kept up before.
- *
- * @param segment the one that this role has left
+ * Applies back-pressure: waits until the peers have left the segment before the one that this role
+ * has just left. Every role waits here alike, so no step's deadline runs meanwhile. An optional
+ * device is awaited only briefly, and only if it kept up before.
+ * @param segment the segment that this role has left
  * @param previous the segment before it, unless a restart lies between
- * @param failure why the session has ended, if it has
+ * @param failure returns the session's error, if it has ended
  */
 export function* awaitPeers(
   base: Stages,
@@ -155,7 +161,7 @@ export function* awaitPeers(
   const behind = () =>
     peers.filter(
       ({ role, device }) =>
-        // With its past, which has the values to compare.
+        // The end record counts only with its causal past, which has the values to compare.
         !ends(awaited, role, device).some((event) => previous?.past.isComplete(event) ?? true) &&
         ends(left, role, device).length === 0 &&
         recordsIn(ledger, session.id).endOf(role, device).abort === undefined,
@@ -177,13 +183,16 @@ export function* awaitPeers(
     if (end instanceof ProtocolError) throw end;
   }
   const since = nowOf(time);
-  // Only a simulated role gives up on a required device.
+  // Only a simulated role has a time limit for a required device.
   yield* wait(true, since + (base.env.hosting.settings.maxDoubt ?? Infinity));
   if (missing(false).length === 0) return;
-  yield* wait(false, keepDeadline("peers", since + PATIENCE * (session.pace ?? 1)));
+  yield* wait(false, keepDeadline("peers", since + CATCH_UP_WITHIN * (session.pace ?? 1)));
 }
 
-/** A server's schedule waits for no client. The segments that a required one has not read stay until it returns. */
+/**
+ * Returns the roles that back-pressure waits for. A scheduled server waits for no client, and keeps
+ * the segments that a required client has not read.
+ */
 function pacingRoles(env: RoleEnv, { roles }: Stream): readonly string[] {
   const served = serverRoles(env).filter((role) => roles.includes(role));
   return isScheduled(served.flatMap((role) => env.scripts[role] ?? [])) ? served : roles;

@@ -6,7 +6,7 @@ import type { Task } from "../../task.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { offeredBy } from "./offers.ts";
 
-/** A sealed hash takes 1.2 kB of the event's 64. */
+/** The most receivers of a sealed hash. Each takes 1.2 kB of an event's 64 kB. */
 const MAX_RECEIVERS = 40;
 
 interface Slot {
@@ -15,7 +15,10 @@ interface Slot {
   readonly event: AnyEvent;
 }
 
-/** The sealed content for each receiver whose key is known; for none if there are too many. */
+/**
+ * Seals each receiver's content to its key, if that is known. Seals nothing if there are too many
+ * receivers.
+ */
 export function* sealToEach(
   contents: ReadonlyMap<string, unknown>,
   slot: Slot,
@@ -31,7 +34,10 @@ export function* sealToEach(
   return sealed;
 }
 
-/** The content that `from` sealed to this device; `undefined` if there is none that it can read. */
+/**
+ * Decrypts the content that `from` sealed to this device. Returns `undefined` if there is none that
+ * it can read.
+ */
 export async function openOwn(
   sealed: Readonly<Record<string, unknown>>,
   slot: Slot & { readonly from: string },

@@ -1,6 +1,7 @@
 /**
- * The one-time sealing keys on the ledger. Each device publishes one, and a session names the latest key of each
- * participant. A device publishes the next key when its role begins, and erases the old secret when it ends.
+ * Reads the one-time sealing keys on the ledger. Each device publishes one, and a session names the
+ * latest key of each participant. A device publishes the next key when its role begins, and erases
+ * the old secret when it ends.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -24,23 +25,26 @@ interface Offered {
   readonly key: Uint8Array;
 }
 
-/** Whether any step is sealed, including those of calls. */
+/** Checks whether any step is sealed, including the steps of calls. */
 export function isSealed(scripts: readonly Script[]): boolean {
   return nodesWithin(scripts).some((node) => "sealed" in node || "sealedTo" in node);
 }
 
-/** Cached, because each session reads all keys that a device has published. */
+/** Key names are cached, because each session reads all keys that a device has published. */
 const names = new WeakMap<Uint8Array, string>();
 
-/** A session names a key by its hash. */
+/** Returns the hash by which a session names a sealing key. */
 export function nameOfKey(key: Uint8Array): string {
   return getOrMake(names, key, () => toHex(labelled("aura/sealing/key/v1", key)));
 }
 
-/** Ledgers between parties, whose sealing keys come with the roster and are never renewed. By device id. */
+/**
+ * The sealing keys of each ledger between parties, by device id. They come with the roster, and are
+ * never renewed.
+ */
 export const fixedKeys: WeakMap<Ledger, ReadonlyMap<string, Offered>> = new WeakMap();
 
-/** The keys that the device has published, the latest first. */
+/** Returns the keys that the device has published, the latest first. */
 export function offeredBy(ledger: Ledger, device: string): readonly Offered[] {
   const fixed = fixedKeys.get(ledger)?.get(device);
   if (fixed !== undefined) return [fixed];
@@ -53,8 +57,7 @@ export function offeredBy(ledger: Ledger, device: string): readonly Offered[] {
 }
 
 /**
- * The sealing keys for a new session of these scripts; `undefined` if no step is sealed.
- *
+ * Returns the sealing keys for a new session of these scripts, or `undefined` if no step is sealed.
  * @throws ProtocolError `InvalidState` if a device with a sealed step has published no key
  * @tier advanced
  */
@@ -64,7 +67,7 @@ export function sealingKeysFor(
   ledger: Ledger,
 ): Session["sealingKeys"] {
   if (!isSealed(scripts)) return undefined;
-  // Non-members are left for openSession to report.
+  // Skip non-members here, because `openSession` reports them.
   const devices = ledger.state.constitution.members
     .map(({ id }) => id)
     .filter((id) => Object.values(participants).flat().includes(id));
@@ -86,12 +89,11 @@ export function sealingKeysFor(
   );
 }
 
-/** Epochs to wait for a key that the session's opener knew before this device did. */
+/** The epochs to wait for a key that the session's opener knew before this device did. */
 const KEY_PATIENCE = 10;
 
 /**
- * The key that the session names for a device. It may reach this device after the session does.
- *
+ * Returns the key that the session names for a device, waiting for it if the session arrived first.
  * @throws ProtocolError `InvalidInput` if the session names none; `Timeout` if it does not arrive
  */
 export function* keyFor(device: string, session: Session, wait: SessionWait): Task<Uint8Array> {
@@ -126,7 +128,10 @@ export function* keyFor(device: string, session: Session, wait: SessionWait): Ta
   return found.key;
 }
 
-/** Whether the ledger is shared with other parties. Only such a ledger has fixed keys. */
+/**
+ * Checks whether the ledger is between parties, and not an account's. Only such a ledger has fixed
+ * keys.
+ */
 export function isBetweenParties(ledger: Ledger): boolean {
   return fixedKeys.has(ledger);
 }

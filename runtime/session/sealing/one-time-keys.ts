@@ -18,7 +18,7 @@ import { hasOpenRole } from "../journal/secret.ts";
 import { lastEpoch } from "../role/written.ts";
 import { fixedKeys, nameOfKey, offeredBy } from "./offers.ts";
 
-export interface Keyholder extends Pick<RoleEnv, "device" | "ledger"> {
+export interface KeyOwner extends Pick<RoleEnv, "device" | "ledger"> {
   readonly time: TimeSource;
 }
 
@@ -27,16 +27,16 @@ export interface Keyholder extends Pick<RoleEnv, "device" | "ledger"> {
  *
  * @throws ProtocolError `NotAdmitted` if the device is not a member of the account
  */
-export function* offerKey(holder: Keyholder): Task<void> {
-  const { device, ledger } = holder;
+export function* offerKey(owner: KeyOwner): Task<void> {
+  const { device, ledger } = owner;
   const [latest] = offeredBy(ledger, device.id);
   const isUsable =
     latest !== undefined &&
     (yield* settled(device.erasable.load(secretOfKey(latest.name)))) !== undefined;
-  if (!isUsable) yield* offerNext(holder);
+  if (!isUsable) yield* offerNext(owner);
 }
 
-export function* offerNext({ device, ledger, time }: Keyholder): Task<void> {
+export function* offerNext({ device, ledger, time }: KeyOwner): Task<void> {
   const secret = device.random(32);
   const key = yield* settled(sealingKeyOf(secret));
   yield* settled(device.erasable.save(secretOfKey(nameOfKey(key)), secret));
@@ -53,7 +53,7 @@ export function* offerNext({ device, ledger, time }: Keyholder): Task<void> {
   });
 }
 
-/** The error, if this device lacks the secret of the key that the session names for it. */
+/** Returns an error if this device lacks the secret of the key that the session names for it. */
 export function* missingSealingKey(
   { sealingKeys }: Session,
   device: Device,
@@ -76,11 +76,11 @@ export function* missingSealingKey(
  * Publishes the next key when a session uses the latest. A peer that sees this session's events also has the new key,
  * so it can open another session at once.
  */
-export function* renewKey(holder: Keyholder, { sealingKeys }: Session): Task<void> {
-  const { device, ledger } = holder;
+export function* renewKey(owner: KeyOwner, { sealingKeys }: Session): Task<void> {
+  const { device, ledger } = owner;
   const [latest] = offeredBy(ledger, device.id);
   if (fixedKeys.has(ledger)) return;
-  if (latest !== undefined && sealingKeys?.[device.id] === latest.name) yield* offerNext(holder);
+  if (latest !== undefined && sealingKeys?.[device.id] === latest.name) yield* offerNext(owner);
 }
 
 /** At most this many earlier keys are kept for open sessions, so that a peer cannot delay an erasure for ever. */
@@ -89,12 +89,12 @@ const MAX_KEPT_KEYS = 8;
 /** The keys that this process has erased. Erasing all old keys again after each session would eventually take seconds. */
 const erasedKeys = new WeakMap<Ledger, Set<string>>();
 
-/** Call after a session. Erases the keys that no open session names, except the latest. */
-export function* eraseKeys(holder: Keyholder, session: Session): Task<void> {
-  const { device, ledger } = holder;
+/** Erases the keys that no open session names, except the latest. Call it after a session. */
+export function* eraseKeys(owner: KeyOwner, session: Session): Task<void> {
+  const { device, ledger } = owner;
   if (fixedKeys.has(ledger) || session.sealingKeys?.[device.id] === undefined) return;
-  if (yield* hasOpenRole(holder, session)) return;
-  const named = yield* namedByOpen(holder);
+  if (yield* hasOpenRole(owner, session)) return;
+  const named = yield* namedByOpen(owner);
   const erased = getOrMake(erasedKeys, ledger, () => new Set());
   for (const [age, { name }] of offeredBy(ledger, device.id).entries()) {
     const isKept = age === 0 || (age <= MAX_KEPT_KEYS && named.has(name));
@@ -104,12 +104,12 @@ export function* eraseKeys(holder: Keyholder, session: Session): Task<void> {
   }
 }
 
-/** This device's keys in sessions that it runs or may still join. */
-function* namedByOpen(holder: Keyholder): Task<ReadonlySet<string>> {
-  const { device, ledger } = holder;
+/** Returns the names of this device's keys in the sessions that it runs or may still join. */
+function* namedByOpen(owner: KeyOwner): Task<ReadonlySet<string>> {
+  const { device, ledger } = owner;
   const names = new Set<string>();
   for (const session of recentSessions(ledger)) {
-    if (!(yield* hasOpenRole(holder, session))) continue;
+    if (!(yield* hasOpenRole(owner, session))) continue;
     for (const event of ledger.events({ session: session.id, step: openedStep })) {
       const record = readRecord(event);
       const name = record.kind === "opened" ? record.session.sealingKeys?.[device.id] : undefined;

@@ -20,7 +20,10 @@ interface SealedSlot {
   readonly to: string;
 }
 
-/** The randomness derives from the role's secret, so a replay of the same payload gives the same ciphertext. */
+/**
+ * Encrypts a payload. The randomness derives from the role's secret, so a replay of the same
+ * payload gives the same ciphertext.
+ */
 export function* seal(
   wire: unknown,
   slot: SealedSlot,
@@ -33,7 +36,10 @@ export function* seal(
   );
 }
 
-/** @throws ProtocolError `InvalidState` if an earlier run sealed a different payload in the slot */
+/**
+ * Checks that a slot's ciphertext on the ledger equals the one just computed.
+ * @throws ProtocolError `InvalidState` if an earlier run sealed a different payload in the slot
+ */
 export function requireSameCiphertext(written: unknown, sealed: unknown, where: ErrorPlace): void {
   if (equalBytes(encode(written), encode(sealed))) return;
   throw new ProtocolError({

@@ -1,4 +1,7 @@
-/** Writes and reads `SessionComputed` records. */
+/**
+ * Writes and reads `SessionComputed` records, in which an author commits to hashes of the values
+ * that it computed.
+ */
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { hasPassedSteps } from "../../monitor/local-types.ts";
 import { event } from "../../../dsl/model/event.ts";
@@ -28,9 +31,8 @@ type Slot = Pick<StepContent, "label" | "step" | "iteration">;
 const SealedHashes = event(SessionComputed.name, hashesShape, "device");
 
 /**
- * Commits to the computed values that a step's receivers need: to its payload and the params if a schema transformed
- * them, and to all others if an `accept` may read them.
- *
+ * Commits to the computed values that a step's receivers need: its payload and the params if a
+ * schema transformed them, and all others if an `accept` may read them.
  * @param payload the payload, if its schema transformed it
  */
 export function* commitBeforeStep(
@@ -45,7 +47,8 @@ export function* commitBeforeStep(
   const all = computed.valuesIn(known).filter(({ label }) => computed.labels.has(label));
   if (payload === undefined && all.length === 0) return;
   const receivers = receiversOf(slot, env);
-  // The author cannot see a contract's private checks.
+  // Assume that a contract's receivers have checks, because the author cannot see their private
+  // ones.
   const isChecked =
     receivers.some(({ node }) => "accept" in node) || hasPassedSteps(Object.values(scripts));
   const values: NamedValue[] = all.filter(({ label }) => isChecked || label === "params");
@@ -54,7 +57,8 @@ export function* commitBeforeStep(
   const { label: own } = slot;
   if (payload !== undefined) {
     values.push({ name: "payload", label: own, value: payload.value });
-    // After a crash before the event, the action may give another payload.
+    // Also commit to the wire form, because after a crash before the event, the action may give
+    // another payload.
     values.push({ name: "wire", label: own, value: payload.wire });
   }
   if (values.length === 0) return;
@@ -65,7 +69,8 @@ export function* commitBeforeStep(
     );
   const secrets = values.filter(({ label }) => isSecret(label, env));
   const isSingle = (role: string): boolean => typeof session.participants[role] === "string";
-  // Members of a family each hold another value of a sealed step.
+  // Checks whether a receiving role holds the same value. Members of a family each hold a different
+  // value of a sealed step.
   const isHeldBy = (role: string, { name, label }: NamedValue): boolean =>
     name === "payload" ||
     name === "wire" ||
@@ -81,7 +86,10 @@ export function* commitBeforeStep(
   yield* writeComputed(slot, open, new Map(sealed), env, writer);
 }
 
-/** Writes nothing if a participant runs a release whose monitor would report the record as a fault. */
+/**
+ * Writes a record of hashes, sealing those in `secrets`. It writes nothing if a participant runs a
+ * release whose monitor would report the record as a fault.
+ */
 export function* writeComputed(
   { label, step, iteration }: Slot,
   hashes: ComputedPayload["hashes"],
@@ -98,7 +106,10 @@ export function* writeComputed(
     writer.writeStep({ ...slot, label, event: SessionComputed, wire });
 }
 
-/** The hashes that an author committed to before its event of this step, as far as this device can read them. */
+/**
+ * Returns the hashes that an author committed to before its event of this step, as far as this
+ * device can read them.
+ */
 export function committedHashes(
   { step, iteration }: Omit<Slot, "label">,
   from: string,
@@ -112,7 +123,8 @@ export function committedHashes(
   if (sealed?.[device.id] === undefined) return hashes;
   return openOwn(sealed, { ...slot, event: SealedHashes, from }, env).then(
     (own) => ({ ...hashes, ...(isPlainObject(own) && own) }),
-    // A role without sealed steps may have erased its key.
+    // Use the public hashes alone if decryption fails, because a role without sealed steps may have
+    // erased its key.
     () => hashes,
   );
 }

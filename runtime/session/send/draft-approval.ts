@@ -1,6 +1,7 @@
 /**
- * A draft is an event that the group is asked to sign before it is written. Each role of this device
- * judges it as it will judge the event, so the group signs nothing that the receivers would refuse.
+ * Approves drafts: events that the group is asked to sign before they are written. Each role of
+ * this device judges a draft as it will judge the event, so the group signs nothing that the
+ * receivers would reject.
  */
 import { accepted } from "../../../dsl/model/action.ts";
 import type { Verdict } from "../../../dsl/model/action.ts";
@@ -22,24 +23,26 @@ import { Notifier } from "../../time/notifier.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
-/** Epochs that a signer waits for its roles to reach the draft's step. */
+/** The epochs that a signer waits for its roles to reach the draft's step. */
 export const DRAFT_PATIENCE = 20;
 
-/** How many sessions a device still signs in after its own roles have completed. */
+/** The number of completed roles for whose sessions a device still signs. */
 const MAX_COMPLETED = 64;
 
-/** With `judge`, the approval holds only if that device approves too. */
+/**
+ * A device's verdict on a draft. With `judge`, the approval holds only if that device approves too.
+ */
 export type DraftVerdict = Verdict & { readonly judge?: string };
 
 /** A device's public knowledge of a session. */
 interface Role extends Pick<RoleEnv, "ledger" | "time" | "session" | "scripts" | "monitor"> {
   readonly self: string;
-  /** Absent once the role has completed. */
+  /** The role's `accept` checks. Absent once the role has completed. */
   readonly checks?: DraftChecks;
 }
 
 interface DraftChecks {
-  /** The role's verdict on the draft; `undefined` if it has not reached the step. */
+  /** Returns the role's verdict on the draft, or `undefined` if it has not reached the step. */
   judgeDraft(event: GroupEvent): Task<Verdict | undefined>;
 }
 
@@ -48,7 +51,7 @@ export class Drafts {
   #completed: readonly Role[] = [];
   readonly #changes = new Notifier();
 
-  /** Registers a running role; returns how to remove it. */
+  /** Registers a running role, and returns a function that removes it. */
   add(
     { device, ledger, time, session, scripts, monitor }: RoleEnv,
     checks: DraftChecks,
@@ -59,7 +62,10 @@ export class Drafts {
     return () => void this.#roles.delete(role);
   }
 
-  /** A role has completed. The others may still need its device's share for their events. */
+  /**
+   * Keeps a completed role's public state, because other devices may still need this device's
+   * signature share.
+   */
   retain({ device: { id: self }, ledger, time, session, scripts }: RoleEnv): void {
     if (session.groupKey === undefined) return;
     const monitor = new SessionMonitor({ session, scripts, get: (hash) => ledger.get(hash), self });
@@ -68,12 +74,12 @@ export class Drafts {
     this.wake();
   }
 
-  /** A role has reached another step. */
+  /** Wakes the pending approvals. Call it when a role has reached another step. */
   wake(): void {
     this.#changes.notify();
   }
 
-  /** Calls back when a verdict may have become possible; returns how to stop. */
+  /** Calls back when a verdict may have become possible. Returns a function that unsubscribes. */
   subscribe(listener: () => void): () => void {
     const stops = new Map<Ledger, () => void>();
     const followLedgers = (): void => {
@@ -90,7 +96,7 @@ export class Drafts {
     };
   }
 
-  /** Waits for a verdict; `undefined` if the signal fires first. */
+  /** Waits for a verdict on a draft. Returns `undefined` if the signal fires first. */
   async judge(event: GroupEvent, signal: AbortSignal): Promise<DraftVerdict | undefined> {
     let verdict: DraftVerdict | undefined;
     const hasVerdict = async (): Promise<boolean> => {
@@ -101,7 +107,10 @@ export class Drafts {
     return verdict;
   }
 
-  /** This device's verdict; `undefined` while its roles or the author have not reached the step. */
+  /**
+   * Returns this device's verdict on a draft, or `undefined` while its roles or the author have not
+   * reached the step.
+   */
   *verdictOn(event: GroupEvent): Task<DraftVerdict | undefined> {
     const roles = [...this.#roles, ...this.#completed].filter(
       ({ session }) => session.id === event.session,
@@ -122,14 +131,16 @@ export class Drafts {
 
 type SessionScripts = Pick<Role, "session" | "scripts">;
 
-/** The event's receiver, if it is the only device that runs an `accept` on it. */
+/**
+ * Returns the event's judge: the only device that runs an `accept` on it, if there is exactly one.
+ */
 export function judgeOf(event: GroupEvent, known: SessionScripts): string | undefined {
   const judges = receiversOf(event, known).filter(({ node }) => "accept" in node);
   const [judge, ...others] = new Set(judges.map(({ device }) => device));
   return others.length === 0 ? judge : undefined;
 }
 
-/** The devices that wait for a step, each with its role and its wait. */
+/** Returns the devices that wait for a step, each with its role and its wait. */
 export function receiversOf(
   { step }: Pick<GroupEvent, "step">,
   { session, scripts }: SessionScripts,
@@ -147,7 +158,7 @@ export function receiversOf(
   );
 }
 
-/** Whether the author may write the event now. */
+/** Checks with the monitor that the author may write the event at this point. */
 function conforms(event: GroupEvent, { ledger, time, monitor, checks }: Role): boolean {
   const { author, session } = event;
   const status = ledger.state.session(session)?.status;

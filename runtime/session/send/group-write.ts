@@ -16,11 +16,14 @@ import type { EventWriter, StepContent } from "./write.ts";
 export interface Outlet {
   readonly writer: Pick<EventWriter, "writeStep">;
   readonly group: Group | undefined;
-  /** For the waits for the receiver's sealing key and the group's signature. */
+  /** The options of the waits for the receiver's sealing key and for the group's signature. */
   readonly wait: SessionWait;
 }
 
-/** @returns the payload on the ledger, which an earlier run may have written, without the signature */
+/**
+ * Gets the group's signature and writes the event, unless an earlier run has written it.
+ * @returns the payload on the ledger, without the signature
+ */
 export function* writeForGroup(content: StepContent, env: RoleEnv, outlet: Outlet): Task<unknown> {
   const { event, step, iteration, wire } = content;
   const { session, device, ledger } = env;
@@ -33,7 +36,8 @@ export function* writeForGroup(content: StepContent, env: RoleEnv, outlet: Outle
     type: event.name,
     payload: wire,
   };
-  // The payload is already validated, and the check of the signature cannot wait for an asynchronous schema.
+  // Drop the schema: the payload is already validated, and the signature check cannot wait for an
+  // asynchronous one.
   const type = { ...event, schema: anything() };
   const signed = earlier?.payload ?? (yield* signedByGroup(type, draft, env, outlet));
   return saidIn(outlet.writer.writeStep({ ...content, wire: signed }).payload);
@@ -66,7 +70,7 @@ function* signedByGroup(
   );
   if (end.status !== "answered") throw end.status === "over" ? end.over : end.error;
   const payload = end.answer;
-  // Peers would blame this device for an invalid signature.
+  // Verify the signature, because peers would blame this device for an invalid one.
   const reading = readSigned(type, { ...event, payload }, session.groupKey);
   if ("value" in reading) return payload;
   throw refused(

@@ -1,4 +1,7 @@
-/** Events that the account signs with its threshold key, as a group. */
+/**
+ * The interface and key checks for events that the account signs as a group, with its threshold
+ * key.
+ */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -41,14 +44,17 @@ export interface ApprovalRequest {
 
 /** A group that asks its devices inside the author's task, so that a simulation stays deterministic. */
 export interface PollingGroup extends Group {
-  /** @throws ProtocolError if too few devices approve */
+  /**
+   * Waits until enough devices have approved the event.
+   * @throws ProtocolError if too few devices approve
+   */
   readonly awaitApproval: (request: ApprovalRequest) => Task<void>;
 }
 
-/** The key set that signs events. */
+/** The name of the account's key set that signs events. */
 const signingKeyset = "sig";
 
-/** Whether the group signs any step, including those of calls. */
+/** Checks whether the group signs any step, including the steps of calls. */
 export function hasGroupSteps(scripts: readonly Script[]): boolean {
   return nodesWithin(scripts).some(
     (node) => "event" in node && node.event.authorization === "threshold",
@@ -56,8 +62,8 @@ export function hasGroupSteps(scripts: readonly Script[]): boolean {
 }
 
 /**
- * The group key for a new session of these scripts; `undefined` if the group signs no step.
- *
+ * Returns the group key for a new session of these scripts, or `undefined` if the group signs no
+ * step.
  * @throws ProtocolError `InvalidState` if the account has no signing key
  * @tier advanced
  */
@@ -75,16 +81,19 @@ export function groupKeyFor(
   });
 }
 
-/** The account's current Ed25519 key. */
+/** Returns the account's current Ed25519 group key. */
 function groupKeyOf({ keys }: Pick<Constitution, "keys">): Uint8Array | undefined {
   const shared = keys.find(({ keyset }) => keyset === signingKeyset);
   return shared === undefined ? undefined : edwardsOf(shared.groupKey);
 }
 
-/** Epochs to wait for a key that the session's opener knew before this device did. */
+/** The epochs to wait for a key that the session's opener knew before this device did. */
 const KEY_PATIENCE = 10;
 
-/** The reason to decline a session whose group key is not the account's: its opener could hold that key alone. */
+/**
+ * Returns a reason to decline the session if its group key is not the account's, because its opener
+ * could hold that key alone.
+ */
 export async function groupKeyFault(
   { groupKey }: Pick<Session, "groupKey">,
   { ledger, time }: { readonly ledger: Ledger; readonly time: TimeSource },

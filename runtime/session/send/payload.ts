@@ -17,7 +17,7 @@ import type { RoleEnv } from "../role/role-env.ts";
 export class EncodedPayload {
   readonly wire: unknown;
 
-  // `ask` can come from another copy of the package.
+  // Make `instanceof` work across copies of the package, because `ask` can come from another copy.
   static {
     recogniseCopies(this, "EncodedPayload");
   }
@@ -28,8 +28,7 @@ export class EncodedPayload {
 }
 
 /**
- * The wire form of a step's payload.
- *
+ * Validates a step's payload, and returns its wire form.
  * @throws ProtocolError `InvalidInput` if the schema refuses it or it cannot be sent; `Outdated` if a participant could
  *   not decode it
  */
@@ -52,16 +51,22 @@ export function* encodePayload(
   return wire;
 }
 
-/** Notes a payload that its schema has changed. Stripped fields and defaults are settled in the bytes. */
+/**
+ * Marks a step as normalized if its schema changed the payload. Stripped fields and defaults do not
+ * count, because the bytes settle them.
+ */
 export function noteNormalized(label: string, payload: unknown, wire: unknown, env: RoleEnv): void {
   const sent = fromWire(wire);
   if (!isCopyOf(sent, payload) && !isCopyOf(payload, sent)) env.computed.normalized.add(label);
 }
 
-/** The most that an event takes beside its payload, with 64 parents. */
+/** The maximum size of an event apart from its payload, with 64 parents. */
 const ENVELOPE_BYTES = 5 * 1024;
 
-/** As {@link encodePayload}, outside a role. A payload that passes is certain to fit its event. */
+/**
+ * Like {@link encodePayload}, for use outside a role. A payload that passes is certain to fit its
+ * event.
+ */
 export function* encodeAlone(
   { event, isSealed }: { readonly event: AnyEvent; readonly isSealed: boolean },
   payload: unknown,
@@ -72,14 +77,17 @@ export function* encodeAlone(
   return wireOf(yield* outgoingTask(payload, { ...sending, maxBytes }), event, place);
 }
 
-/** The wire form of a session record, such as an abort. Records are written synchronously. */
+/**
+ * Returns the wire form of a session record, such as an abort. It is synchronous, because records
+ * are written synchronously.
+ */
 export function encodeRecord(event: AnyEvent, payload: unknown, place: ErrorPlace): unknown {
   return wireOf(outgoing(payload, sendingOf(event, false)), event, place);
 }
 
 function sendingOf({ schema, authorization }: AnyEvent, isSealed: boolean): Sending {
   if (isSealed) return { schema, isSealed, ...SEALED_LIMITS };
-  // The envelope takes one level, and the group's signature another.
+  // The envelope takes one level of nesting, and the group's signature another.
   const maxDepth = EVENT_LIMITS.maxDepth - (authorization === "device" ? 1 : 2);
   return { schema, ...EVENT_LIMITS, maxDepth };
 }

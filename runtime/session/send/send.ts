@@ -21,7 +21,10 @@ import type { StepContent } from "./write.ts";
 
 type Write = Extract<Instruction, { readonly kind: "WriteToLedger" }>;
 
-/** @returns the step's value for its author, which reads the payload as its receivers will */
+/**
+ * Performs a `WriteToLedger` instruction.
+ * @returns the step's value for its author, which parses the payload as its receivers will
+ */
 export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<unknown> {
   const { label, iteration, event, payload, pins, to, sealedTo } = instruction;
   const { wait } = outlet;
@@ -35,7 +38,8 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
   const { ledger, session, device, rules, computed } = env;
   const own = { session: session.id, step, iteration, authors: [device.id] };
   const [earlier] = ledger.events(own);
-  // An earlier run may have written another payload.
+  // If an earlier run has written the step, its payload counts, unless it is sealed and cannot be
+  // read back.
   const isOpen = earlier === undefined || sealedTo !== undefined;
   const sent = isOpen
     ? wire
@@ -65,13 +69,17 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
   return value;
 }
 
-/** @returns the payload on the ledger, which an earlier run may have written, without a group's signature */
+/**
+ * Writes an event, with the group's signature if its step needs one.
+ * @returns the payload on the ledger, which an earlier run may have written, without a group's
+ * signature
+ */
 function* signAndWrite(content: StepContent, env: RoleEnv, outlet: Outlet): Task<unknown> {
   if (content.event.authorization === "device") return outlet.writer.writeStep(content).payload;
   return yield* writeForGroup(content, env, outlet);
 }
 
-/** The role's own payload, as its receivers read it. */
+/** Parses the role's own payload as its receivers will. */
 export function* readBack(
   { label, step, iteration, event, wire }: StepContent,
   env: RoleEnv,

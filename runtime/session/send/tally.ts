@@ -1,9 +1,10 @@
 /**
- * The records by which a role with side effects learns whether its optional messages were counted. The causal past cannot
- * show that: it also holds the events that arrived after a wait was over.
+ * Tallies: the records by which a role with side effects learns whether its optional messages were
+ * counted. The causal past cannot show that, because it also holds events that arrived after a wait
+ * was over.
  *
- * All are `SessionComputed` records, which the monitor allows at any point. A session has none unless a role asks,
- * or collects with a passed `accept` (`receive/private-checks.ts`).
+ * All are `SessionComputed` records, which the monitor allows at any point. A session has none
+ * unless a role asks for them, or collects with a passed `accept` (`receive/private-checks.ts`).
  */
 import type { Contribution } from "../../../dsl/model/action.ts";
 import { SessionComputed } from "../../event/computed.ts";
@@ -17,10 +18,13 @@ interface Author {
   readonly writer: EventWriter;
 }
 
-/** The step of the record that asks the other roles for their tallies, and for their confirmations. */
+/** The step name of the record that asks the other roles for their tallies and confirmations. */
 export const REQUEST = "computed.undo";
 
-/** The step of a role's tally of one wait. Without a label, of the record that no further tally follows. */
+/**
+ * Returns the step name of a role's tally of one wait. Without `label`, it names the record which
+ * says that no further tally follows.
+ */
 export function tallyStep(role: string, label = "all"): string {
   return `computed.${role}.${label}`;
 }
@@ -39,7 +43,7 @@ export function hasTally(
   return ledger.events({ session: session.id, step, iteration, authors: [device] }).length > 0;
 }
 
-/** Writes nothing after the role's end. */
+/** Writes a record that lists the given events by author, unless the role has ended. */
 export function writeNote(
   role: Author,
   step: string,
@@ -54,7 +58,10 @@ export function writeNote(
   );
 }
 
-/** As `writeNote`, with any pairs of texts. They go in the field `hashes`, the only one that earlier releases allow. */
+/**
+ * Like `writeNote`, with any pairs of strings. They go in the field `hashes`, the only one that
+ * earlier releases allow.
+ */
 export function writeEntries(
   { env, writer }: Author,
   step: string,

@@ -14,7 +14,10 @@ import { EncodedPayload, encodeRecord } from "./payload.ts";
 
 export interface StepContent {
   readonly label: string;
-  /** The label, followed by the receiver if each member of a family gets its own event. */
+  /**
+   * The event's step name: the label, followed by the receiver if each member of a family gets its
+   * own event.
+   */
   readonly step: string;
   readonly iteration: number;
   readonly event: AnyEvent;
@@ -24,9 +27,9 @@ export interface StepContent {
 interface WriterHooks {
   /** Throws if the role has ended and the slot is still empty. */
   readonly requireOpen: (step: string, iteration: number, where: ErrorPlace) => void;
-  /** Hashes of the events that the role has acted on. */
+  /** Returns the hashes of the events that the role has acted on. */
   readonly counted: () => readonly string[];
-  /** Called for a new event, and not for one that an earlier run wrote. */
+  /** Called after writing a new event, but not for one that an earlier run wrote. */
   readonly onWritten: () => void;
 }
 
@@ -42,7 +45,10 @@ export class EventWriter {
     this.#hooks = hooks;
   }
 
-  /** Call for each event of the session that the ledger admits. */
+  /**
+   * Tracks the epoch of this device's latest event. Call it for each event of the session that the
+   * ledger admits.
+   */
   take({ author, epoch }: SignedEvent): void {
     if (author === this.#env.device.id) this.#lastEpoch = Math.max(this.#lastEpoch, epoch);
   }
@@ -79,7 +85,10 @@ interface Content {
 
 interface Writing extends Content, Pick<RoleEnv, "ledger" | "past" | "device" | "session"> {
   readonly counted?: WriterHooks["counted"];
-  /** Not before the epoch of the device's last event, or peers would see a violation. */
+  /**
+   * The event's epoch. It must not precede that of the device's last event, or peers would see a
+   * violation.
+   */
   readonly epoch: number;
 }
 
@@ -183,8 +192,8 @@ export function announce(participant: Participant): void {
 }
 
 /**
- * Announces a nested session. A device without a vote leaves that to a guardian that leads it: during a recovery, only
- * the guardians admit that device's events.
+ * Announces a nested session. A device without a vote leaves that to a guardian in the session,
+ * because during a recovery only the guardians admit that device's events.
  */
 export function announceCall(participant: Participant): void {
   const { session, device, ledger } = participant;

@@ -6,24 +6,33 @@ import { lengthPrefixed, sha256Hex } from "../../crypto/hash.ts";
 import { isComputedPayload } from "../../event/computed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 
-/** By thread, the stamp of its latest side effect. A role's later stamps sort after its earlier ones. */
+/**
+ * A vector clock that maps each thread to the stamp of its latest side effect. A role's later
+ * stamps sort after its earlier ones.
+ */
 export type Clock = Readonly<Record<string, string>>;
 
 const COUNT_DIGITS = 12;
-/** So that a Byzantine sender cannot make an honest role's next record too large. */
+/**
+ * Limits the size of a received clock, so that a Byzantine sender cannot make an honest role's next
+ * record too large.
+ */
 const MAX_THREADS = 1024;
 
 export function shortHash(...parts: readonly string[]): string {
   return sha256Hex(lengthPrefixed("aura/commit/v1", ...parts)).slice(0, 20);
 }
 
-/** The count and a MAC of it, so that no peer can commit a side effect of which it has not been told. */
+/**
+ * Returns a stamp: the count followed by its MAC, so that no peer can commit a side effect whose
+ * stamp it has not received.
+ */
 export function stampOf(secret: string, thread: string, count: number): string {
   const digits = count.toString(16).padStart(COUNT_DIGITS, "0");
   return digits + shortHash(secret, thread, digits);
 }
 
-/** The entries that were stamped with this secret. */
+/** Returns the entries of a clock that were stamped with this secret. */
 export function ownPart(secret: string, clock: Clock): Clock {
   const isOwn = ([thread, stamp]: readonly [string, string]): boolean =>
     stamp === stampOf(secret, thread, Number.parseInt(stamp.slice(0, COUNT_DIGITS), 16));

@@ -14,20 +14,23 @@ import type { RoleEnv } from "../role/role-env.ts";
 /** A message with `commits`, as one role sees it. It is journalled, because a restart may not have the scripts. */
 export interface CommitPoint {
   readonly label: string;
-  /** Its sender in the outermost session. */
+  /** The role that sends it, as named in the outermost session. */
   readonly role: string;
   readonly device: string;
-  /** It is a single event: outside loops and calls, and not one for each member of a family. */
+  /**
+   * True if the commit point is a single event: outside loops and calls, and not one for each
+   * member of a family.
+   */
   readonly isSingle: boolean;
-  /** It may be in a call, or in a segment of a stream. */
+  /** True if the commit point may be in a call, or in a segment of a stream. */
   readonly isNested: boolean;
-  /** Messages of the seeing role without which it cannot be sent. */
+  /** The labels of the observing role's messages without which the commit point cannot be sent. */
   readonly needs: readonly string[];
 }
 
 export type Witness = Pick<RoleEnv, "ledger" | "session" | "hosting" | "device" | "past">;
 
-/** Epochs by which a device's clock may be behind the opener's. */
+/** The number of epochs by which a device's clock may be behind the session opener's. */
 const MAX_SKEW = 3600;
 
 export function commitPointsOf({ scripts, session, script: own }: RoleEnv): readonly CommitPoint[] {
@@ -77,7 +80,10 @@ function pointsIn(body: ScriptBody, isSingle: boolean, isNested: boolean): Point
   });
 }
 
-/** Stops at the first loop, after which a stream's messages are in another session. */
+/**
+ * Returns the messages of `role` that these steps require. It stops at the first loop, after which
+ * a stream's messages are in another session.
+ */
 function awaitedFrom(role: string, body: ScriptBody): readonly string[] {
   const end = body.findIndex((node) =>
     allNodes([node]).some((each) => each.instruction === "Loop"),
@@ -93,7 +99,10 @@ function awaitedFrom(role: string, body: ScriptBody): readonly string[] {
     );
 }
 
-/** Whether a commit point counts, while no final record of a server is known. A client's counts once the server has it. */
+/**
+ * Checks whether a commit point counts, while no final record of a server is known. A client's
+ * commit point counts once the server has it.
+ */
 export function isBinding(env: Witness, commit: SignedEvent): boolean {
   const { ledger, hosting, past } = env;
   const { server = "" } = hosting.rule;
@@ -110,7 +119,10 @@ export function serverAbort(env: Witness): SignedEvent | undefined {
   return serverRoles(env).flatMap((role) => causalRecords(env).endOf(role, server).abort ?? [])[0];
 }
 
-/** For a role that has stopped: the devices without whose records it may not know of every commit point that counts. */
+/**
+ * Returns the devices whose records a stopped role still needs, in order to know every commit point
+ * that counts.
+ */
 export function awaitedCommitters(
   env: Witness,
   role: string,
@@ -124,7 +136,7 @@ export function awaitedCommitters(
   return [...new Set(awaited.map(({ device }) => device))];
 }
 
-/** Whether it has been sent, or cannot be. */
+/** Checks whether a commit point has been sent, or can never be. */
 function isSettled(env: Witness, { label, device, isSingle, needs }: CommitPoint): boolean {
   if (needs.some((step) => messagesOf(env, env.device.id, step).length === 0)) return true;
   return isSingle && messagesOf(env, device, label).some((commit) => isBinding(env, commit));
@@ -135,7 +147,10 @@ function hasSenderEnded(env: Witness, { role, device, isNested }: CommitPoint): 
   return end !== undefined && (!isNested || hasEarlierEvents(env, end));
 }
 
-/** An end record can overtake its author's events in nested sessions. Old segments of a stream may be gone for good. */
+/**
+ * Checks that the events before an end record have arrived, because the record can overtake its
+ * author's events in nested sessions. Old segments of a stream may be permanently gone.
+ */
 function hasEarlierEvents({ ledger, session, past }: Witness, end: SignedEvent): boolean {
   const [{ epoch: start } = end] = ledger.events({ session: session.id, step: openedStep });
   let event = end;

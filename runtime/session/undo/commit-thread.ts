@@ -1,4 +1,7 @@
-/** One sequence of a role's steps, with the side effects that causally precede its next step. Each parallel block has its own. */
+/**
+ * Tracks the side effects that causally precede the next step of a thread: one sequence of a role's
+ * steps. Each parallel block has its own thread.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { labelOf } from "../../event/addressed.ts";
@@ -24,10 +27,16 @@ import { serverAbort } from "./commit-rule.ts";
 import type { Commits } from "./commits.ts";
 
 export interface ThreadPast {
-  /** Kept apart from what peers say, so that they cannot replace it. */
+  /**
+   * The role's own side effects. They are kept apart from `heard`, the clocks from peers, so that
+   * peers cannot replace them.
+   */
   readonly own: Clock;
   readonly heard: Clock;
-  /** By role: the own side effects before the last message that it had to wait for. */
+  /**
+   * For each role, this role's side effects that precede the last message that the other role had
+   * to wait for.
+   */
   readonly told: Readonly<Record<string, Clock>>;
 }
 
@@ -62,12 +71,15 @@ export class Thread {
     };
   }
 
-  /** The role continues with the answer of a `once` action. */
+  /** Adds a `once` action to the thread's clock, when the role continues with its answer. */
   readonly acted = (key: string): void => {
     this.past = { ...this.past, own: merged(this.past.own, this.#commits.stamp(key, this.#id)) };
   };
 
-  /** Call before a message's last flush of the journal. Returns a writer that puts the clock before the message. */
+  /**
+   * Returns a writer that writes the thread's clock just before the message. Call it before the
+   * message's last flush of the journal.
+   */
   sending(role: Finishing, label: string, state?: InterpreterState): Outlet["writer"] {
     const commits = "commits" in (nodeOf(state?.frames ?? []) ?? {});
     const { env, writer, abort } = role;
@@ -97,8 +109,7 @@ export class Thread {
   }
 
   /**
-   * Takes in the clocks of the messages with which the role continues.
-   *
+   * Merges the clocks of the messages with which the role continues.
    * @param isAwaited false for a `check`, which can find a message from before the role's own
    */
   received(role: Finishing, result: InstructionResult, isAwaited: boolean): void {
@@ -118,7 +129,8 @@ export class Thread {
     this.past = { ...this.past, heard: merged(this.past.heard, clockIn(record)) };
     const sender = committerOf(env, labelOf(step));
     if (sender === undefined || !isAwaited) return;
-    // A Byzantine sender must not get a refund by leaving this role out of its record.
+    // Include the effects that the sender must have seen, so that a Byzantine sender cannot get a
+    // refund by omitting this role from its clock.
     this.#commits.include(message, this.past.told[outerName(role, sender)] ?? {});
     if (isServer(env) && author !== env.device.id && !this.#isClosed)
       writeNote(role, clockStep("seen", step), iteration);
@@ -128,7 +140,10 @@ export class Thread {
     return ownEnd(this.#root).hasEnded || serverAbort(this.#root) !== undefined;
   }
 
-  /** Peers undo once they have this role's abort, or the server's. A call or a sibling role may not have noticed it yet. */
+  /**
+   * Refuses a commit point after this role's abort or the server's, because peers undo once they
+   * have that. A call or a sibling role may not have noticed the abort yet.
+   */
   #requireOpen(where: ErrorPlace): void {
     if (!this.#isClosed) return;
     const what = "the session has ended before its commit point";
@@ -142,13 +157,16 @@ export class Thread {
   }
 }
 
-/** Call just before a role's abort record. */
+/**
+ * Writes the server's final clock, which fixes the commit points that count. Call it just before a
+ * role's abort record.
+ */
 export function recordFinal({ env, writer, caller }: Finishing, { shared }: Commits): void {
   if (caller === undefined && isServer(env) && !isServerAlone(env))
     writer.writeRecord(FINAL_STEP, SessionComputed, { hashes: shared });
 }
 
-/** The single-device roles that cannot continue without the message. */
+/** Returns the single-device roles that cannot continue without the message. */
 function waitersFor({ scripts, session }: RoleEnv, label: string): readonly string[] {
   return Object.values(scripts).flatMap(({ role, steps }) => {
     const waits = scriptFacts({ steps }).waits.filter((node) => node.label === label);
@@ -157,7 +175,9 @@ function waitersFor({ scripts, session }: RoleEnv, label: string): readonly stri
   });
 }
 
-/** The sender of the step, if that is a commit point in every branch that has it. */
+/**
+ * Returns the sending role of a step, if the step is a commit point in every branch that has it.
+ */
 function committerOf({ scripts }: RoleEnv, label: string): string | undefined {
   const writes = Object.values(scripts).flatMap(({ role, steps }) =>
     scriptFacts({ steps }).writes.flatMap((node) =>
@@ -167,7 +187,10 @@ function committerOf({ scripts }: RoleEnv, label: string): string | undefined {
   return writes.every(({ commits }) => commits) ? writes[0]?.role : undefined;
 }
 
-/** The role of the outermost session that plays this one. The prefix keeps it apart from the names that every object has. */
+/**
+ * Returns a key for the outermost role that plays this one. The prefix avoids collisions with the
+ * properties of `Object.prototype`.
+ */
 function outerName({ env, caller }: Finishing, name: string): string {
   if (caller === undefined) return `role ${name}`;
   return outerName(caller, env.session.segment ? name : (env.call?.roles[name] ?? name));

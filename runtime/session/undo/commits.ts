@@ -1,4 +1,7 @@
-/** Stamps a role's side effects, and follows the commit points that make them final, also after the role has ended. */
+/**
+ * Stamps a role's side effects, and follows the commit points that make them final, even after the
+ * role has ended.
+ */
 import { toHex } from "../../crypto/hash.ts";
 import { labelOf } from "../../event/addressed.ts";
 import { FINAL_STEP, clockStep, clockedStep } from "../../event/commit.ts";
@@ -27,20 +30,22 @@ interface Terms {
 interface State {
   /** The number of stamps so far. */
   readonly count: number;
-  /** The role's side effects that precede one of its messages, and those that are final. */
+  /**
+   * The role's side effects that precede one of its messages. `final` has those that a commit point
+   * has made final.
+   */
   readonly published: Clock;
   readonly final: Clock;
-  /** On a server: what is final for any role. */
+  /** On a server, the side effects that are final for any role. */
   readonly shared: Clock;
-  /** The wait for further commit points has been given up. */
+  /** True once the application has ended the wait for further commit points. */
   readonly isOver: boolean;
 }
 
 const START: State = { count: 0, published: {}, final: {}, shared: {}, isOver: false };
 
 /**
- * Returns `undefined` for a protocol without commit points.
- *
+ * Starts following a role's commit points. Returns `undefined` for a protocol that has none.
  * @param onChange called when more effects are final, or fewer devices may still commit
  */
 export function followCommits(
@@ -64,7 +69,7 @@ export class Commits {
   readonly #journal: Journal;
   readonly #terms: Terms;
   readonly #onChange: () => void;
-  /** Of this run's open actions, by their journal keys. */
+  /** The stamps of this run's unsettled actions, by journal key. */
   readonly #stamps = new Map<string, Clock>();
   /** The commit points that are not known to count yet. */
   readonly #pending = new Map<SignedEvent, Clock>();
@@ -94,7 +99,7 @@ export class Commits {
     return this.#state.shared;
   }
 
-  /** The record after which no commit point counts. */
+  /** The server's final record, after which no commit point counts. */
   get finalRecord(): SignedEvent | undefined {
     const { device, options } = this.#effects;
     const { server } = device.hosting.rule;
@@ -106,7 +111,10 @@ export class Commits {
     })[0];
   }
 
-  /** The clock of one action, the same in a replay. It is durable after the journal's next flush. */
+  /**
+   * Returns the stamp of one action, which is the same in a replay. It is durable after the
+   * journal's next flush.
+   */
   stamp(key: string, thread: string): Clock {
     const known = this.#stampAt(key);
     if (known !== undefined) return known;
@@ -123,13 +131,16 @@ export class Commits {
       if (!this.#effects.all.has(key)) this.#stamps.delete(key);
   }
 
-  /** Call before the journal's last flush before a message. */
+  /**
+   * Records the side effects that a message is about to reveal. Call it before the journal's last
+   * flush before the message.
+   */
   publish(own: Clock): void {
     const published = merged(this.#state.published, own);
     if (published !== this.#state.published) this.#save({ published });
   }
 
-  /** The commit point follows these side effects, whatever its record says. */
+  /** Records that a commit point follows these side effects, whatever its own clock says. */
   include(commit: SignedEvent, own: Clock): void {
     this.#pending.set(commit, {
       ...this.#pending.get(commit),
@@ -142,7 +153,10 @@ export class Commits {
     return this.#isIn(this.#state.final, key);
   }
 
-  /** For a role that has stopped: the devices that may have sent a commit point after the action, or may still. */
+  /**
+   * Returns the devices that may have sent a commit point after the action, or still may. It
+   * applies to a role that has stopped.
+   */
   missing(key: string): readonly string[] {
     const { published, isOver } = this.#state;
     if (isOver || !this.#isIn(published, key) || this.isFinal(key)) return [];
@@ -150,8 +164,9 @@ export class Commits {
   }
 
   /**
-   * Call before `isFinal` and `missing`. A ledger shows a whole batch of events before it announces the first, so a
-   * sender's end can be visible while its commit point is still unannounced.
+   * Rereads the ledger for a stopped role. Call it before `isFinal` and `missing`. A ledger shows a
+   * whole batch of events before it announces the first, so a sender's end can be visible while its
+   * commit point is still unannounced.
    */
   catchUp(): void {
     const { hasStopped, all, options } = this.#effects;
@@ -161,7 +176,10 @@ export class Commits {
     else this.#count();
   }
 
-  /** Ends the wait for further commit points, without the missing devices. */
+  /**
+   * Ends the wait for further commit points with the application's decision, without the missing
+   * devices.
+   */
   choose(decision: Decision): void {
     const { published, final, isOver } = this.#state;
     this.catchUp();
@@ -185,7 +203,10 @@ export class Commits {
     this.#count();
   }
 
-  /** A message and its record can arrive in either order. */
+  /**
+   * Notes a commit point once both its message and its clock record are present. They can arrive in
+   * either order.
+   */
   #take({ session, author, iteration, step: given }: SignedEvent): void {
     const step = clockedStep("commit", given) ?? given;
     if (
@@ -199,7 +220,9 @@ export class Commits {
       this.#pending.set(commit, { ...clockIn(record), ...this.#pending.get(commit) });
   }
 
-  /** Returns whether more has become final. */
+  /**
+   * Applies the pending commit points that count. Returns true if more effects have become final.
+   */
   #count(): boolean {
     const { finalRecord } = this;
     const env = this.#witness();
@@ -234,7 +257,10 @@ export class Commits {
     return entry === undefined ? this.#stamps.get(key) : readEntry(entry);
   }
 
-  /** A new one each time: a lasting `CausalPast` would remember every event of a stream. */
+  /**
+   * Builds a fresh view of the ledger each time, because a lasting `CausalPast` would remember
+   * every event of a stream.
+   */
   #witness(): Witness {
     const { ledger, device } = this.#owner;
     const { options, device: host } = this.#effects;
@@ -254,7 +280,8 @@ export class Commits {
 }
 
 function readEntry(entry: string): Terms & Partial<State> & Clock;
-// The journal is authenticated, and this file wrote the entry that its key stands for.
+// An unchecked cast, which is safe because the journal is authenticated and this file wrote the
+// entry.
 function readEntry(entry: string): unknown {
   const value: unknown = JSON.parse(entry);
   return value;

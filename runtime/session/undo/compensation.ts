@@ -13,25 +13,31 @@ import type { Settling } from "./review-wait.ts";
 import type { EffectReview } from "./review.ts";
 import type { Undoer } from "./undoer.ts";
 
-/** Seconds for a server that shuts down to undo. */
+/** The seconds that a server that is shutting down gets to undo steps. */
 const SHUTDOWN_WITHIN = 1;
-/** Seconds of the longest pause between two attempts at an `undo`. */
+/** The longest pause between two attempts at an `undo`, in seconds. */
 const MAX_PAUSE = 3600;
 
-/** `resting`: it waits for its next attempt at an `undo`. `stopped`: any remaining work is left to the next start. */
+/**
+ * The state of a compensation. It is `resting` between two attempts at an `undo`, and `stopped`
+ * when any remaining work is left to the next start.
+ */
 type State = "working" | "resting" | "stopped";
 
 export class Compensation {
-  /** Why steps of a failed role were not undone. A simulated role ends with it. */
+  /**
+   * The error that explains why steps of a failed role were not undone. A simulated role ends with
+   * it.
+   */
   remark: ProtocolError | undefined;
   readonly #settling: Settling;
   readonly #review: EffectReview;
   readonly #undoer: Undoer;
   readonly #doubts: Doubts;
   #state: State = "working";
-  /** The effects that are due, oldest first. */
+  /** The effects that are due to be settled, oldest first. */
   #sorted: Effect[] = [];
-  /** Set while a server that shuts down still undoes. */
+  /** Cancels the shutdown timer. Set while a server that is shutting down still undoes steps. */
   #cancelShutdown: (() => void) | undefined;
 
   constructor(settling: Settling & { readonly undoer: Undoer }) {
@@ -41,13 +47,18 @@ export class Compensation {
     this.#doubts = new Doubts(settling);
   }
 
-  /** Set while steps wait to be undone: in this run, or at the next start. */
+  /**
+   * Set while steps wait to be undone: `pending` in this run, or `unfinished` until the next start.
+   */
   get undoing(): "pending" | "unfinished" | undefined {
     if (this.#review.due.size === 0 && this.#doubts.effects.length === 0) return undefined;
     return this.#state === "stopped" ? "unfinished" : "pending";
   }
 
-  /** A served session stays in memory only while it is busy. A device that closes must not wait for the next attempt. */
+  /**
+   * True while the host must stay for this work. The pause between attempts counts only in a served
+   * session, which stays in memory only while busy. A closing device must not wait for it.
+   */
   get isBusy(): boolean {
     const { due, table } = this.#review;
     if (this.#state === "stopped") return false;
@@ -55,13 +66,19 @@ export class Compensation {
     return due.size > 0 || this.#doubts.isBusy;
   }
 
-  /** A server with a store that shuts down leaves the next attempt at an `undo` to the next process. */
+  /**
+   * True if a server with a store is shutting down, and leaves the next attempt at an `undo` to the
+   * next process.
+   */
   get #isHandingOver(): boolean {
     const { hosting, isHeld, keepsJournals } = this.#review.table.device;
     return isHeld && keepsJournals && hosting.rule.decider === "server";
   }
 
-  /** For a host that loses its journals: reports the steps that are left. A server first undoes for a moment. */
+  /**
+   * Reports the remaining steps as orphans, for a host that loses its journals. A server first
+   * undoes for a moment.
+   */
   abandon(): void {
     const { owner, review } = this.#settling;
     if (this.#state === "stopped") return;
@@ -74,7 +91,7 @@ export class Compensation {
   /** Runs until the role has stopped and no work is left. */
   *work(): Task<void> {
     const { table, due } = this.#review;
-    // A simulated session does not stay for an action that never answers.
+    // A simulated session does not wait for an action that never answers.
     const isSimulated = table.device.hosting.settings.maxDoubt !== undefined;
     const isOver = (): boolean => table.hasStopped && (table.acting.length === 0 || isSimulated);
     const isQuiet = (): boolean => table.acting.length === 0 || this.#cancelShutdown !== undefined;
@@ -95,7 +112,10 @@ export class Compensation {
     }
   }
 
-  /** Returns false if this step and the earlier ones must wait for the next start. */
+  /**
+   * Settles the latest due effect. Returns false if it and the earlier ones must wait for the next
+   * start.
+   */
   *#settleLatest(): Task<boolean> {
     const review = this.#review;
     const { table, due, records, reporter } = review;
@@ -106,7 +126,8 @@ export class Compensation {
     if (effect === undefined || fate === undefined) return true;
     const { key } = effect.call;
     if (fate.kind === "undo") records.conditions.settle(key, "undo");
-    // Nothing is undone for an end that a crash could still take back.
+    // Make the role's end durable first, so that nothing is undone for an end that a crash could
+    // still take back.
     yield* journal.flush();
     yield* stored(table.device.stored());
     if (fate.kind === "undo") {
@@ -127,7 +148,10 @@ export class Compensation {
     return true;
   }
 
-  /** Sorts again only if the list has changed by more than its last effect, so that a long list takes linear time. */
+  /**
+   * Pops the latest due effect. It sorts again only if the list has changed by more than that, so a
+   * long list takes linear time.
+   */
   #latestDue(): Effect | undefined {
     const { due } = this.#review;
     const rankOf = ({ call }: Effect): number => this.#undoer.sites.rankOf(call.key);
@@ -156,7 +180,9 @@ export class Compensation {
     return "impossible";
   }
 
-  /** Returns false if a simulated role stays in doubt. */
+  /**
+   * Waits for the records that resolve a doubt. Returns false if a simulated role stays in doubt.
+   */
   *#awaitRecords(): Task<boolean> {
     const error = yield* this.#doubts.awaitRecords();
     this.remark = error ?? this.remark;
@@ -172,7 +198,10 @@ export class Compensation {
     return awaitChange(this.#settling, condition, epochAfter(this.#settling, seconds));
   }
 
-  /** Unlike a wait, it does not follow the ledger, and observers do not see it. */
+  /**
+   * Pauses until the condition holds. Unlike a wait, this does not follow the ledger, and observers
+   * do not see it.
+   */
   *#idle(condition: () => boolean): Task<void> {
     const until = (resume: () => void): void => {
       const stop = this.#review.changes.watch(() => {

@@ -1,6 +1,6 @@
 /**
- * Follows the records on which an effect depends although its role succeeds: those of the optional calls around it, the
- * count of its optional message, and the steps after the role's end.
+ * Tracks the conditions under which an effect counts even if its role succeeds: the optional calls
+ * around it, its optional message, and the steps after the role's end.
  */
 import { boundedCache } from "../../bounded-cache.ts";
 import { getOrMake } from "../../get-or-make.ts";
@@ -21,19 +21,21 @@ import { optionalCalls } from "./scopes.ts";
 import type { Scope } from "./scopes.ts";
 import type { Undoer } from "./undoer.ts";
 
-/** Starts the journal key of a step that may have to be undone although its session succeeds. */
+/** The journal key prefix for a step that may have to be undone although its session succeeds. */
 const UNSETTLED = "undo unsettled ";
-/** A step that is kept needs no further run, so its entry is empty. */
+/**
+ * The journal entry for each state. That of a kept step is empty, because it needs no further run.
+ */
 const ENTRIES = { open: "open", keep: "", undo: "undo" } as const;
 
-/** The condition of a step with an `undo`, as the scripts show it. */
+/** The conditions of a step with an `undo`, as the scripts show them. */
 interface Scripted {
   readonly scope: Scope;
   readonly calls: readonly Scope[];
   readonly message: Message | undefined;
 }
 
-/** Whether an earlier run has left a step with an `undo` that is not known to count. */
+/** Checks whether an earlier run has left a step with an `undo` that is not known to count. */
 export function wasUnsettled(journal: Journal, key: string): boolean {
   return (journal.recovered(UNSETTLED + key) ?? ENTRIES.keep) !== ENTRIES.keep;
 }
@@ -43,17 +45,23 @@ export class Conditions {
   readonly #table: EffectTable;
   readonly #undoer: Undoer | undefined;
   readonly #onChange: () => void;
-  /** These three maps have the actions' journal keys. */
+  /**
+   * The conditions that come from the scripts. This map and the next two are keyed by the action's
+   * journal key.
+   */
   readonly #scripted = new Map<string, Scripted>();
   readonly #dependencies = new Map<string, Dependency>();
   readonly #settled = new Map<string, Decision>();
   /** The verdicts on calls, by session. Each is valid until that session's next event. */
   readonly #verdicts = new Map<string, Verdict>();
   readonly #subscriptions = new Map<string, () => void>();
-  /** The messages of a loop share their causal past. */
+  /** A cached `CausalPast` for each session, which the messages of a loop share. */
   readonly #pasts = boundedCache<CausalPast>(8);
 
-  /** @param onChange called when a verdict may have changed */
+  /**
+   * Restores the conditions of earlier runs from the journal.
+   * @param onChange called when a verdict may have changed
+   */
   constructor(owner: Owner, table: EffectTable, undoer: Undoer | undefined, onChange: () => void) {
     this.#owner = owner;
     this.#table = table;
@@ -67,12 +75,15 @@ export class Conditions {
     }
   }
 
-  /** Call before an action with an `undo`. */
+  /** Starts tracking a step's conditions. Call it before an action with an `undo`. */
   add(key: string, site: Site): void {
     if (!this.#scripted.has(key) && this.#watch(key, site)) this.#record(key, ENTRIES.open);
   }
 
-  /** `undefined` if the effect has no condition, or has been settled as kept. */
+  /**
+   * Returns the verdict on whether an effect counts, or `undefined` if it has no condition or has
+   * been settled as kept.
+   */
   verdictAt(key: string): Verdict | undefined {
     const settled = this.#settled.get(key);
     if (settled !== undefined) return settled === "keep" ? undefined : verdictOf(settled);
@@ -88,35 +99,42 @@ export class Conditions {
     return verdictOf(this.#decisionOn(dependency));
   }
 
-  /** Whether the step has an `undo`, is conditional, and is not known to be kept. */
+  /** Checks whether the step has an `undo`, is conditional, and is not known to be kept. */
   isUnsettled(key: string): boolean {
     return this.#scripted.has(key) && this.#settled.get(key) !== "keep";
   }
 
-  /** Fixes the verdict. For a step with an `undo`, it is durable after the journal's next flush. */
+  /**
+   * Makes the verdict on an effect final. For a step with an `undo`, it is durable after the
+   * journal's next flush.
+   */
   settle(key: string, decision: Decision): void {
     if (this.#settled.has(key) || !(this.#scripted.has(key) || this.#dependencies.has(key))) return;
     this.#settled.set(key, decision);
     if (this.#scripted.has(key)) this.#record(key, ENTRIES[decision]);
   }
 
-  /** Whether the step is in an optional call or message that a peer may have continued with. */
+  /**
+   * Checks whether the step is in an optional call or message that a peer may have continued with.
+   */
   isShared(key: string): boolean {
     const scripted = this.#scripted.get(key);
     return scripted !== undefined && !this.#isUnsent(scripted);
   }
 
-  /** The optional calls around a step with an `undo`. */
+  /** Returns the optional calls around a step with an `undo`. */
   callsAround(key: string): readonly Scope[] {
     return this.#scripted.get(key)?.calls ?? [];
   }
 
-  /** The optional calls around such a step that have failed on this device. */
+  /** Returns the optional calls around a step with an `undo` that have failed on this device. */
   failedCalls(key: string): readonly Scope[] {
     return this.callsAround(key).filter(({ env }) => ownEnd(env).abort !== undefined);
   }
 
-  /** Frees the conditions of effects that have left the table. Call after the sites are pruned. */
+  /**
+   * Frees the conditions of effects that have left the table. Call it after the sites are pruned.
+   */
   prune(): void {
     for (const map of [this.#scripted, this.#dependencies, this.#settled])
       for (const key of map.keys())
@@ -151,7 +169,7 @@ export class Conditions {
   #decisionOn({ session, script, subject, until }: Dependency): Decision | undefined {
     const { ledger, device, time } = this.#owner;
     const table = this.#table;
-    // A stream has dropped the segment, with its records.
+    // Keep the effect if a stream has dropped its segment, and with it the records.
     if (ledger.hasExpired?.(session.id) === true) return "keep";
     this.#subscribe(session.id);
     const past = this.#pasts.getOrMake(session.id, () => new CausalPast(ledger));
@@ -164,22 +182,27 @@ export class Conditions {
     return decision ?? (isCutOff || time.epoch() >= until ? "keep" : undefined);
   }
 
-  /** Whether the step's message was never written, and never will be. */
+  /** Checks that the step's message was never written, and never will be. */
   #isUnsent({ scope: { env }, message }: Scripted): boolean {
-    // A stream may have dropped the segment, with the message.
+    // A missing message proves nothing if a stream has dropped its segment.
     if (message === undefined || env.ledger.hasExpired?.(env.session.id) === true) return false;
     const isOver = this.#table.hasStopped || ownEnd(env).abort !== undefined;
     return isOver && eventOf(env, message) === undefined;
   }
 
-  /** A role that the callee continued without undoes the steps that no peer has heard of. */
+  /**
+   * Checks whether a step must be undone because its call continued without this role, and the role
+   * sent no message after it.
+   */
   #isLeftBehind(key: string, scope: Scope): boolean {
     if (scope.caller === undefined || ownEnd(scope.env).abort === undefined || isRequired(scope))
       return false;
     return this.#undoer?.sites.isPublished(key, scope.env.session.id) === false;
   }
 
-  /** Returns whether the step is conditional. */
+  /**
+   * Subscribes to the sessions that decide a step's conditions. Returns true if the step has any.
+   */
   #watch(key: string, site: Site): boolean {
     const scope = this.#undoer?.scopes.get(site.session.id);
     if (scope === undefined) return false;

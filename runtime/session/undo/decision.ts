@@ -15,7 +15,7 @@ export type Decision = "keep" | "undo";
 
 export interface Outlook {
   readonly decision: Decision | undefined;
-  /** The roles whose records decide. */
+  /** The progress of the roles whose records decide. */
   readonly deciders: readonly Standing[];
 }
 
@@ -29,10 +29,14 @@ export function isRequired(role: Role): boolean {
   return requiredRoles(role.env).includes(role.env.script.role);
 }
 
-/** @param course is exact only where a server orders the events, and released peers must reach the same decision */
+/**
+ * Applies the outcome rule for peers to the session's records.
+ * @param view used only where a server orders the events, because it is exact only there, and
+ * released peers must reach the same decision
+ */
 export function outlookOf(
   role: Role,
-  course = role.env.hosting.rule.decider === "server"
+  view = role.env.hosting.rule.decider === "server"
     ? ledgerViewOf(withoutIdleSteps(role.env))
     : undefined,
 ): Outlook {
@@ -45,14 +49,18 @@ export function outlookOf(
         name,
         device,
         required.length > 0 ? role.env.scripts[name] : undefined,
-        course,
+        view,
       ),
     ),
   );
   return { decision: decisionOf(role, deciders), deciders };
 }
 
-/** @param collectors of a call with `each`: a session that none of them has counted is undone */
+/**
+ * Decides whether the steps of an optional call are kept.
+ * @param collectors the collecting roles of a call with `each`. A session that none of them has
+ * counted is undone
+ */
 export function callVerdict(role: Role, collectors: readonly string[]): Verdict {
   const { decision, deciders } = outlookOf(role);
   const counting = collectors.flatMap((name) =>
@@ -70,19 +78,23 @@ export function missingOf(standings: readonly Standing[]): readonly string[] {
   return standings.flatMap((each) => (each.hasEnded ? [] : each.device));
 }
 
-/** The decision of a failed role where the server has a role. */
+/** Returns the decision for a failed role in a session where the server has a role. */
 export function serverDecision(role: {
   readonly env: Pick<Role["env"], "ledger" | "session" | "hosting" | "device">;
 }): Decision | undefined {
   if (isServer(role.env)) return "undo";
   const end = serverEnd(role.env);
   if (end === undefined) return serverState(role.env) === "stopped" ? "undo" : undefined;
-  // The server has cut off a `save` that may still succeed.
+  // `OutcomeUnknown` decides nothing, because the server has interrupted a `save` that may still
+  // succeed.
   if (end !== "completed") return end.reason === "OutcomeUnknown" ? undefined : "undo";
   return "keep";
 }
 
-/** For a client that cannot learn the decision: whether a message is missing for good. A server can complete despite any other failure. */
+/**
+ * Checks whether a required message is permanently missing, for a client that cannot learn the
+ * decision. A server can complete despite any other failure.
+ */
 export function failsWithoutServer(role: Role): boolean {
   return outlookOf(role).deciders.some(({ hasFailed, mustSend }) => hasFailed && mustSend);
 }
@@ -90,12 +102,14 @@ export function failsWithoutServer(role: Role): boolean {
 function decisionOf({ env: { past } }: Role, deciders: readonly Standing[]): Decision | undefined {
   if (deciders.some(({ hasFailed }) => hasFailed)) return "undo";
   if (!deciders.every((each) => each.isThrough || each.hasEnded)) return undefined;
-  // A role that completed early says nothing about the steps after it.
+  // A completion counts only if it follows every decider's last message, because an early one says
+  // nothing about later steps.
   const isFinal = (peer: Standing, { hash }: SignedEvent): boolean =>
     deciders.every(({ lastMessage, abort, isThrough }) => {
       if (lastMessage !== undefined && !past.isBefore(lastMessage.hash, hash)) return false;
       if (abort === undefined || isThrough) return true;
-      // It timed out with a step left. Only the peer whose message it missed can overrule that.
+      // This decider timed out with a step left. Only the peer whose message it missed can overrule
+      // that.
       const missed = peer.hasCalls ? peer.completion : peer.lastMessage;
       return missed !== undefined && !past.isBefore(missed.hash, abort.hash);
     });

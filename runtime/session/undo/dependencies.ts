@@ -10,18 +10,24 @@ import type { Author, Message } from "./message-counts.ts";
 import type { LaterSteps } from "./later-steps.ts";
 import { laterStepsOf } from "./later-steps.ts";
 
-/** Stands in place of an action's key for the steps after the role's end, on which all of its actions depend. */
+/** A pseudo action key for the steps after the role's end, on which all of its actions depend. */
 export const LATER_STEPS = "later steps";
 
-/** Seconds past the session's deadlines after which a message whose receivers stay silent counts, so that its role's secrets can be erased. */
-const PATIENCE = { peers: 30 * 86_400, server: 3600 };
+/**
+ * The seconds past the session's deadlines after which a message with silent receivers counts, so
+ * that its role's secrets can be erased.
+ */
+const SILENCE_LIMIT = { peers: 30 * 86_400, server: 3600 };
 
 export interface Dependency extends Pick<Author, "session" | "script"> {
   readonly subject: Message | LaterSteps;
   readonly until: number;
 }
 
-/** Call before the step's answer is journalled. Does nothing for a message that always counts. */
+/**
+ * Makes a side effect depend on whether its optional message is counted, and requests tallies. Call
+ * it before the step's answer is journalled.
+ */
 export function followMessage(
   role: Finishing,
   { key, undo }: ActionCall,
@@ -33,7 +39,10 @@ export function followMessage(
   if (message.receivers !== "vote") requestTallies(role);
 }
 
-/** The role waits for nobody. It only journals the steps on which its side effects still depend. */
+/**
+ * Returns a hold that waits for nobody, and only journals the later steps on which the role's side
+ * effects still depend.
+ */
 export function laterStepsHold(role: Finishing): Hold | undefined {
   const { effects, secret } = role.env;
   if (effects.all.size === 0) return undefined;
@@ -57,13 +66,14 @@ function follow({ env }: Finishing, key: string, subject: Dependency["subject"])
     until:
       time.epoch() +
       Math.min(longestRun(env), Number.MAX_SAFE_INTEGER) +
-      (PATIENCE[hosting.rule.decider] * 1000) / (time.epochMs ?? 1000),
+      (SILENCE_LIMIT[hosting.rule.decider] * 1000) / (time.epochMs ?? 1000),
   };
   effects.dependOn(key, JSON.stringify(entry));
 }
 
 export function readDependency(text: string): Dependency;
-// The journal is authenticated, and `follow` wrote the entry.
+// An unchecked cast, which is safe because the journal is authenticated and `follow` wrote the
+// entry.
 export function readDependency(text: string): unknown {
   const entry: unknown = JSON.parse(text);
   return entry;

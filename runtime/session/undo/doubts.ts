@@ -1,6 +1,7 @@
 /**
- * Waits for the records that a stopped role's effects lack. A served session waits only briefly, and a device tells the
- * application. Steps with and without an `undo` wait separately, so that a failing `undo` delays no report.
+ * Waits for the records that decide a stopped role's effects. A served session waits only briefly,
+ * and a device reports the doubt to the application. Steps with and without an `undo` wait
+ * separately, so that a failing `undo` delays no report.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Task } from "../../task.ts";
@@ -13,15 +14,19 @@ import { awaitChange, epochAfter } from "./review-wait.ts";
 import type { Settling } from "./review-wait.ts";
 import { endCall } from "./scopes.ts";
 
-/** Seconds for peers to answer an abort, before a doubt is reported. */
+/** The seconds that peers get to answer an abort, before a doubt is reported. */
 const ANSWER_WITHIN = 2;
-/** Seconds for the decision to reach a web client. */
+/** The seconds that a web client waits for the server's decision. */
 const SERVER_WITHIN = 10;
 
 export class Doubts {
   readonly #settling: Settling;
 
-  /** @param settling with an `undoer` for the steps that it can undo, and without one for the others */
+  /**
+   * Creates the wait for one group of steps.
+   * @param settling with an `undoer` for the steps that can be undone, and without one for the
+   * others
+   */
   constructor(settling: Settling) {
     this.#settling = settling;
   }
@@ -33,18 +38,24 @@ export class Doubts {
     );
   }
 
-  /** Whether the wait is short, so that the host stays for it. A member's lead can take days. */
+  /**
+   * True if the wait is short, so that the host stays for it. It is not short for a member on the
+   * server while the server's own roles run, which can take days.
+   */
   get isBusy(): boolean {
     const { rule } = this.#settling.review.table.device.hosting;
     return rule.decider === "server" && playingLead(rule) === undefined && this.effects.length > 0;
   }
 
-  /** For the steps without an `undo`: waits until none is in doubt. */
+  /** Waits until none of the steps without an `undo` is in doubt. */
   *awaitAll(): Task<void> {
     while (this.effects.length > 0) yield* this.awaitRecords();
   }
 
-  /** Waits until no effect is in doubt, or one can be undone. Returns the error if the time for that has passed. */
+  /**
+   * Waits until no effect is in doubt, or one can be undone. Returns an error if the time limit
+   * passes first.
+   */
   *awaitRecords(): Task<ProtocolError | undefined> {
     const settling = this.#settling;
     const { table, records } = settling.review;
@@ -70,7 +81,10 @@ export class Doubts {
     return this.effects.length === 0 || (undoer !== undefined && review.due.size > 0);
   };
 
-  /** A served session is not kept for long after its end. */
+  /**
+   * Ends the wait without a decision from the server, because a served session is not kept for long
+   * after its end.
+   */
   #end(): ProtocolError | undefined {
     const { review } = this.#settling;
     const { doubts, records, reporter } = review;
@@ -100,7 +114,7 @@ export class Doubts {
     return (yield* awaitChange(settling, this.#isDecided, deadline)) ? undefined : error;
   }
 
-  /** Applies the application's choice to those of the effects that the ledger has not decided. */
+  /** Applies the application's choice to the effects that the ledger has not decided. */
   #choose(effects: readonly Effect[], decision: Decision): void {
     const { review } = this.#settling;
     review.run();
@@ -111,7 +125,7 @@ export class Doubts {
     review.run();
   }
 
-  /** The open question that must be answered first. */
+  /** Returns the open question that must be answered first. */
   #question(): Question {
     const open = new Set(this.effects.map((each) => this.#settling.review.doubts.get(each)?.about));
     return (["session", "commit"] as const).find((each) => open.has(each)) ?? "count";

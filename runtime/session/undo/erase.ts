@@ -23,7 +23,10 @@ export interface Eraser extends Owner {
   readonly off?: AbortSignal;
 }
 
-/** If the role, one of its `once` actions or `onOrphan` is still running, this happens later, in the background. */
+/**
+ * Erases a role's secret and journal. If the role, one of its `once` actions or `onOrphan` is still
+ * running, that happens later, in the background.
+ */
 export function* eraseRole(eraser: Eraser, session: string, role: string): Task<void> {
   const { device, effects = new Effects({}) } = eraser;
   const name = roleSecretName(session, role);
@@ -60,7 +63,7 @@ export function* eraseLeftOver(eraser: Eraser): Task<void> {
   }
 }
 
-/** Whether none of the device's roles in the session can resume. */
+/** Checks that none of the device's roles in the session can resume. */
 export function isOverFor(
   { device, ledger }: Pick<Eraser, "device" | "ledger">,
   { id, status, participants }: SessionState,
@@ -70,7 +73,10 @@ export function isOverFor(
   return roles.every((role) => recordsIn(ledger, id).endOf(role, device.id).hasEnded);
 }
 
-/** Also true if a journal cannot be read. */
+/**
+ * Checks whether a session's journals have a step with an `undo`. An unreadable journal counts as
+ * having one.
+ */
 export function* hasStoredUndo({ device, ledger }: Eraser, id: string): Task<boolean> {
   const session = sessionOn(ledger, id);
   if (session === undefined) return false;
@@ -82,7 +88,10 @@ export function* hasStoredUndo({ device, ledger }: Eraser, id: string): Task<boo
   return false;
 }
 
-/** A damaged journal, or one of a newer format, must not stop the erasure. */
+/**
+ * Loads a journal. Returns false if it is damaged or of a newer format, which must not stop its
+ * erasure.
+ */
 function* isReadable(journal: Journal): Task<boolean> {
   try {
     yield* journal.recover();
@@ -93,7 +102,10 @@ function* isReadable(journal: Journal): Task<boolean> {
   }
 }
 
-/** Settles the effects of a role that ran before a restart. Undoing one takes the application's functions, so it waits for a join. */
+/**
+ * Settles the effects of a role that ran before a restart. Undoing needs the application's
+ * functions, so it waits until the session is joined again.
+ */
 function settleJournal(
   eraser: Eraser & { readonly effects: Effects },
   id: string,

@@ -6,11 +6,11 @@ import type { ActionEnd } from "../journal/orphan.ts";
 import type { Verdict } from "./decision.ts";
 
 /**
- * The event that an effect waits for.
+ * The event that an undecided effect waits for:
  *
  * - `use`: the role, or its replay, to continue with the answer.
  * - `role`: only the end of its role, or a commit point. The effect is known to count.
- * - `action`: the end of a running action: its own, or a later one that must be undone first.
+ * - `action`: the end of a running action, either its own or a later one that must be undone first.
  * - `restart`: the role's next run.
  * - `records`: the records of peers, however long they take.
  */
@@ -20,53 +20,75 @@ type Awaited = "use" | "role" | "action" | "restart" | "records";
 export type Question = "session" | "commit" | "count";
 
 export type Fate =
-  /** `final`: a commit point follows it. `result`: it is in the role's result. `elsewhere`: it is only in a peer's. `unknown`: no record says. */
+  /**
+   * The effect stands. It is `final` if a commit point follows it, `result` if it is in the role's
+   * result, `elsewhere` if it is only in a peer's, and `unknown` if no record says.
+   */
   | { readonly kind: "keep"; readonly as: "final" | "result" | "elsewhere" | "unknown" }
   | { readonly kind: "undo" }
   | { readonly kind: "report" }
   | { readonly kind: "wait"; readonly on: Awaited }
-  /** A wait of which the application is told, or that has a time limit. */
+  /**
+   * The effect is in doubt: a wait that is reported to the application, or that has a time limit.
+   */
   | { readonly kind: "doubt"; readonly about: Question; readonly missing: readonly string[] };
 
 export interface EffectState {
-  /** Absent while the action runs. */
+  /** The action's outcome. Absent while it runs. */
   readonly status: ActionEnd["status"] | undefined;
   readonly use: Use;
   readonly isJournalled: boolean;
-  /** `unavailable`: the step has an `undo` that this host cannot call. */
+  /**
+   * The state of the step's `undo`. It is `unavailable` if the step has one that this host cannot
+   * call.
+   */
   readonly undo: "none" | "available" | "unavailable";
 }
 
 /** The facts that the journal and the ledger show about one effect. They are functions because most decisions need only a few. */
 export interface Records {
   readonly phase: RolePhase;
-  /** The host has stopped waiting for missing records. */
+  /** True if the host has stopped waiting for missing records. */
   readonly isOverdue: boolean;
-  /** The role failed while it could not learn the state of its server. */
+  /** True if the role failed while it could not learn the state of its server. */
   readonly isLeftToServer: boolean;
-  /** Whether a commit point has made the effect final. */
+  /** Returns true if a commit point has made the effect final. */
   isCommitted(): boolean;
-  /** The devices that may have sent such a commit point, or may still. */
+  /** Returns the devices that may have sent a commit point after the effect, or still may. */
   committers(): readonly string[];
-  /** Whether its optional calls and its optional message count. `undefined` if it has none, or has been settled as counted. */
+  /**
+   * Returns whether the effect's optional calls and optional message count. It is `undefined` if
+   * there are none, or they have been settled as counted.
+   */
   count(): Verdict | undefined;
-  /** For a role that has failed: the session's decision under the outcome rule. `unknowable` if no record of it will arrive. */
+  /**
+   * Returns the session's decision under the outcome rule, for a role that has failed. It is
+   * `unknowable` if no record of it will arrive.
+   */
   session(): Verdict | "unknowable";
-  /** For a role that has succeeded: whether the steps after its end have too. */
+  /**
+   * Returns whether the steps after the role's end have succeeded, for a role that has succeeded
+   * itself.
+   */
   laterSteps(): Verdict;
-  /** Whether the session is failing, although the role still runs. */
+  /** Returns true if the session is failing, although the role still runs. */
   isEnding(): boolean;
-  /** For a step with an `undo` in optional calls: whether one of them has failed on this device. */
+  /** Returns whether an optional call around a step with an `undo` has failed on this device. */
   optionalCalls(): "none" | "open" | "failed";
-  /** Whether an action with an `undo` is running in the same lost block or failed call. */
+  /** Returns true if an action with an `undo` is running in the same lost block or failed call. */
   isBehindAction(): boolean;
-  /** Whether the ledger shows that its block has lost. */
+  /** Returns true if the ledger shows that the effect's race block has lost. */
   hasLost(): boolean;
-  /** Whether it is in an optional call or message that a peer may have continued with. */
+  /**
+   * Returns true if the effect is in an optional call or message that a peer may have continued
+   * with.
+   */
   isShared(): boolean;
-  /** Whether its role is not required, and has sent no message since. */
+  /**
+   * Returns true if the effect's role is not required, and has sent no message since the effect.
+   */
   isUnpublished(): boolean;
-  /** Whether the server can complete with it, although its role has failed. */
+  /** Returns true if the server can complete with the effect, although its role has failed. */
   followsServer(): boolean;
 }
 
@@ -82,12 +104,16 @@ export function fateOf(effect: EffectState, records: Records, rule: Rule): Fate 
   if (phase === "paused" || phase === "unrecorded") return untilRestart(effect, records);
   const fate = afterEnd(effect, records);
   if (fate.kind !== "doubt" || !records.isOverdue) return fate;
-  // A served message stands unless a record shows that nobody counted it. Without the server, no such record could arrive.
+  // A served message stands unless a record shows that nobody counted it. That needs the server,
+  // through which such a record would arrive.
   const stands = fate.about === "count" && rule.decider === "server" && !records.isLeftToServer;
   return stands ? { kind: "keep", as: "unknown" } : REPORT;
 }
 
-/** The fate of an effect that must not stand. An `undo` needs an answer, which an action that was cut off can still give. */
+/**
+ * Returns the fate of an effect that must not stand: undo or report. An `undo` needs an answer,
+ * which an interrupted action can still give.
+ */
 export function reversalOf({ undo, status }: Pick<EffectState, "undo" | "status">): Fate {
   return undo === "available" && status !== "threw" ? UNDO : REPORT;
 }
@@ -113,7 +139,10 @@ function whileRunning(effect: EffectState, records: Records): Fate {
   return records.isCommitted() ? { kind: "keep", as: "final" } : wait("role");
 }
 
-/** Nothing is undone, because the next run may still use the answer. A report says so with `resumes`. */
+/**
+ * Returns the fate of an effect whose role will resume. Nothing is undone, because the next run may
+ * still use the answer, and a report says so with `resumes`.
+ */
 function untilRestart({ use, isJournalled }: EffectState, records: Records): Fate {
   if (use === "unused" || use === "late") return REPORT;
   const isRecovered = records.phase === "paused" && isJournalled;
@@ -123,7 +152,7 @@ function untilRestart({ use, isJournalled }: EffectState, records: Records): Fat
 function afterEnd(effect: EffectState, records: Records): Fate {
   const { use } = effect;
   const { phase } = records;
-  // A `save` that was cut off may still succeed.
+  // Only report after an interrupted `save`, because it may still succeed.
   const reversal = phase === "unknown" ? REPORT : reversalOf(effect);
   const keepIfCounted = (as: "final" | "result" | "elsewhere"): Fate => {
     const count = records.count();

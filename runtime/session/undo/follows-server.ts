@@ -1,6 +1,6 @@
 /**
- * A failed role reports its steps without `undo` at once. These are the exceptions, in which the server may still complete
- * with such a step, so that a report would have it refunded although it counts.
+ * Finds the steps without `undo` that a failed role must not report at once. The server may still
+ * complete with such a step, so a report could cause a refund for a step that counts.
  */
 import { addressedStep } from "../../event/addressed.ts";
 import { ledgerViewOf } from "../finish/ledger-view.ts";
@@ -10,7 +10,10 @@ import { progressOf } from "../finish/role-progress.ts";
 import type { ActionCall } from "../journal/effect.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
-/** Whether a family's member on the server has sent this action's answer. It may have left the session since. */
+/**
+ * Checks whether a family member on the server has sent this action's answer. It may have left the
+ * session since.
+ */
 export function isSentByMember(
   { ledger, device, hosting: { rule } }: Pick<RoleEnv, "ledger" | "device" | "hosting">,
   { key }: ActionCall,
@@ -22,7 +25,7 @@ export function isSentByMember(
   return purpose === "payload" && ledger.events(slot).length > 0;
 }
 
-/** Whether a client has steps left, and the server waits for none of them. */
+/** Checks whether a client has steps left, and the server waits for none of them. */
 export function hasOnlyIdleSteps(env: RoleEnv): boolean {
   const { script, device, session } = env;
   const served = withoutIdleSteps(env);

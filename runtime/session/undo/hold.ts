@@ -36,11 +36,17 @@ import { laterStepsHold } from "./dependencies.ts";
 import { waitPaced } from "./paced.ts";
 import type { Scope } from "./scopes.ts";
 
-/** Epochs: for a server's clients to finish their steps, and for a callee's receivers to finish. */
+/**
+ * The epochs that a server waits for its clients to finish their steps. `CALLEE_GRACE` is the wait
+ * for a callee's receivers.
+ */
 const CLIENTS_WITHIN = 3600;
 const CALLEE_GRACE = 2;
 
-/** What a role whose script has returned must wait for under its host's outcome rule, if anything. */
+/**
+ * Returns the wait that the host's outcome rule imposes on a role whose script has returned, if
+ * any.
+ */
 export function holdOf(role: Finishing): Hold | undefined {
   const { env } = role;
   const { effects, hosting, script } = env;
@@ -79,7 +85,10 @@ function* holdForPeers(
   return yield* awaitSteps(role, label, deadline);
 }
 
-/** If the session has side effects, a server waits for its last message. With an `undo` it also waits for the clients' last side effects. */
+/**
+ * Returns a server's hold. If the session has side effects, it waits for the last message. With an
+ * `undo`, it also waits for the clients' last side effects.
+ */
 function serverHold(role: Finishing): Hold | undefined {
   const { env } = role;
   const { device, time, effects, script, scripts, keepDeadline } = env;
@@ -91,11 +100,12 @@ function serverHold(role: Finishing): Hold | undefined {
   if (!hasEffects) return undefined;
   const isClient = (each: Standing): boolean => each.device !== device.id;
   const acting = (each: Standing): boolean => isClient(each) && !each.isThrough;
-  // Idle steps count here: the role's record shows that a failure in one came after its last step.
-  const course = ledgerViewOf(env, script.role);
+  // Count idle steps here, because the role's record is needed to show that a failure in one came
+  // after its last step.
+  const view = ledgerViewOf(env, script.role);
   if (
-    !sendersOf(role, course).some(isClient) &&
-    !(hasUndo && outlookOf(role, course).deciders.some(acting))
+    !sendersOf(role, view).some(isClient) &&
+    !(hasUndo && outlookOf(role, view).deciders.some(acting))
   )
     return undefined;
   return {
@@ -117,7 +127,10 @@ function serverHold(role: Finishing): Hold | undefined {
   };
 }
 
-/** A client's side effects are in a result only once the server has completed, and the other clients have sent their messages. */
+/**
+ * Holds a client until the server has completed and the other clients have sent their messages.
+ * Only then are its side effects in a result.
+ */
 function* holdClient(role: Finishing, label: string): Task<ProtocolError | undefined> {
   const { env, abort } = role;
   const check = (): ProtocolError | "completed" | undefined =>
@@ -135,7 +148,7 @@ function* holdClient(role: Finishing, label: string): Task<ProtocolError | undef
   return end === "completed" ? yield* awaitMessages(role, label, deadline) : end;
 }
 
-/** Waits until no message is left without which its receiver fails. */
+/** Waits until no required message is left to send. */
 function* awaitMessages(
   role: Finishing,
   label: string,
@@ -175,13 +188,16 @@ function* awaitMessages(
   return end === "over" ? undefined : end;
 }
 
-/** The steps that are left may be in calls, whose events are in sessions of their own. */
+/**
+ * Returns a subscription to the whole ledger if the protocol has calls, because the remaining steps
+ * may be in their sessions.
+ */
 function followCalls({ ledger, scripts }: RoleEnv): (wake: () => void) => () => void {
   const hasCalls = protocolFacts(scripts).callees.size > 0;
   return (wake) => (hasCalls ? ledger.subscribe(wake) : () => undefined);
 }
 
-/** When a simulated role stops waiting. */
+/** Returns the epoch at which a simulated role stops waiting, or `Infinity` for a real one. */
 function doubtEnd({ env }: Finishing): number {
   const {
     rule,
@@ -192,9 +208,8 @@ function doubtEnd({ env }: Finishing): number {
 }
 
 /**
- * For a role with something to undo in an optional call. The wait is bounded, so that the caller can continue without a
- * peer that is gone.
- *
+ * Returns the hold of a role with something to undo in an optional call. The wait is bounded, so
+ * that the caller can continue without a peer that is gone.
  * @param scope the call, if it has a step with an `undo`. With `each`, the collector's own deadline bounds the wait
  */
 export function callHold(role: Finishing, scope: Scope | undefined): Hold | undefined {
@@ -208,7 +223,7 @@ export function callHold(role: Finishing, scope: Scope | undefined): Hold | unde
       wait: (label) => settled(abort.failure ?? abortOf(env, label, record)),
     };
   const isCollector = collectors.includes(env.script.role);
-  // A member learns no result from its session.
+  // A member needs no hold, because it gets no result from its session.
   if (requiredRoles(env).length === 0 || (collectors.length > 0 && !isCollector)) return undefined;
   return {
     needsRecord: true,
@@ -225,7 +240,11 @@ function* awaitCallee(role: Finishing, label: string): Task<ProtocolError | unde
   return error ?? (yield* awaitReceivers(role, label, CALLEE_GRACE));
 }
 
-/** @param areStepsEnough otherwise it waits for a completion too, as a role must whose own records decide nothing */
+/**
+ * Waits until the deciding roles have no steps left.
+ * @param areStepsEnough if false, also waits for a completion, as a role must whose own records
+ * decide nothing
+ */
 function* awaitSteps(
   role: Finishing,
   label: string,
@@ -239,7 +258,9 @@ function* awaitSteps(
   return error === "late" ? timeout(role, label) : error;
 }
 
-/** Peers that only have to receive get a moment, so that a cancellation which is under way still counts. */
+/**
+ * Waits briefly for peers that only have to receive, so that a cancellation in flight still counts.
+ */
 function* awaitReceivers(
   role: Finishing,
   label: string,
@@ -277,7 +298,8 @@ function* awaitDeciders(
     listen: followCalls(env),
     check,
     awaited,
-    // An offline peer that only has to receive must not turn a finished session into an expired one.
+    // Stop before the expiry, so that an offline peer that only has to receive cannot turn a
+    // finished session into an expired one.
     deadline: Math.min(deadline, (env.session.expires ?? Infinity) - 1),
     atDeadline: () => "late" as const,
     kind: "NewEvents",

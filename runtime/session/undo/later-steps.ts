@@ -1,6 +1,8 @@
 /**
- * Among peers, a role without `undo` has its result as soon as its own steps are done. If the session fails at a later step,
- * its `once` actions are orphans after all. The journal describes those steps, because a restart may not have the scripts.
+ * Follows the steps that other roles perform after this one has ended. Among peers, a role without
+ * `undo` has its result as soon as its own steps are done, but its `once` actions become orphans if
+ * a later step fails. The journal describes those steps, because a restart may not have the
+ * scripts.
  */
 import { membersOf } from "../../event/session.ts";
 import { protocolFacts } from "../../interpreter/protocol-facts.ts";
@@ -23,22 +25,25 @@ export interface LaterSteps {
     readonly role: string;
     readonly last: readonly string[];
   }[];
-  /** The roles whose abort ends the session. Of a family, that takes all members. */
+  /** The roles whose abort ends the session. For a family, all members must abort. */
   readonly decisive: readonly string[];
 }
 
-/** For a role whose script has returned; `undefined` if no other role has a step left. */
+/**
+ * Describes the other roles' remaining steps, for a role whose script has returned. Returns
+ * `undefined` if there are none.
+ */
 export function laterStepsOf(role: Role): LaterSteps | undefined {
   const { env } = role;
   const scripts = Object.values(env.scripts);
   if (scripts.some(hasStream)) return undefined;
-  const course = ledgerViewOf(env, env.script.role);
+  const view = ledgerViewOf(env, env.script.role);
   const required = requiredRoles(role.env);
-  const acting = outlookOf(role, course).deciders.filter(({ isThrough }) => !isThrough);
-  const sending = sendersOf(role, course).filter((each) => !required.includes(each.role));
+  const acting = outlookOf(role, view).deciders.filter(({ isThrough }) => !isThrough);
+  const sending = sendersOf(role, view).filter((each) => !required.includes(each.role));
   const { waits } = protocolFacts(env.scripts);
   const unneeded = new Set([
-    ...course.over,
+    ...view.over,
     ...waits.flatMap(({ label, onTimeout }) => (onTimeout === undefined ? [] : label)),
   ]);
   const awaited = [...acting, ...sending].flatMap(({ device, role: name }) => {
@@ -46,7 +51,7 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
     if (script === undefined || (device === env.device.id && name === env.script.role)) return [];
     const isLast = (label: string): boolean =>
       required.includes(name)
-        ? !remainingAfter(script, [label], course.over).mayAct
+        ? !remainingAfter(script, [label], view.over).mayAct
         : !remainingAfter(script, [label], unneeded).maySend;
     const addressed = new Set(
       scriptFacts(script).nodes.flatMap((node) => ("toEach" in node ? node.label : [])),

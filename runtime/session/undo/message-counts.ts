@@ -29,7 +29,7 @@ export interface Message {
   readonly receivers: Receivers;
 }
 
-/** The message whose payload the action computes, if any. */
+/** Returns the message whose payload the action computes, if any. */
 export function messageOf(
   env: RoleEnv,
   { call, to }: Pick<Site, "call" | "to">,
@@ -40,7 +40,10 @@ export function messageOf(
   return { label, step, iteration: Number(iteration), receivers: receiversOf(env, label, to) };
 }
 
-/** Writes nothing if a participant runs a release whose monitor would report the record as a fault. */
+/**
+ * Asks the other roles for their tallies, unless a participant runs a release whose monitor would
+ * report the record as a fault.
+ */
 export function requestTallies(role: Finishing): void {
   const { ledger, session } = role.env;
   if (allReadComputed(ledger, session)) writeNote(role, REQUEST);
@@ -60,7 +63,7 @@ export function messageVerdict(env: Author, message: Message): Verdict {
   return { decision: missing.length === 0 ? "undo" : undefined, missing };
 }
 
-/** `undefined` while the receiver still may. */
+/** Checks whether a receiver has counted the message. Returns `undefined` while it still may. */
 function hasCounted(
   env: Author,
   message: Message,
@@ -118,7 +121,7 @@ function recordOf(
   );
 }
 
-/** An event counts once its past has arrived, unless its author has equivocated. */
+/** Returns a slot's event once its causal past has arrived, unless its author has equivocated. */
 function soleVersion(
   { past }: Author,
   [event, other]: readonly SignedEvent[],

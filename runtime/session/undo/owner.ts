@@ -2,7 +2,10 @@
 import type { RoleEnv } from "../role/role-env.ts";
 import type { CommitPoint } from "./commit-rule.ts";
 
-/** The optional fields come from the scripts, so a role that ended before a restart lacks them. */
+/**
+ * The device's services for settling effects. The optional fields come from the scripts, so a role
+ * that ended before a restart lacks them.
+ */
 export interface Owner extends Pick<RoleEnv, "ledger" | "device" | "time"> {
   readonly commitPoints?: readonly CommitPoint[];
   readonly hasOnlyIdleSteps?: () => boolean;

@@ -1,4 +1,7 @@
-/** A check that reads a whole session would take quadratic time if it ran after each event of a long loop. */
+/**
+ * Rate-limits a wait whose check reads the whole session, which would take quadratic time if it ran
+ * after each event of a long loop.
+ */
 import { recordStep } from "../../event/record.ts";
 import type { Task } from "../../task.ts";
 import { nowOf } from "../../time/time-source.ts";
@@ -8,7 +11,10 @@ import type { Watch } from "../../wait/watch.ts";
 const FREE_CHECKS = 32;
 const BUSY = Symbol("busy");
 
-/** As `waitFor`. After many checks, the next waits for an epoch, unless a role of the session records its end. */
+/**
+ * Like `waitFor`, but after many checks it pauses for an epoch between them, unless a role of the
+ * session records its end.
+ */
 export function* waitPaced<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer | Late> {
   const { ledger, sessions, time } = watch;
   for (let checks = FREE_CHECKS; ; checks = 2) {

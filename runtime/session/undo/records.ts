@@ -24,14 +24,17 @@ import type { Undoer } from "./undoer.ts";
 
 const DECISION = "undo decision";
 
-/** For a member on the server whose lead has not ended: the signal of that end. */
+/**
+ * Returns the signal that fires when the server's own roles stop, if this is a member on the server
+ * and they are still running.
+ */
 export function playingLead(rule: OutcomeRule): AbortSignal | undefined {
   return rule.decider === "server" && rule.leadEnd?.aborted === false ? rule.leadEnd : undefined;
 }
 
 export class EffectRecords {
   readonly conditions: Conditions;
-  /** Set if the protocol has commit points. */
+  /** The role's commit tracking. Set if the protocol has commit points. */
   readonly commits: Commits | undefined;
   readonly #owner: Owner;
   readonly #table: EffectTable;
@@ -41,7 +44,11 @@ export class EffectRecords {
   /** The host's knowledge of the server when the role failed. */
   #server: ServerState | "connected" | undefined;
 
-  /** @param onChange called when a fact may have changed: of all effects, or only of those that wait for records */
+  /**
+   * Starts following a role's conditions and commit points.
+   * @param onChange called when a fact may have changed, for `all` effects or only for those
+   * `waiting` for records
+   */
   constructor(
     owner: Owner,
     table: EffectTable,
@@ -105,12 +112,18 @@ export class EffectRecords {
     };
   }
 
-  /** Whether the role failed while only the server's record could decide: a client had no connection, or a member's lead repeated its `save`. */
+  /**
+   * True if the role failed while only the server's record could decide: a client had no
+   * connection, or the server was repeating its `save`.
+   */
   get isLeftToServer(): boolean {
     return this.#server === "reconnecting" || this.#server === "unknown";
   }
 
-  /** For a client that hears no decision: decides to undo if its own records show that the session cannot have completed. */
+  /**
+   * Decides to undo if a client that gets no decision can see from its own records that the session
+   * cannot have completed.
+   */
   decideWithoutServer(): boolean {
     const role = this.#undoer?.role;
     const hasFailed = role !== undefined && !this.isLeftToServer && failsWithoutServer(role);
@@ -140,7 +153,9 @@ export class EffectRecords {
     });
   }
 
-  /** A decision is durable after the journal's next flush. */
+  /**
+   * Returns the session's decision, and journals it. It is durable after the journal's next flush.
+   */
   #onSession(role: Finishing): Verdict | "unknowable" {
     if (this.#server === "unknown") return "unknowable";
     if (this.#decision === undefined && serverRoles(role.env).length > 0)
@@ -153,7 +168,10 @@ export class EffectRecords {
     return { decision: this.#decision, missing: [] };
   }
 
-  /** A decision in the journal or on the ledger holds even if the server has forgotten the session. */
+  /**
+   * Returns the server's state for a failed role. A decision in the journal or on the ledger holds
+   * even if the server has forgotten the session.
+   */
   #serverOf(role: Finishing): ServerState | "connected" {
     const { env } = role;
     const isRecorded =

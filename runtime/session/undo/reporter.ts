@@ -1,4 +1,4 @@
-/** Gives a role's orphans to `onOrphan`, and its errors to `onError`. */
+/** Passes a role's orphans to `onOrphan`, and its errors to `onError`. */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { andThen } from "../../task.ts";
@@ -10,7 +10,7 @@ import type { ActionEnd, Orphan } from "../journal/orphan.ts";
 import { completedElsewhere } from "./reports.ts";
 
 export class EffectReporter {
-  /** `onOrphan` has failed, so the journal must stay for the next start. */
+  /** True if `onOrphan` has failed, so that the journal must stay for the next start. */
   hasFailed = false;
   /** The journal keys of the orphans that `onOrphan` has not handled yet. */
   readonly unhandled = new Set<string>();
@@ -34,20 +34,24 @@ export class EffectReporter {
     this.#deliver(effect, this.#table.resumes);
   }
 
-  /** Tells the application of an effect that stands although its role has failed, and removes it from the table. */
+  /** Reports an effect that stands although its role has failed, and removes it from the table. */
   reportKept(effect: Effect): void {
     const error = completedElsewhere(this.orphanOf(effect), this.#table.options.session);
     this.#table.remove(effect);
     this.#settle(effect, () => (this.tell(error), true));
   }
 
-  /** Reports each running action once, as unknown. Its row stays, so that a later answer gets a fate too. */
+  /**
+   * Reports each running action once, with the status `unknown`. Its row stays, so that a later
+   * answer gets a fate too.
+   */
   reportRunning(running = this.#table.running): void {
     const { device, isEndRecorded } = this.#table;
     for (const effect of running) {
       if (this.#reportedRunning.has(effect)) continue;
       this.#reportedRunning.add(effect);
-      // The next start finishes an action with an `undo` even if its role has ended.
+      // An action with an `undo` resumes even if its role has ended, because the next start
+      // finishes it.
       this.#deliver(
         effect,
         device.keepsJournals && (effect.call.undo !== undefined || !isEndRecorded),
@@ -72,10 +76,13 @@ export class EffectReporter {
     );
   }
 
-  /** Makes the last report of an effect. Unless `report` returns false or the action still runs, the journal then forgets it. */
+  /**
+   * Makes the final report of an effect. The journal then marks it as settled, unless `report`
+   * returns false or the action still runs.
+   */
   #settle({ call: { key }, end }: Effect, report: () => Awaitable<boolean>): void {
     const table = this.#table;
-    // Nothing is reported for an end that a crash could still take back.
+    // Flush first, so that nothing is reported for an end that a crash could still take back.
     const stored = table.device.hosting.flush?.();
     this.unhandled.add(key);
     table.track(() =>

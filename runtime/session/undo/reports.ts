@@ -1,4 +1,4 @@
-/** What compensation tells the application, through `onError`. */
+/** Builds the errors that compensation reports to the application through `onError`. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Session } from "../../event/session.ts";
 import { loggable } from "../../value/loggable.ts";
@@ -25,15 +25,18 @@ export function inDoubt(doubt: Doubt, subject: Question): ProtocolError {
     where: { protocol: session.protocol, role },
     missing,
   });
-  // Its steps hold answers, which loggers must not print.
+  // The doubt is not enumerable, because its steps hold answers that loggers must not print.
   return Object.defineProperty(error, "doubt", {
     value: loggable({ ...doubt, settle, steps: steps.map((step) => loggableOrphan(step)) }),
   });
 }
 
-/** @param session the role's own, or that of an optional call */
+/**
+ * Builds the error for an action that was kept because its session completed on another device.
+ * @param session the role's own session, or that of an optional call
+ */
 export function completedElsewhere(orphan: Orphan, session: Session): ProtocolError {
-  return about(orphan, {
+  return orphanError(orphan, {
     reason: "CompletedElsewhere",
     what: `session ${session.id} failed here but counts as completed, so the action with the idempotency key ${orphan.idempotencyKey} was not undone`,
     todo: "Treat the session as successful, and get its result from another participant",
@@ -41,7 +44,7 @@ export function completedElsewhere(orphan: Orphan, session: Session): ProtocolEr
 }
 
 export function undecided(orphan: Orphan): ProtocolError {
-  return about(orphan, {
+  return orphanError(orphan, {
     reason: "InDoubt",
     what: `the decision on session ${orphan.session.id} did not arrive in time, so its steps went to onOrphan and were not undone`,
     todo: "Ask the server how the session ended",
@@ -49,7 +52,7 @@ export function undecided(orphan: Orphan): ProtocolError {
 }
 
 export function unsettled(orphan: Orphan): ProtocolError {
-  return about(orphan, {
+  return orphanError(orphan, {
     reason: "OutcomeUnknown",
     what: `no record shows whether session ${orphan.session.id} counts the action with the idempotency key ${orphan.idempotencyKey}, so it was not undone`,
     todo: "Ask the other participants, and undo the action if none has used it",
@@ -57,7 +60,7 @@ export function unsettled(orphan: Orphan): ProtocolError {
 }
 
 export function undoFailed(orphan: Orphan, cause: unknown, isRetried: boolean): ProtocolError {
-  return about(orphan, {
+  return orphanError(orphan, {
     reason: "Orphaned",
     what: `the undo of the action with the idempotency key ${orphan.idempotencyKey} failed, in session ${orphan.session.id}`,
     todo: isRetried
@@ -83,8 +86,11 @@ export function journalFailed(
 
 type Wording = Pick<ProtocolError, "reason" | "what" | "todo"> & { readonly cause?: unknown };
 
-/** The answer may be private, so it is in a property that loggers do not print. */
-function about(orphan: Orphan, { reason, ...wording }: Wording): ProtocolError {
+/**
+ * Builds an error about an orphan. The answer may be private, so it is in a property that loggers
+ * do not print.
+ */
+function orphanError(orphan: Orphan, { reason, ...wording }: Wording): ProtocolError {
   const { session, role, step } = orphan;
   const where = { protocol: session.protocol, role, step };
   const error = new ProtocolError({ code: "Aborted", reason, ...wording, where });

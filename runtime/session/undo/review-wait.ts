@@ -1,4 +1,4 @@
-/** Waits for a change of a role's effects, also after the role has ended. */
+/** Waits for a change in a role's effects, even after the role has ended. */
 import type { Task } from "../../task.ts";
 import { epochsIn } from "../../time/durations.ts";
 import { waitFor } from "../../wait/watch.ts";
@@ -10,7 +10,7 @@ import type { Undoer } from "./undoer.ts";
 export interface Settling {
   readonly owner: Owner;
   readonly review: EffectReview;
-  /** Set for work on the steps with an `undo`. Its deadlines wait for the role's backlog. */
+  /** Set for work on the steps with an `undo`, whose deadlines then wait for the role's backlog. */
   readonly undoer?: Undoer | undefined;
 }
 
@@ -18,7 +18,7 @@ export function epochAfter({ owner: { time } }: Settling, seconds: number): numb
   return time.epoch() + epochsIn(seconds, time);
 }
 
-/** Returns whether the condition held before the deadline. */
+/** Waits until the condition holds. Returns false if the deadline passes first. */
 export function* awaitChange(
   { owner, review, undoer }: Settling,
   condition: () => boolean,
@@ -44,7 +44,7 @@ export function* awaitChange(
     kind: "NewEvents",
     need: 0,
     missing: () => [],
-    // The simulator then lets the promise of a running action settle before time passes.
+    // With `isBusy`, the simulator lets the promise of a running action settle before time passes.
     ...(review.table.acting.length > 0 && { isBusy: () => false }),
   });
 }

@@ -26,9 +26,12 @@ export class EffectReview {
   readonly doubts = new Map<Effect, FateOf<"doubt">>();
   /** The effects that wait for records or for another action. */
   readonly waiting = new Set<Effect>();
-  /** Absent if the role has no `undo`, or its host can call none any more. */
+  /**
+   * Calls the role's `undo` functions. Absent if the role has none, or its host cannot call them
+   * any more.
+   */
   #undoer: Undoer | undefined;
-  /** The effects whose doubt has outlasted the host's patience. */
+  /** The effects whose doubt has exceeded the host's time limit. */
   readonly #overdue = new WeakSet<Effect>();
 
   constructor(owner: Owner, table: EffectTable, undoer: Undoer | undefined) {
@@ -40,7 +43,7 @@ export class EffectReview {
     });
   }
 
-  /** Reviews the recovered effects, and from now on each that changes. */
+  /** Reviews the recovered effects, and afterwards each effect that changes. */
   start(): void {
     this.table.watch((changed) => {
       if (changed.length > 0) this.run(changed);
@@ -79,13 +82,13 @@ export class EffectReview {
     if (hasChanged) this.changes.notify();
   }
 
-  /** The host waits no longer for the records that these effects lack. */
+  /** Stops waiting for the records that these effects lack. */
   endDoubts(effects: Iterable<Effect>): void {
     for (const effect of effects) this.#overdue.add(effect);
     this.run();
   }
 
-  /** The host calls no further `undo`, so the effects that need one are reported. */
+  /** Stops calling `undo`, and reports the effects that needed one as orphans. */
   endUndoing(): void {
     const due = [...this.due.keys()];
     this.#undoer = undefined;
@@ -93,13 +96,16 @@ export class EffectReview {
     this.endDoubts(this.table.all.values());
   }
 
-  /** Leaves an effect that is due to `onOrphan`. */
+  /** Reports an effect that was due to be undone as an orphan instead. */
   giveUp(effect: Effect): void {
     if (this.due.delete(effect)) this.reporter.report(effect);
     this.changes.notify();
   }
 
-  /** Records that an effect counts. If it is in an optional call that has failed here, the application is told. */
+  /**
+   * Records that an effect counts. If it is in an optional call that has failed on this device,
+   * that is reported to the application.
+   */
   confirm(effect: Effect): void {
     const { conditions } = this.records;
     const { key } = effect.call;
@@ -122,8 +128,9 @@ export class EffectReview {
   #keep(effect: Effect, fate: FateOf<"keep">): void {
     const { table } = this;
     const { key } = effect.call;
-    const isNews = fate.as === "elsewhere" || this.records.conditions.isUnsettled(key);
-    if (isNews && table.hasStopped && this.canUndo(effect)) return void this.due.set(effect, fate);
+    const needsRecording = fate.as === "elsewhere" || this.records.conditions.isUnsettled(key);
+    if (needsRecording && table.hasStopped && this.canUndo(effect))
+      return void this.due.set(effect, fate);
     if (fate.as === "elsewhere") return this.reporter.reportKept(effect);
     table.remove(effect);
     if (fate.as === "final") recordSettled(table.options.journal, key);

@@ -1,4 +1,7 @@
-/** Connects a role's table of effects to their review and compensation, and shows the host what is left to do. */
+/**
+ * Connects a role's table of effects to their review and compensation, and shows the host which
+ * work is left.
+ */
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
@@ -16,11 +19,16 @@ import type { Undoer } from "./undoer.ts";
 export class RoleSettlement implements TrackedRole {
   readonly options: EffectTable["options"];
   readonly undoer: Undoer | undefined;
-  /** Set with `undoer`. The driver runs its work beside the script. */
+  /**
+   * Undoes the role's steps. It is set if `undoer` is, and the driver runs it beside the script.
+   */
   readonly compensation: Compensation | undefined;
   readonly #table: EffectTable;
   readonly #review: EffectReview;
-  /** The doubts about steps that can only be reported, and the running wait for their records. */
+  /**
+   * The doubts about steps that can only be reported. `#doubting` is the running wait for their
+   * records.
+   */
   readonly #doubts: Doubts;
   #doubting: Promise<void> | undefined;
 
@@ -33,7 +41,7 @@ export class RoleSettlement implements TrackedRole {
     this.#doubts = new Doubts({ owner, review });
   }
 
-  /** Set if the protocol has commit points. */
+  /** The role's commit tracking. Set if the protocol has commit points. */
   get commits(): Commits | undefined {
     return this.#review.records.commits;
   }
@@ -69,7 +77,10 @@ export class RoleSettlement implements TrackedRole {
     return table.all.size === 0 || (this.undoing === "unfinished" && !this.awaitsRecords);
   }
 
-  /** For a role that ended before a restart: whether a step with an `undo` is not known to be kept. */
+  /**
+   * True if a role that ended before a restart has a step with an `undo` that is not known to be
+   * kept.
+   */
   get needsUndo(): boolean {
     return [...this.#table.all.values()].some(
       (effect) => effect.call.undo !== undefined && this.#review.fateOf(effect).kind !== "keep",
@@ -95,12 +106,12 @@ export class RoleSettlement implements TrackedRole {
     this.#review.records.conditions.add(key, site);
   }
 
-  /** Whether the action is an orphan that a later start may have to report again. */
+  /** Checks whether the action is an orphan that a later start may have to report again. */
   isUnreported(key: string): boolean {
     return this.#review.reporter.unhandled.has(key);
   }
 
-  /** Runs work that outlasts the role. Never rejects. */
+  /** Runs work that outlives the role. It never rejects, but reports a failure to `onError`. */
   async inBackground(work: Task<unknown>): Promise<void> {
     const { off } = this.options;
     const run = this.#table.device.hosting.drive ?? drive;
@@ -111,8 +122,8 @@ export class RoleSettlement implements TrackedRole {
 
   /**
    * Frees the settled steps of a stream's old segments.
-   *
-   * @returns which journal entries the remaining steps need for their `undo`; `undefined` if no commit point can free any
+   * @returns a predicate for the journal entries that the remaining steps need for their `undo`, or
+   * `undefined` if no commit point can free any
    */
   prune(isOld: (key: string) => boolean): ((key: string) => boolean) | undefined {
     const { undoer, commits } = this;

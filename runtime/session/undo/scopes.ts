@@ -1,4 +1,7 @@
-/** The sessions in which a role has steps to undo. A callee that has ended is not replayed, so the journal describes it. */
+/**
+ * Tracks the sessions, called scopes, in which a role has steps to undo. A callee that has ended is
+ * not replayed, so the journal describes it.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Participants } from "../../../dsl/model/role.ts";
 import { abortedStep } from "../../event/record.ts";
@@ -20,11 +23,11 @@ interface StoredCall {
   readonly label: string;
   readonly role: string;
   readonly participants: Participants;
-  /** The caller continues if it fails. */
+  /** True if the caller continues when the call fails. */
   readonly isOptional: boolean;
-  /** It is a segment of a stream, with its caller's scripts. */
+  /** True if the session is a segment of a stream, which has its caller's scripts. */
   readonly isSegment: boolean;
-  /** With `each`: the callee's roles that take part in every member's session. */
+  /** In a call with `each`, the callee's roles that take part in every member's session. */
   readonly collectors: readonly string[];
 }
 
@@ -45,7 +48,7 @@ export class Scopes {
     this.#running.set(env.session, { role: root });
   }
 
-  /** Call before a callee's first step. */
+  /** Registers a running callee. Call it before the callee's first step. */
   enter(role: Finishing, { label, onAbort, member, roles }: CallMade): void {
     const { session, script } = role.env;
     const call = {
@@ -69,13 +72,18 @@ export class Scopes {
     this.#open(session.id, call);
   }
 
-  /** `undefined` for a session that neither this run nor an earlier one has added. */
+  /**
+   * Returns a session's scope, or `undefined` if neither this run nor an earlier one has added it.
+   */
   get(id: string): Scope | undefined {
     const entry = this.#root.env.secret.journal.recovered(CALL + id);
     return this.#scopes.get(id) ?? (entry === undefined ? entry : this.#open(id, readCall(entry)));
   }
 
-  /** Frees the old sessions, except these and their callers. Returns the journal keys of those. */
+  /**
+   * Frees the old sessions, except those in `kept` and their callers. Returns the journal keys of
+   * the exceptions.
+   */
   prune(kept: readonly string[], isOld: (key: string) => boolean): ReadonlySet<string> {
     const needed = new Set<string>();
     for (const id of kept)
@@ -105,13 +113,16 @@ export class Scopes {
   }
 }
 
-/** The optional calls that contain this scope, the innermost first. */
+/** Returns the optional calls that contain this scope, the innermost first. */
 export function optionalCalls(scope: Scope | undefined): readonly Scope[] {
   if (scope === undefined) return [];
   return [...(scope.isOptional ? [scope] : []), ...optionalCalls(scope.caller)];
 }
 
-/** For a role that has ended. A crash or a failed write can leave one of its calls without the end that the decision needs. */
+/**
+ * Writes the abort of a call whose caller has ended. A crash or a failed write can leave a call
+ * without the end record that the decision needs.
+ */
 export function endCall({ env }: Scope): void {
   if (ownEnd(env).hasEnded) return;
   const what = "the caller has ended without this session";
@@ -128,7 +139,7 @@ export function endCall({ env }: Scope): void {
 }
 
 function readCall(entry: string): StoredCall;
-// The journal is authenticated, and `add` wrote the entry.
+// An unchecked cast, which is safe because the journal is authenticated and `add` wrote the entry.
 function readCall(entry: string): unknown {
   const call: unknown = JSON.parse(entry);
   return call;

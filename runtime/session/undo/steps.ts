@@ -6,17 +6,22 @@ import type { Action } from "../../interpreter/instruction.ts";
 
 export interface UndoableStep {
   readonly action: Action;
-  /** An inline `undo` takes the context alone. One that a role passes also gets the orphan. */
+  /**
+   * The step's `undo`. An inline one takes only the context, and a passed one also gets the orphan.
+   */
   readonly undo: (...given: never) => unknown;
 }
 
 export interface NamedScript {
-  /** Each action that can be undone has the name of its step in the field `undo`. */
+  /** The script, in which each undoable action has its step's name in the property `undo`. */
   readonly script: Script;
   readonly steps: ReadonlyMap<string, UndoableStep>;
 }
 
-/** A role may pass an `undo` for a decision, too. */
+/**
+ * The fields in which a node can hold a function. `decide` is included, because a role may pass an
+ * `undo` for a decision too.
+ */
 interface Functions extends Partial<Record<"payload" | "action" | "decide", Action>> {
   readonly instruction: string;
   readonly undo?: UndoableStep["undo"];
@@ -39,7 +44,7 @@ function withNames(script: Script, path: string, steps: Map<string, UndoableStep
     const { undo, payload, action = payload, decide }: Functions = node;
     const own = action ?? decide;
     if (undo === undefined || own === undefined) return node;
-    // Branches may repeat a label.
+    // Make the name unique, because branches may repeat a label.
     while (steps.has(name)) name += "'";
     const field = "payload" in node ? "payload" : "action" in node ? "action" : "decide";
     steps.set(name, { action: own, undo });

@@ -1,6 +1,6 @@
 /**
- * Journals what a role knew at each step that it may have to undo. A session that has ended is not replayed, so after
- * a restart this is the only source of an `undo`'s context.
+ * Journals a role's values at each step that it may have to undo. A session that has ended is not
+ * replayed, so after a restart this is the only source of an `undo`'s context.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -30,21 +30,23 @@ interface StoredSite extends Pick<KnownSite, "role" | "call" | "to" | "nonce"> {
 }
 
 interface KnownSite extends Site {
-  /** Of this device's next event in the step's session, when the action began. */
+  /** The nonce of this device's next event in the step's session, at the time the action began. */
   readonly nonce: number;
-  /** The names whose values a restart has lost. */
+  /** The names of the values that a restart has lost, because they were not plain data. */
   readonly lost: readonly string[];
 }
 
 export class Sites {
   readonly #env: RoleEnv;
-  /** By the action's journal key. */
+  /** The order in which the actions began, by journal key. */
   readonly #ranks = new Map<string, number>();
-  /** Those of this run. The others are read from the journal. */
+  /** The sites of this run's actions. Those of earlier runs are read from the journal. */
   readonly #sites = new Map<string, KnownSite>();
-  /** Each value is journalled once, however many steps know it. */
+  /**
+   * The journal key of each value, so that a value is journalled once however many steps have it.
+   */
   readonly #keys = new Map<unknown, string>();
-  /** Those that this run has journalled. */
+  /** The stored form of the sites that this run has journalled. */
   readonly #stored = new Map<string, StoredSite>();
   #count = 0;
 
@@ -58,12 +60,12 @@ export class Sites {
     return this.#ranks.has(key);
   }
 
-  /** The position of the action among those that have begun. */
+  /** Returns the position of the action among those that have begun. */
   rankOf(key: string): number {
     return this.#ranks.get(key) ?? 0;
   }
 
-  /** It is durable after the journal's next flush. */
+  /** Journals the context of an action. It is durable after the journal's next flush. */
   add(key: string, site: Site): void {
     const { ledger, device, session: outermost, secret } = this.#env;
     const nonce = ledger.nextNonce(device.id, site.session.id);
@@ -91,7 +93,8 @@ export class Sites {
         loop,
         turn,
         isOnce,
-        // A context only asks whether the role counts its iterations.
+        // Store only that a limit exists, because a context needs to know only whether the role
+        // counts its iterations.
         atMost: atMost === undefined ? undefined : 1,
         last: last && refer(last, `last ${loop}`),
       })),
@@ -100,12 +103,15 @@ export class Sites {
     this.#stored.set(key, stored);
   }
 
-  /** The ids of the sessions that have a step. */
+  /** The ids of the sessions that have an undoable step. */
   get sessions(): readonly string[] {
     return [...this.#ranks.keys()].map((key) => this.#storedAt(key).id);
   }
 
-  /** Returns the journal keys of the values that the remaining steps know. */
+  /**
+   * Frees the steps that are done, and returns the journal keys of the values that the remaining
+   * steps need.
+   */
   prune(isDone: (key: string) => boolean): ReadonlySet<string> {
     for (const key of this.#ranks.keys())
       if (isDone(key)) for (const map of [this.#ranks, this.#sites, this.#stored]) map.delete(key);
@@ -118,19 +124,22 @@ export class Sites {
     return this.#stored.get(key) ?? readSite(this.#env.secret.journal.recovered(SITE + key) ?? "");
   }
 
-  /** Whether this device has sent a message in the session since the action began. Steps of its calls count as sent. */
+  /**
+   * Checks whether this device has sent a message in the session since the action began. A step in
+   * one of the session's calls always counts as published.
+   */
   isPublished(key: string, session: string): boolean {
     const { ledger, device } = this.#env;
     const site = this.at(key);
     const own = ledger.events({ session, authors: [device.id] });
-    // Only labels begin with a capital letter.
+    // Count only messages, whose labels begin with a capital letter, and not records.
     return (
       site.session.id !== session ||
       own.some(({ nonce, step }) => nonce >= site.nonce && /^[A-Z]/.test(step))
     );
   }
 
-  /** The context that the action had, with this run's private inputs. */
+  /** Rebuilds the context that the action had, with this run's private inputs. */
   contextAt(key: string, signal: () => AbortSignal, extra: Facts): Facts {
     const { session, role, to, lost, ...known } = this.at(key);
     const env = { ...this.#env, session, script: { ...this.#env.script, role } };
@@ -182,7 +191,7 @@ function valuesOf({ session, facts, turns }: StoredSite): readonly string[] {
 }
 
 function readSite(entry: string): StoredSite;
-// The journal is authenticated, and `add` wrote the entry.
+// An unchecked cast, which is safe because the journal is authenticated and `add` wrote the entry.
 function readSite(entry: string): unknown {
   const site: unknown = JSON.parse(entry);
   return site;

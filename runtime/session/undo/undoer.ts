@@ -1,4 +1,7 @@
-/** Calls the `undo` functions of a role, each with the context that its action had. Only a role that runs with its scripts has one. */
+/**
+ * Calls the `undo` functions of a role, each with the context that its action had. Only a role that
+ * runs with its scripts has an `Undoer`.
+ */
 import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import { epochsIn } from "../../time/durations.ts";
@@ -13,7 +16,7 @@ import { Scopes } from "./scopes.ts";
 import { Sites } from "./undo-contexts.ts";
 import type { UndoableStep } from "./steps.ts";
 
-/** Seconds for an `undo` or a repeated action to answer. */
+/** The seconds that an `undo` or a repeated action gets to answer. */
 const UNDO_WITHIN = 600;
 
 export class Undoer {
@@ -29,12 +32,18 @@ export class Undoer {
     this.#steps = steps;
   }
 
-  /** False if a deployment has removed the step's `undo`. */
+  /**
+   * Checks whether an action can be undone. It cannot if a deployment has removed the step's
+   * `undo`.
+   */
   canUndo({ key, undo }: ActionCall): boolean {
     return this.#steps.has(String(undo)) && this.sites.has(key);
   }
 
-  /** Finishes an action that a crash cut off, under the same idempotency key, because `undo` needs its answer. */
+  /**
+   * Repeats an action that a crash interrupted, with the same idempotency key, because `undo` needs
+   * its answer.
+   */
   *finish(call: ActionCall): Task<ActionEnd> {
     const { effects, hosting, secret } = this.role.env;
     if (hosting.settings.distrustsCutOff === true) return { status: "unknown" };
@@ -47,7 +56,7 @@ export class Undoer {
     return end;
   }
 
-  /** Makes one attempt. Returns the cause if it fails. */
+  /** Makes one attempt at an `undo`. Returns the cause if it fails. */
   *undo(
     call: ActionCall,
     orphan: Orphan & { readonly status: "answered" },
@@ -63,7 +72,10 @@ export class Undoer {
     return undefined;
   }
 
-  /** A wait that never ends by itself. Of the role's signals, only the device's shutdown still applies. */
+  /**
+   * Returns a watch that never ends by itself. Of the role's signals, only the device's shutdown
+   * still applies.
+   */
   watchAt(label: string): Watch<never, never> {
     const { off } = this.role.env.effects.options;
     const watch = abortWatch(this.role.abort.waitAt(label));

@@ -10,9 +10,9 @@ import { placeOf } from "../role/role-env.ts";
 import type { RoleSettlement } from "./role-settlement.ts";
 
 /**
- * Runs the role with its compensation, if it has one. On a device, that continues in the background after the role has failed. A
- * simulated role ends only after it, so that the scheduler sees all of it.
- *
+ * Runs the role with its compensation, if it has one. On a device, the compensation continues in
+ * the background after the role has failed. A simulated role ends only after it, so that the
+ * scheduler sees all of it.
  * @param play runs the role, or fails it with the error that it is given
  */
 export function* withUndo<Result>(
@@ -46,12 +46,15 @@ export function* withUndo<Result>(
   return take();
 }
 
-/** A role that has aborted before a restart must not replay: it could reach its end, and complete after all. */
+/**
+ * Returns the error of a role that aborted before a restart. It must not replay, because it could
+ * reach its end and complete after all.
+ */
 function earlierAbort(role: Finishing): ProtocolError | undefined {
   const { abort: record, status } = ownEnd(role.env);
   if (record === undefined || status !== "aborted") return undefined;
   const aborts = role.records.aborts();
-  // Its own record may only pass on the abort of a peer.
+  // Prefer the session's aborts, because the role's own record may only forward a peer's.
   if (aborts.decided) return abortedError(aborts, placeOf(role.env, record.step), []);
   return abortOf(role.env, record.step, record);
 }

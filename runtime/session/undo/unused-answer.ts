@@ -1,4 +1,4 @@
-/** The fate of an answer that a host has stored, and that no prompt will take. */
+/** Decides the fate of an answer that a host has stored, and that no prompt will take. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Facts } from "../../interpreter/instruction.ts";
@@ -9,39 +9,48 @@ import type { Fate } from "./fate.ts";
 import type { UndoableStep } from "./steps.ts";
 
 export interface UnusedAnswer {
-  /** The sender's name for the answer. */
+  /** The sender's idempotency key for the answer. */
   readonly key?: string | undefined;
   /**
+   * The reason why the answer is unused:
+   *
    * - `late`: its step has taken no answer, and can take none.
    * - `further`: its step has another answer, which may stand for the same side effect.
-   * - `abandoned`: it was late, and the host has given up on its `undo`.
+   * - `abandoned`: it was late, and the host has stopped retrying its `undo`.
    */
   readonly unused?: "late" | "further" | "abandoned" | undefined;
 }
 
-/** What an answer to a step means, once the role has its actions. */
+/** The side-effect options of an answered step, once the role has its actions. */
 export interface AnsweredStep {
   readonly once: boolean;
   readonly undo?: UndoableStep["undo"] | undefined;
-  /** The `undo` is the contract's, and so takes a context. */
+  /** True if the `undo` is written in the contract, and so takes a context. */
   readonly isInline?: boolean;
 }
 
-/** No record can save an unused answer, so it has the fate of any unused effect. Only a late one with a key may go to `undo`. */
+/**
+ * Returns the fate of an unused answer, which no record can change. Only a late answer with a key
+ * may go to `undo`, and any other is reported.
+ */
 export function fateOfUnused({ key, unused }: UnusedAnswer): Fate["kind"] {
   const undo = key !== undefined && unused === "late" ? "available" : "unavailable";
   return reversalOf({ status: "answered", undo }).kind;
 }
 
-/** @param bound the script with the role's actions */
+/**
+ * Finds the side-effect options of the step at `path`.
+ * @param bound the script with the role's actions
+ */
 export function answeredStep(script: Script, bound: Script, path: readonly string[]): AnsweredStep {
   const nodes = nodesAt(bound, path);
   const once = nodes.some((node) => "once" in node && node.once);
-  // A step with a function has that function's answer.
+  // Only the `undo` of a prompt applies, because a step with a function has that function's answer.
   const undos = nodes.filter((node) => Object.values(node).some(isAsk)).map(undoOf);
   const [undo] = undos;
   const isInline = nodesAt(script, path).some((node) => undoOf(node) === undo);
-  // Branches that share the label can each have an inline `undo`, and the answer names no branch.
+  // Use no `undo` if branches that share the label have different inline ones, because the answer
+  // names no branch.
   return isInline && new Set(undos).size > 1 ? { once } : { once, undo, isInline };
 }
 
@@ -49,12 +58,15 @@ function undoOf(node: ScriptNode): AnsweredStep["undo"] {
   return "undo" in node ? node.undo : undefined;
 }
 
-/** An inline `undo` has read a value that a late answer does not come with. */
+/** Thrown when an inline `undo` reads a value that a late answer does not have. */
 export class MissingValue extends ProtocolError {}
 
 const ROLE_FIELDS = /^([A-Z].*|params|participants|cast|turn|last|to|entropy|account)$/;
 
-/** The context of an inline `undo`. The role may never have reached the step, so reading its other values throws. */
+/**
+ * Builds the context of an inline `undo` for a late answer. The role may never have reached the
+ * step, so reading its other values throws.
+ */
 export function lateContext(known: Facts): Facts {
   return new Proxy(known, {
     get: (_, name): unknown => {
