@@ -47,7 +47,7 @@ import {
 } from "./sqlite-rescue.ts";
 import type { LogFiles } from "./sqlite-rescue.ts";
 import { DiskSpace, RESERVE_FILE_BYTES } from "./sqlite-space.ts";
-import { WriteLock } from "./sqlite-turn.ts";
+import { WriteLock } from "./sqlite-write-lock.ts";
 
 const READ = "BEGIN; PRAGMA schema_version";
 const WRITE = "BEGIN IMMEDIATE";

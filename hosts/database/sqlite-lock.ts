@@ -14,7 +14,7 @@ import { unusable } from "./owner.ts";
 import type { DatabaseOwner } from "./owner.ts";
 import { mayLackSpace, servedWithoutFile } from "./sqlite-errors.ts";
 import { DiskSpace } from "./sqlite-space.ts";
-import { createWriteLock } from "./sqlite-turn.ts";
+import { createWriteLock } from "./sqlite-write-lock.ts";
 
 const POLL_MS = 250;
 
