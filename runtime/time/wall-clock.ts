@@ -1,4 +1,7 @@
-/** The real clock. Apart from system entropy, it is the runtime's only source of nondeterminism. */
+/**
+ * The real clock. With the system entropy, it is the only place where the runtime reads the outside
+ * environment.
+ */
 
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { exactReadings } from "./time-source.ts";

@@ -120,8 +120,8 @@ export class UndoSearch {
   }
 
   /**
-   * Runs the search. Returns false if it stopped at the state limit.
-   * @returns true if the search was exhaustive
+   * Runs the search.
+   * @returns false if it stopped at the state limit
    */
   run(): boolean {
     // Crashes need no search, because a crash only leaves records unwritten, as every smaller

@@ -8,7 +8,10 @@ import type { Recursion, Script, ScriptBody, ScriptNode } from "../../dsl/projec
 import type { Participants } from "../../dsl/model/role.ts";
 import { membersOf } from "../event/session.ts";
 
-/** When a wait may reach its deadline: never, at any moment, or when nothing else can happen. */
+/**
+ * The moments at which a modelled wait may time out: never, at any moment, or only when nothing
+ * else can happen.
+ */
 export type Timeouts = "none" | "any" | "late";
 
 /** Facts about a step that its choreography has, but its scripts do not. */

@@ -1,3 +1,5 @@
+/** A cheap way to fire an abort signal, for the runtime's hot paths. */
+
 let reason: unknown;
 
 /**

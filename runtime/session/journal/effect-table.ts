@@ -22,7 +22,10 @@ import { lostKey } from "./lost-blocks.ts";
 import type { BlockId } from "./lost-blocks.ts";
 import type { ActionEnd, OrphanHandlers } from "./orphan.ts";
 
-/** How a role stopped: with a result, with an abort, or by a shutdown or a failed `save`. */
+/**
+ * The way in which a role stopped: with a result, with an abort, or by a shutdown or a failed
+ * `save`.
+ */
 export type RoleEnd = "completed" | "aborted" | "interrupted";
 
 /**

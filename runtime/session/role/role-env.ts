@@ -59,7 +59,7 @@ export interface RoleEnv {
   readonly call: CallSite | undefined;
 }
 
-/** How a nested session was called. */
+/** The call that opened a nested session. */
 export interface CallSite {
   /** Maps each role of the callee to the caller's role that plays it. */
   readonly roles: Readonly<Record<string, string>>;

@@ -152,7 +152,7 @@ function untilRestart({ use, isJournalled }: EffectState, records: Records): Fat
 function afterEnd(effect: EffectState, records: Records): Fate {
   const { use } = effect;
   const { phase } = records;
-  // Only report after an interrupted `save`, because it may still succeed.
+  // After an interrupted `save`, report instead of undoing, because the `save` may still succeed.
   const reversal = phase === "unknown" ? REPORT : reversalOf(effect);
   const keepIfCounted = (as: "final" | "result" | "elsewhere"): Fate => {
     const count = records.count();
