@@ -1,7 +1,12 @@
-/** Every example in the documents and docstrings compiles; the recipes and those marked `run` succeed. */
+/**
+ * Every example in the documents and docstrings compiles; the recipes and those marked `run` succeed. The choreographies
+ * in docstrings also go through the generator, and other examples can import their scripts.
+ */
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { generate } from "../codegen/index.ts";
+import type { GenerateReport } from "../codegen/index.ts";
 import { compileErrors, writeExamples } from "./docs/compile.ts";
 import { examplesOfDocument, examplesOfSource } from "./docs/extract.ts";
 import type { Example } from "./docs/extract.ts";
@@ -20,15 +25,30 @@ const topLevel = readdirSync(root)
 const documents = [...topLevel, ...readBelow("docs", ".md")];
 const sources = publishedFolders.flatMap((folder) => readBelow(folder, ".ts"));
 const recipes = readBelow("docs/guides/recipes", ".ts");
+const inDocstrings = sources.flatMap(([file, text]) => examplesOfSource(file, text));
 const examples: readonly Example[] = [
   ...recipes.map(([file, code]) => ({ file, line: 1, code, run: true })),
   ...documents.flatMap(([file, text]) => examplesOfDocument(file, text)),
-  ...sources.flatMap(([file, text]) => examplesOfSource(file, text)),
+  ...inDocstrings,
 ];
 const workspace = writeExamples(examples);
 afterAll(workspace.remove);
 
 describe("examples in documents and docstrings", () => {
+  let generated: GenerateReport;
+  beforeAll(() => {
+    const files = inDocstrings
+      .filter(({ code }) => code.includes("choreography("))
+      .map((example) => workspace.path(examples.indexOf(example)));
+    generated = generate({ files, cwd: workspace.folder });
+  });
+
+  it("pass the generator's checks without a warning", () => {
+    expect(generated.refused.map(({ message }) => message)).toEqual([]);
+    expect(generated.warnings ?? []).toEqual([]);
+    expect(generated.outcomes.map(({ path }) => path)).toContain("generated/checkout.protocol.ts");
+  });
+
   it("compile", async () => {
     console.info(`docs: ${examples.length} examples`);
     expect(report(await compileErrors(examples, workspace))).toBe("");

@@ -210,6 +210,26 @@ export interface CallVerb<
    *
    * @param label the next step of the session type
    * @param options the callee, its role mapping and its parameters
+   * @example
+   * ```ts
+   * import { choreography, one } from "aura-choreography";
+   * import * as z from "zod";
+   *
+   * export const payment = choreography("payment", { roles: { payer: one, payee: one }, session: "Pay" })
+   *   .broadcast("Pay", { by: "payer", schema: z.int(), within: "1m" })
+   *   .returns("Pay");
+   *
+   * export const gift = choreography("gift", {
+   *   roles: { giver: one, store: one },
+   *   session: "Buy",
+   * })
+   *   .call("Buy", {
+   *     choreography: payment,
+   *     roles: { payer: "giver", payee: "store" },
+   *     params: () => ({}),
+   *   })
+   *   .returns("Buy");
+   * ```
    */
   <
     G extends AnyChoreography,
@@ -289,6 +309,32 @@ export interface AcquireVerb<
    *
    * @param label the next step of the session type
    * @param options the lock, and the choreography that grants it
+   * @example
+   * ```ts
+   * import { choreography, many, one, type } from "aura-choreography";
+   * import { giveLock, lockParams, takeLock, type VotingDevice } from "aura-choreography/protocols";
+   *
+   * export const transfer = choreography("transfer", {
+   *   roles: { payer: one, device: many },
+   *   session: "Lock . Pay . Unlock",
+   *   params: lockParams,
+   *   device: type<VotingDevice>(),
+   * })
+   *   .acquire("Lock", {
+   *     lock: "money",
+   *     choreography: takeLock,
+   *     roles: { holder: "payer", voter: "device" },
+   *     params: ({ params }) => params,
+   *   })
+   *   .broadcast("Pay", { by: "payer", within: "1m" })
+   *   .release("Unlock", {
+   *     lock: "money",
+   *     choreography: giveLock,
+   *     roles: { holder: "payer", voter: "device" },
+   *     params: ({ params, Lock }) => ({ operation: params.operation, token: Lock.token }),
+   *   })
+   *   .returns("nothing");
+   * ```
    */
   <
     const Lock extends string,
@@ -336,6 +382,32 @@ export interface ReleaseVerb<
    *
    * @param label the next step of the session type
    * @param options the lock, and the choreography that releases it
+   * @example
+   * ```ts
+   * import { choreography, many, one, type } from "aura-choreography";
+   * import { giveLock, lockParams, takeLock, type VotingDevice } from "aura-choreography/protocols";
+   *
+   * export const withdrawal = choreography("withdrawal", {
+   *   roles: { payer: one, device: many },
+   *   session: "Lock . Pay . Unlock",
+   *   params: lockParams,
+   *   device: type<VotingDevice>(),
+   * })
+   *   .acquire("Lock", {
+   *     lock: "money",
+   *     choreography: takeLock,
+   *     roles: { holder: "payer", voter: "device" },
+   *     params: ({ params }) => params,
+   *   })
+   *   .broadcast("Pay", { by: "payer", within: "1m" })
+   *   .release("Unlock", {
+   *     lock: "money",
+   *     choreography: giveLock,
+   *     roles: { holder: "payer", voter: "device" },
+   *     params: ({ params, Lock }) => ({ operation: params.operation, token: Lock.token }),
+   *   })
+   *   .returns("nothing");
+   * ```
    */
   <
     const Lock extends string,

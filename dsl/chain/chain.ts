@@ -121,6 +121,18 @@ export interface Chain<
    *
    * @param label the next step of the session type
    * @param options the sender, the event, its payload and the timeout
+   * @example
+   * ```ts
+   * import { choreography, many, one } from "aura-choreography";
+   * import * as z from "zod";
+   *
+   * export const news = choreography("news", {
+   *   roles: { editor: one, reader: many },
+   *   session: "Headline",
+   * })
+   *   .broadcast("Headline", { by: "editor", schema: z.string(), within: "1m" })
+   *   .returns("Headline");
+   * ```
    */
   broadcast<
     const By extends H["writers"][Given] & Rest["by"],
@@ -174,6 +186,18 @@ export interface Chain<
    *
    * @param label the next step of the session type
    * @param options the sender, the receiver, the event, its payload and the timeout
+   * @example
+   * ```ts
+   * import { choreography, one } from "aura-choreography";
+   * import * as z from "zod";
+   *
+   * export const quote = choreography("quote", {
+   *   roles: { shop: one, customer: one },
+   *   session: "Price",
+   * })
+   *   .send("Price", { by: "shop", to: "customer", schema: z.int(), within: "1m" })
+   *   .returns("Price");
+   * ```
    */
   send<
     const By extends H["writers"][Given] & Rest["by"],
@@ -238,6 +262,18 @@ export interface Chain<
    *
    * @param label the next step of the session type, marked `*` there
    * @param options the family, the event, its payload, the quorum and the timeout
+   * @example
+   * ```ts
+   * import { choreography, many } from "aura-choreography";
+   * import * as z from "zod";
+   *
+   * export const poll = choreography("poll", {
+   *   roles: { voter: many },
+   *   session: "Vote*",
+   * })
+   *   .collect("Vote", { by: "voter", schema: z.boolean(), atLeast: "all", within: "1h" })
+   *   .returns("Vote");
+   * ```
    */
   collect<
     const By extends H["families"] & Rest["by"],
@@ -278,6 +314,18 @@ export interface Chain<
    *
    * @param label the next step of the session type, marked `*` there
    * @param options the senders, the receivers, the event, its payload, the quorum and the timeout
+   * @example
+   * ```ts
+   * import { choreography, many, one } from "aura-choreography";
+   * import * as z from "zod";
+   *
+   * export const tender = choreography("tender", {
+   *   roles: { bidder: many, seller: one },
+   *   session: "Bid*",
+   * })
+   *   .distribute("Bid", { by: "bidder", to: "seller", schema: z.int(), atLeast: 2, within: "1h" })
+   *   .returns("nothing");
+   * ```
    */
   distribute<
     const By extends H["families"] & Rest["by"],
@@ -320,6 +368,19 @@ export interface Chain<
    *
    * @param label the next step of the session type
    * @param options the role, the action, and any `collect` that it combines
+   * @example
+   * ```ts
+   * import { choreography, everyone, one } from "aura-choreography";
+   * import * as z from "zod";
+   *
+   * export const invoice = choreography("invoice", {
+   *   roles: { shop: one, customer: one },
+   *   session: "Net . Gross",
+   * })
+   *   .broadcast("Net", { by: "shop", schema: z.int(), within: "1m" })
+   *   .local("Gross", { at: everyone, action: ({ Net }) => Math.round(Net * 1.2) })
+   *   .returns("Gross");
+   * ```
    */
   local<
     const At extends H["all"] & Rest["by"],
@@ -365,6 +426,19 @@ export interface Chain<
    *
    * @param label the next step of the session type
    * @param options the role, the duration or the date, and the family that can veto
+   * @example
+   * ```ts
+   * import { choreography, one } from "aura-choreography";
+   *
+   * export const reminder = choreography("reminder", {
+   *   roles: { app: one, user: one },
+   *   session: "Pause . Remind",
+   *   within: "10m",
+   * })
+   *   .wait("Pause", { at: "app", epochs: "3d" })
+   *   .send("Remind", { by: "app", to: "user" })
+   *   .returns("nothing");
+   * ```
    */
   wait<
     const At extends H["all"] & Rest["by"],
@@ -399,6 +473,20 @@ export interface Chain<
    *
    * @param label the next step of the session type
    * @param options the role that looks, and the earlier step
+   * @example
+   * ```ts
+   * import { choreography, many, one } from "aura-choreography";
+   * import * as z from "zod";
+   *
+   * export const survey = choreography("survey", {
+   *   roles: { host: one, guest: many },
+   *   session: "Reply* . Pause . Replies",
+   * })
+   *   .collect("Reply", { by: "guest", schema: z.string(), atLeast: 2, within: "1h" })
+   *   .wait("Pause", { at: "host", epochs: "10m" })
+   *   .check("Replies", { at: "host", of: "Reply" }) // also those that came during the pause
+   *   .returns("nothing");
+   * ```
    */
   check<
     const At extends H["roles"] & Rest["by"],
@@ -439,6 +527,27 @@ export interface Chain<
    * Starts the next iteration of a loop.
    *
    * @param label the name of an enclosing `rec`
+   * @example
+   * ```ts
+   * import { choreography, one } from "aura-choreography";
+   * import * as z from "zod";
+   *
+   * export const upload = choreography("upload", {
+   *   roles: { client: one, server: one },
+   *   session: "rec Chunks { { Chunk . Chunks | Done } }",
+   *   within: "10m",
+   * })
+   *   .rec("Chunks", { atMost: 100 }, (loop) =>
+   *     loop.choice("Chunk | Done", {
+   *       by: "client",
+   *       branches: {
+   *         Chunk: (b) => b.broadcast("Chunk", { by: "client", schema: z.string() }).again("Chunks"),
+   *         Done: (b) => b.broadcast("Done", { by: "client" }),
+   *       },
+   *     }),
+   *   )
+   *   .returns("nothing");
+   * ```
    */
   again<const L = Rest["label"]>(
     label: LabelOfAgain<Rest["again"], Open, L>,
@@ -463,6 +572,24 @@ export interface Chain<
    *
    * @param label `"abort"`
    * @param options the role that aborts, the reason, and how long the others wait for it
+   * @example
+   * ```ts
+   * import { choreography, one } from "aura-choreography";
+   *
+   * export const loan = choreography("loan", {
+   *   roles: { bank: one, customer: one },
+   *   session: "{ Grant | abort }",
+   *   within: "10m",
+   * })
+   *   .choice("Grant | abort", {
+   *     by: "bank",
+   *     branches: {
+   *       Grant: (b) => b.broadcast("Grant", { by: "bank" }),
+   *       abort: (b) => b.abort("abort", { by: "bank", reason: "the loan was refused" }),
+   *     },
+   *   })
+   *   .returns("nothing");
+   * ```
    */
   abort<
     const By extends H["ones"] & Rest["by"],
@@ -481,6 +608,18 @@ export interface Chain<
    * Ends the choreography.
    *
    * @param label the step whose value is the result, which must be `Agreed` and known to everyone; or `"nothing"`
+   * @example
+   * ```ts
+   * import { choreography, one } from "aura-choreography";
+   * import * as z from "zod";
+   *
+   * export const booking = choreography("booking", {
+   *   roles: { hotel: one, guest: one },
+   *   session: "Room",
+   * })
+   *   .broadcast("Room", { by: "hotel", schema: z.int(), within: "1m" })
+   *   .returns("Room"); // each role's result is the number
+   * ```
    */
   returns<const L extends KnownTo<Facts, Everyone> | Nothing | AnyLabel>(
     label:

@@ -70,6 +70,20 @@ type EmptyChain<
  * @returns a chain that takes the steps in the order of the session type
  * @throws ProtocolError `InvalidDeclaration` for an invalid declaration that was not type-checked
  * @tier everyday
+ * @example
+ * ```ts
+ * import { choreography, one } from "aura-choreography";
+ * import * as z from "zod";
+ *
+ * export const checkout = choreography("checkout", {
+ *   roles: { customer: one, shop: one },
+ *   session: "Order . Confirm",
+ *   within: "10m",
+ * })
+ *   .send("Order", { by: "customer", to: "shop", schema: z.object({ item: z.string() }) })
+ *   .send("Confirm", { by: "shop", to: "customer", schema: z.string() })
+ *   .returns("Confirm");
+ * ```
  */
 export function choreography<
   const Name extends string,

@@ -222,6 +222,25 @@ export interface ChoiceVerb<
    *
    * @param label the first labels of the branches, as in `"Accept | Reject"`
    * @param options the deciding role, its `decide` function, and the branches
+   * @example
+   * ```ts
+   * import { choreography, one } from "aura-choreography";
+   * import * as z from "zod";
+   *
+   * export const review = choreography("review", {
+   *   roles: { editor: one, author: one },
+   *   session: "{ Accept | Reject }",
+   *   within: "10m",
+   * })
+   *   .choice("Accept | Reject", {
+   *     by: "editor",
+   *     branches: {
+   *       Accept: (b) => b.send("Accept", { by: "editor", to: "author" }),
+   *       Reject: (b) => b.send("Reject", { by: "editor", to: "author", schema: z.string() }),
+   *     },
+   *   })
+   *   .returns("nothing");
+   * ```
    */
   <
     const By extends Decider<"only" extends Given ? H["roles"] : H["writers"]["by"]> & Rest["by"],
@@ -300,6 +319,27 @@ export interface RecVerb<
    * @param label the loop's name, as in `"rec Loop { … }"`
    * @param options the maximum number of iterations, and the values to carry forward
    * @param body adds the loop's steps to the chain
+   * @example
+   * ```ts
+   * import { choreography, one } from "aura-choreography";
+   * import * as z from "zod";
+   *
+   * export const haggle = choreography("haggle", {
+   *   roles: { buyer: one, seller: one },
+   *   session: "rec Round { Offer . { Refuse . Round | Agree } }",
+   *   within: "10m",
+   * })
+   *   .rec("Round", { atMost: 5 }, (loop) =>
+   *     loop.broadcast("Offer", { by: "buyer", schema: z.int() }).choice("Refuse | Agree", {
+   *       by: "seller",
+   *       branches: {
+   *         Refuse: (b) => b.broadcast("Refuse", { by: "seller" }).again("Round"),
+   *         Agree: (b) => b.broadcast("Agree", { by: "seller" }),
+   *       },
+   *     }),
+   *   )
+   *   .returns("Offer");
+   * ```
    */
   <
     const Most extends H["amount"],
@@ -360,6 +400,21 @@ export interface ParallelVerb<
    * @param label the first labels of the blocks, as in `"Ship || Bill"`
    * @param blocks the blocks, by their first labels
    * @param options for a race, its arbiter
+   * @example
+   * ```ts
+   * import { choreography, one } from "aura-choreography";
+   *
+   * export const trade = choreography("trade", {
+   *   roles: { buyer: one, seller: one },
+   *   session: "( Ship || Pay )",
+   *   within: "10m",
+   * })
+   *   .parallel("Ship || Pay", {
+   *     Ship: (b) => b.send("Ship", { by: "seller", to: "buyer" }),
+   *     Pay: (b) => b.send("Pay", { by: "buyer", to: "seller" }),
+   *   })
+   *   .returns("nothing");
+   * ```
    */
   <
     const B,

@@ -132,6 +132,19 @@ export interface ConnectedRun<
  * Runs one session against a server that calls `serve`. It never throws: for an invalid option, or a protocol that needs
  * an account, `result` rejects with `InvalidInput`.
  * @tier everyday
+ * @example
+ * ```ts
+ * import { connect } from "aura-choreography/client";
+ * import { checkout } from "./generated/checkout.protocol.js";
+ *
+ * const run = connect(checkout, {
+ *   url: "ws://localhost:8080",
+ *   role: "customer",
+ *   credential: "token-of-ann",
+ *   actions: { customer: { Order: () => ({ item: "tea" }) } },
+ * });
+ * console.log(await run.result);
+ * ```
  */
 export function connect<
   Params,

@@ -90,6 +90,19 @@ const STORE_SECONDS = 20;
  * @throws ProtocolError `InvalidInput` for an invalid option, or a protocol that needs an account; `Storage` for a
  *   folder that cannot be used
  * @tier everyday
+ * @example
+ * ```ts
+ * import { createServer } from "node:http";
+ * import { serve } from "aura-choreography/server";
+ * import { checkout } from "./generated/checkout.protocol.js";
+ *
+ * serve(checkout, {
+ *   server: createServer().listen(8080),
+ *   role: "shop",
+ *   authenticate: ({ credential }) => credential === "token-of-ann" && { id: "ann" },
+ *   actions: { shop: { Confirm: ({ Order }) => `${Order.item} is on its way` } },
+ * });
+ * ```
  */
 export function serve<
   Params,

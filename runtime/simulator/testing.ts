@@ -167,6 +167,21 @@ export interface Fleet {
  * Creates simulated devices with the given ids, for tests. The simulation is deterministic: the
  * same calls give the same run, byte for byte.
  * @tier everyday
+ * @example
+ * ```ts run
+ * import assert from "node:assert";
+ * import { fleet } from "aura-choreography/testing";
+ * import { checkout } from "./generated/checkout.protocol.js";
+ *
+ * const { result } = await fleet("ann", "store").play(checkout, {
+ *   participants: { customer: "ann", shop: "store" },
+ *   actions: {
+ *     customer: { Order: () => ({ item: "tea" }) },
+ *     shop: { Confirm: ({ Order }) => `${Order.item} is on its way` },
+ *   },
+ * });
+ * assert.equal(result, "tea is on its way");
+ * ```
  */
 export function fleet(...devices: readonly string[]): Fleet;
 // The implementation is untyped. The overload is sound because all roles return the protocol's

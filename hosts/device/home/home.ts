@@ -74,6 +74,16 @@ import { watchSwitches } from "./switch-relay.ts";
  * One device of an account, with its storage and connections. Keep it open for as long as the application runs, since
  * the other devices may need its help at any time.
  * @tier everyday
+ * @example
+ * ```ts
+ * import { Home, createAccount, hasAccount } from "aura-choreography";
+ *
+ * const folder = "data/laptop";
+ * if (!(await hasAccount({ folder }))) await createAccount({ folder }, "laptop", "wss://relay.example.org");
+ * const home = await Home.open({ folder, policy: {}, onError: console.error });
+ * console.log(home.status());
+ * await home.close();
+ * ```
  */
 export class Home {
   readonly #open: OpenDevice;
