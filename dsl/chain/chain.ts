@@ -96,6 +96,7 @@ import type { Duration } from "../model/duration.ts";
  * The type of a verb's label argument: `Expected`, which is a label or an error message. `L & null`
  * matches no string, and only lets the compiler infer the written label as `L`. `L` has no `string`
  * constraint, because the compiler would then search all members of `String`.
+ * @tier internal
  */
 export type ExpectedLabel<Expected extends string, L> = Expected | (L & null);
 
@@ -103,7 +104,7 @@ export type ExpectedLabel<Expected extends string, L> = Expected | (L & null);
 // comparing all verbs. The options that a message needs depend on the expected step, so a wrong
 // label is reported before a missing option. The compiler does not evaluate the type behind
 // `infer Fault` while it infers a call's types, so correct steps do not pay for the error messages.
-/** A choreography under construction. Each verb adds the next step of the session type. */
+/** A choreography under construction. Each verb adds the next step of the session type. @tier internal */
 export interface Chain<
   in out H extends HeadType,
   in out Rest extends SessionRest,

@@ -4,13 +4,13 @@
  */
 import type { Participants } from "./role.ts";
 
-/** Draws `length` random bytes. */
+/** Draws `length` random bytes. @tier advanced */
 export type RandomBytes = (length: number) => Uint8Array;
 
-/** A value now or later: actions may be asynchronous. */
+/** A value now or later: actions may be asynchronous. @tier advanced */
 export type Awaitable<T> = T | Promise<T>;
 
-/** The part of an action's context that is the same on every device. */
+/** The part of an action's context that is the same on every device. @tier internal */
 export interface CommonContext<Params, Who = Participants> {
   /** The session's public parameters, the same on every device. */
   readonly params: Params;
@@ -28,13 +28,13 @@ export interface CommonContext<Params, Who = Participants> {
   readonly idempotencyKey: string;
 }
 
-/** The extra context of an action in a loop, for a role that learns of each iteration. */
+/** The extra context of an action in a loop, for a role that learns of each iteration. @tier advanced */
 export interface TurnContext {
   /** The iteration of the innermost loop, from 0. */
   readonly turn: number;
 }
 
-/** The extra context of an action in a loop that declares `last`. */
+/** The extra context of an action in a loop that declares `last`. @tier advanced */
 export interface LastTurnContext<Last> extends TurnContext {
   /** The values of the previous iteration's steps, by label. Empty in the first iteration. */
   readonly last: Partial<Last>;
@@ -43,6 +43,7 @@ export interface LastTurnContext<Last> extends TurnContext {
 /**
  * The context of a role's action. It also holds the values that the role knows at that step, each under its label.
  * Labels start with a capital letter, so they cannot collide with these fields.
+ * @tier internal
  */
 export interface ActionContext<Params, Device, Who = Participants> extends CommonContext<
   Params,
@@ -69,7 +70,7 @@ export interface ActionContext<Params, Device, Who = Participants> extends Commo
   readonly epoch: number;
 }
 
-/** The account's current state on this device's ledger. */
+/** The account's current state on this device's ledger. @tier advanced */
 export interface Account {
   /** Hex hash of the current constitution. It changes whenever a member joins or leaves. */
   readonly constitution: string;
@@ -81,7 +82,7 @@ export interface Account {
   readonly counter: (relationship: string) => number;
 }
 
-/** A device or guardian of the account. */
+/** A device or guardian of the account. @tier advanced */
 export interface AccountMember {
   /** The member's device id. */
   readonly id: string;
@@ -89,7 +90,7 @@ export interface AccountMember {
   readonly kind: "device" | "guardian";
 }
 
-/** A lock that a device holds. */
+/** A lock that a device holds. @tier advanced */
 export interface LockGrant {
   /** Id of the device that holds it. */
   readonly holder: string;
@@ -105,12 +106,12 @@ declare const view: unique symbol;
 // The marks are interfaces for speed: at every step of a chain the compiler walks a type literal, but skips an interface.
 // Their keys differ, so that an action can return a marked value: conflicting marks would reduce it to `never`.
 
-/** Marks the type of an {@link Agreed} object or array. It does not exist at run time. */
+/** Marks the type of an {@link Agreed} object or array. It does not exist at run time. @tier internal */
 export interface AgreedMark {
   readonly [agreed]: true;
 }
 
-/** Marks the type of an object or array that is a {@link View}. It does not exist at run time. */
+/** Marks the type of an object or array that is a {@link View}. It does not exist at run time. @tier internal */
 export interface ViewMark {
   readonly [view]: true;
 }
@@ -121,6 +122,7 @@ type Primitive = string | number | bigint | boolean | symbol | null | undefined 
 /**
  * A value that is the same on all devices of the session that hold it. An object or array is marked, so a parameter of
  * this type refuses a `View` of it. A primitive is not: `Agreed<number>` is `number`.
+ * @tier everyday
  */
 export type Agreed<T> = T extends Primitive
   ? T
@@ -131,6 +133,7 @@ export type Agreed<T> = T extends Primitive
 /**
  * A value that may differ between devices. Actions at `everyone` cannot read it, except through `combines`. As with
  * {@link Agreed}, only an object or array is marked.
+ * @tier everyday
  */
 export type View<T> = T extends Primitive
   ? T
@@ -138,7 +141,7 @@ export type View<T> = T extends Primitive
     ? T & ViewMark
     : T & (Primitive | ViewMark);
 
-/** One family member's event in a `collect` or `distribute`. */
+/** One family member's event in a `collect` or `distribute`. @tier advanced */
 export interface Contribution<Payload> {
   /** Device id of the author. */
   readonly author: string;
@@ -148,19 +151,19 @@ export interface Contribution<Payload> {
   readonly hash: string;
 }
 
-/** The value of a `collect`: one contribution per author, sorted by author. */
+/** The value of a `collect`: one contribution per author, sorted by author. @tier advanced */
 export type Collected<Payload> = readonly Contribution<Payload>[];
 
-/** The result of an `accept` or policy function: `accepted`, `uncounted` or `rejected(reason, detail)`. */
+/** The result of an `accept` or policy function: `accepted`, `uncounted` or `rejected(reason, detail)`. @tier advanced */
 export type Verdict = { readonly accepted: true } | Uncounted | Rejection;
 
-/** The verdict `uncounted`: the event is valid, but the step does not count it. */
+/** The verdict `uncounted`: the event is valid, but the step does not count it. @tier advanced */
 export interface Uncounted {
   readonly accepted: false;
   readonly reason?: never;
 }
 
-/** The verdict that `rejected` returns. */
+/** The verdict that `rejected` returns. @tier advanced */
 export interface Rejection {
   readonly accepted: false;
   /** One word of the protocol's abort reasons, for example `BadProof`. */
@@ -169,10 +172,10 @@ export interface Rejection {
   readonly detail: string;
 }
 
-/** The verdict that an event counts, or that a policy consents. */
+/** The verdict that an event counts, or that a policy consents. @tier everyday */
 export const accepted: Verdict = Object.freeze({ accepted: true });
 
-/** The verdict that an event is valid but does not count, such as a "no" among approvals. It blames nobody. */
+/** The verdict that an event is valid but does not count, such as a "no" among approvals. It blames nobody. @tier everyday */
 export const uncounted: Verdict = Object.freeze({ accepted: false });
 
 /**
@@ -181,6 +184,7 @@ export const uncounted: Verdict = Object.freeze({ accepted: false });
  *
  * @param reason one word, such as `BadProof`; other devices can read it
  * @param detail a sentence for a person
+ * @tier everyday
  */
 export function rejected(reason: string, detail: string): Rejection {
   return Object.freeze({ accepted: false, reason, detail });
@@ -189,6 +193,7 @@ export function rejected(reason: string, detail: string): Rejection {
 /**
  * A receiver's check of an event, which decides whether the event counts. Rejecting an event blames
  * its author.
+ * @tier advanced
  */
 export type Accept<Payload, Context> = (
   payload: Payload,
@@ -198,16 +203,16 @@ export type Accept<Payload, Context> = (
 /** The alias's name appears in the compiler's error when an `accept` function returns a boolean. */
 type AcceptedOrRejected = Verdict | Promise<Verdict>;
 
-/** An `accept` function with any payload and context. */
+/** An `accept` function with any payload and context. @tier internal */
 export type AnyAccept = (payload: never, context: never) => Awaitable<Verdict>;
 
-/** Identifies the sender of the event that an `accept` function checks. */
+/** Identifies the sender of the event that an `accept` function checks. @tier advanced */
 export interface Authored {
   /** Device id of the event's sender. */
   readonly author: string;
 }
 
-/** The extra context of an `accept` function, about the event that it checks. */
+/** The extra context of an `accept` function, about the event that it checks. @tier advanced */
 export interface Judged<Context> extends Authored {
   /**
    * The author's own payload in an earlier `collect`, even if it is not in this device's view of that step. `undefined`
@@ -219,7 +224,7 @@ export interface Judged<Context> extends Authored {
 /** The payload of one contribution to a collected value. */
 type ContributedBy<Value> = Value extends Collected<infer P> ? P : never;
 
-/** The extra context of a `payload` function that runs once for each receiver. */
+/** The extra context of a `payload` function that runs once for each receiver. @tier advanced */
 export interface Addressee {
   /** Device id of the receiver. */
   readonly to: string;
