@@ -99,12 +99,12 @@ export function table<Value>(value: Schema<Value>): Schema<Readonly<Record<strin
   return pure(schema, value);
 }
 
-/** @tier everyday */
+/** A schema that also accepts `undefined`. In a `record`, the field may be absent. @tier everyday */
 export function optional<Value>(value: Schema<Value>): Schema<Value | undefined> {
   return v.optional(valibot(value));
 }
 
-/** @tier everyday */
+/** A schema that also accepts `null`. @tier everyday */
 export function nullable<Value>(value: Schema<Value>): Schema<Value | null> {
   return v.nullable(valibot(value));
 }
@@ -121,7 +121,7 @@ export function where<Value>(
   return v.pipe(valibot(value), v.check(holds, otherwise));
 }
 
-/** @tier everyday */
+/** A schema for a string, optionally with a maximum length or a pattern. @tier everyday */
 export function text({ max = Infinity, matches = /^/ }: TextLimits = {}): Schema<string> {
   // Use `search`, because `test` on a pattern with the `g` flag continues from its previous match.
   const matching = v.rawCheck<string>(({ dataset, addIssue }) => {
@@ -131,7 +131,7 @@ export function text({ max = Infinity, matches = /^/ }: TextLimits = {}): Schema
   return pure(v.pipe(v.string(), v.maxLength(max), matching));
 }
 
-/** @tier everyday */
+/** A schema for a number, optionally within a range. @tier everyday */
 export function number({ min = -Infinity, max = Infinity }: Range = {}): Schema<number> {
   return v.pipe(v.number(), v.minValue(min), v.maxValue(max));
 }
@@ -144,7 +144,7 @@ export function integer({ min = -Infinity, max = Infinity }: Range = {}): Schema
   return v.pipe(v.number(), v.safeInteger(), v.minValue(min), v.maxValue(max));
 }
 
-/** @tier everyday */
+/** A schema for `true` or `false`. @tier everyday */
 export function boolean(): Schema<boolean> {
   return v.boolean();
 }

@@ -104,7 +104,7 @@ export function isEventName(name: string): boolean {
   return !accountEvents.has(name) && /^[A-Za-z][A-Za-z0-9_.-]{0,63}$/.test(name);
 }
 
-/** Declares a message type whose payload holds a secret, and which only sealed steps can carry. @tier everyday */
+/** Declares a message type. If its payload holds a secret, only sealed steps can carry it. @tier everyday */
 export function event<
   const Name extends string,
   Payload,

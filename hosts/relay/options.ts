@@ -4,7 +4,7 @@ import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { epochsOf } from "../../runtime/time/durations.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 
-/** @tier everyday */
+/** Options of `startRelay`. @tier everyday */
 export interface RelayServerOptions {
   /** The address to listen on. Defaults to 127.0.0.1. */
   readonly host?: string | undefined;

@@ -29,7 +29,7 @@ import { openDatabase } from "./store/open.ts";
 import { initSetting, readSetting } from "./store/settings.ts";
 import { Topics } from "./topics.ts";
 
-/** @tier everyday */
+/** A running relay, as returned by `startRelay`. @tier everyday */
 export interface RelayServer {
   /** The URL for devices. Its path is the default token, or empty if that has been revoked. */
   readonly url: string;

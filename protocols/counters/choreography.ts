@@ -12,7 +12,7 @@ import { isForCounter, isVotedFor } from "./checks.ts";
 import { countParams } from "./context.ts";
 import * as events from "./events.ts";
 
-/** @tier everyday */
+/** Reserves values of an account's counter, which no other device gets. Call it from your own choreography. @tier everyday */
 export const count = choreography("count", {
   roles: { counter: one, voter: many },
   session: `

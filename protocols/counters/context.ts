@@ -23,7 +23,7 @@ export interface CountParams {
 
 const most = integer({ min: 1, max: 2 ** 20 });
 
-/** @tier everyday */
+/** The schema of the parameters of `count`. @tier everyday */
 export const countParams = record<CountParams>({
   relationship: text({ matches: /^[0-9a-f]{1,64}$/ }),
   range: optional(record({ size: most, epochs: most })),

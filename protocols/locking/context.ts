@@ -44,7 +44,7 @@ const terms = {
  */
 export const lockTerms = record<Omit<LockParams, "operation" | "majority">>(terms);
 
-/** @tier everyday */
+/** The schema of the parameters of `takeLock`. @tier everyday */
 export const lockParams = record<LockParams>({
   operation: text({ matches: /^[A-Za-z][A-Za-z0-9_-]{0,63}$/ }),
   ...terms,

@@ -81,7 +81,7 @@ interface Ending<Result> extends Pick<Joining<unknown, Result>, "confirmWithin">
 
 type IdsIn<Players> = Players extends readonly (infer Id extends string)[] ? Id : Players & string;
 
-/** @tier everyday */
+/** The result of a fleet's `play`. @tier everyday */
 export interface Played<Result> {
   /** The session's result, which is the same on all devices. */
   readonly result: Result;

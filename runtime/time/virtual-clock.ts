@@ -3,7 +3,7 @@
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { DueOrder, TimeSource } from "./time-source.ts";
 
-/** @tier everyday */
+/** A clock that moves only when it is advanced, as returned by `virtualClock`. @tier everyday */
 export interface VirtualClock extends TimeSource {
   /** Returns the epoch of the next timer, or `undefined` if none is pending. */
   next(): number | undefined;

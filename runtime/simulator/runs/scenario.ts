@@ -71,7 +71,7 @@ export interface DeviceFault {
   readonly aim?: Aim;
 }
 
-/** @tier everyday */
+/** The seed, devices, network and faults of one simulated run. `swarm` generates one, and `runScenario` runs it. @tier everyday */
 export interface Scenario {
   readonly seed: number | string;
   readonly devices: readonly string[];
