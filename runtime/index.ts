@@ -96,7 +96,7 @@ export type { Fork } from "./ledger/session-index.ts";
 export type { ClosedSession } from "./ledger/snapshot.ts";
 export type { SignedEvent } from "./event/envelope.ts";
 export type { EventFilter, Predicate } from "./ledger/filter.ts";
-export { checkReceipt } from "./receipt/check.ts";
+export { checkReceipt, upgradeReceipt } from "./receipt/check.ts";
 export { makeReceipt } from "./receipt/make.ts";
 export type { ReceiptFault } from "./receipt/faults.ts";
 export type { AccountChange } from "./receipt/changes.ts";

@@ -7,10 +7,9 @@ import { requireText } from "../../codegen/files/text-file.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { openedStep } from "../../runtime/event/record.ts";
 import { counted, printable } from "../../runtime/event/show.ts";
-import { checkReceipt, makeReceipt } from "../../runtime/index.ts";
+import { makeReceipt, upgradeReceipt } from "../../runtime/index.ts";
 import type { Ledger, Receipt } from "../../runtime/index.ts";
 import { openedBy } from "../../runtime/receipt/sessions.ts";
-import { warningsOf } from "../../runtime/receipt/warnings.ts";
 import { readWith } from "../../runtime/inspect.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";
 import { callInWords } from "../output/receipt-calls.ts";
@@ -94,7 +93,7 @@ function save(file: string, text: string, { force }: ReceiptFlags, host: Command
 function check(file: string, host: CommandHost): boolean {
   const text = requireText(file, host.cwd);
   try {
-    const receipt = checkReceipt(text);
+    const receipt = upgradeReceipt(text);
     for (const line of summary(receipt)) host.out(line);
     const unproved = receipt.members.filter(({ id }) => receipt.unproved.includes(id));
     for (const { id, key } of unproved)
@@ -123,7 +122,7 @@ function summary(receipt: Receipt): readonly string[] {
     ...serverSignatures(participants),
     `${counted(events.length, "event")}, ${outcome.status}`,
     ...calls.map((call, at) => `call ${at + 1}: ${callInWords(call)}`),
-    ...warningsOf(receipt).map((doubt) => `but ${doubt}`),
+    ...receipt.doubts.map((doubt) => `but ${doubt}`),
     ...faults.map(({ device, what, events: shown, saidBy }) => {
       const source = saidBy.length === 0 ? "it signed both" : `claimed by ${saidBy.join(", ")}`;
       return `at fault: ${device} ${what} (${source}; events ${shown.join(", ")})`;

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { lookUp, requireText } from "../../codegen/files/text-file.ts";
 import { ProtocolError } from "../../dsl/index.ts";
-import { checkReceipt, makeReceipt } from "../../runtime/index.ts";
+import { makeReceipt, upgradeReceipt } from "../../runtime/index.ts";
 import type { Receipt } from "../../runtime/index.ts";
 import { readWith } from "../../runtime/inspect.ts";
 import { nodeFiles } from "../../runtime/platform/node-files.ts";
@@ -57,7 +57,7 @@ export function protocolOfRun(path: string): string | undefined {
 function receiptIn(path: string): Receipt {
   const text = requireText(path, ".");
   try {
-    return checkReceipt(text);
+    return upgradeReceipt(text);
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
     const { code, reason, what, todo } = error;

@@ -1,12 +1,10 @@
-/** Payloads and errors on the page. Their wording in receipts is frozen, so it is adapted here. */
+/** Adapts the text of payloads and errors to the explorer's page. */
+import { currentWording } from "../../runtime/receipt/wording.ts";
 import { timeText } from "./model.ts";
 
-const QUOTED_OR_EMPTY = /“(?:\\.|[^”\\])*”|\{ nothing more \}/g;
-
-/** @param says as `eventInWords` */
+/** Returns a payload's summary from `eventInWords`, or "" if the payload has no data. */
 export function payloadText(says: string): string {
-  if (says === "nothing more" || says === "undefined") return "";
-  return says.replaceAll(QUOTED_OR_EMPTY, (text) => (text.startsWith("{") ? "{}" : text));
+  return says === currentWording.empty || says === "undefined" ? "" : says;
 }
 
 /** An error of the runtime, with times since the epoch `start`. */

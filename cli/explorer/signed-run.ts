@@ -3,7 +3,6 @@ import { readEvents } from "../../hosts/wire/ledger.ts";
 import { fromHex } from "../../runtime/crypto/hash.ts";
 import { readRecord } from "../../runtime/event/record.ts";
 import type { Receipt, ReceiptEvent, ReceiptFault } from "../../runtime/index.ts";
-import { warningsOf } from "../../runtime/receipt/warnings.ts";
 import { isServed, serverSignatures } from "../output/served-parties.ts";
 import { betweenDevices, betweenRoles } from "./conversation.ts";
 import { inferredWaits } from "./inferred-waits.ts";
@@ -46,9 +45,7 @@ export function runOfReceipt(
   );
   const [signers = "each participant signed its own events"] = serverSignatures(participants);
   const title = `session ${session.slice(0, 12)}; ${signers}`;
-  const broken = warningsOf(receipt).map(
-    (doubt) => `Not fully verified: ${withNames(doubt, lanes)}`,
-  );
+  const broken = receipt.doubts.map((doubt) => `Not fully verified: ${withNames(doubt, lanes)}`);
   return { title, lanes, moments: [...named, ...blamed], arrows, waits, broken, epochMs };
 }
 

@@ -4,7 +4,7 @@
  */
 import { decodeText } from "../../codegen/files/decode-text.ts";
 import { ProtocolError } from "aura-choreography/dsl";
-import { checkReceipt } from "aura-choreography/runtime";
+import { upgradeReceipt } from "aura-choreography/runtime";
 import { element } from "./element.ts";
 import { shown } from "./shown-receipt.ts";
 
@@ -49,7 +49,7 @@ async function verifyFile(files: FileList | null | undefined): Promise<void> {
 
 function verdictOn(text: string): readonly Node[] {
   try {
-    return shown(checkReceipt(text));
+    return shown(upgradeReceipt(text));
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
     return [

@@ -1,6 +1,5 @@
 /** What a receipt says, once it is known to hold. */
 import type { Receipt, ReceiptEvent, ReceiptFault } from "aura-choreography/runtime";
-import { warningsOf } from "../../runtime/receipt/warnings.ts";
 import { valueInWords } from "../../runtime/receipt/words.ts";
 import { callInWords, callOf, ownStep } from "../output/receipt-calls.ts";
 import { serverSignatures } from "../output/served-parties.ts";
@@ -24,7 +23,7 @@ export function shown(receipt: Receipt): readonly Node[] {
       "",
       `It has ${events.length} events, each signed with the key of the device that it names.`,
     ),
-    ...warningsOf(receipt).map((doubt) => element("p", "warning", `But ${doubt}.`)),
+    ...receipt.doubts.map((doubt) => element("p", "warning", `But ${doubt}.`)),
     element("h3", "", `${protocol}, ${ending(receipt)}`),
     element("ul", "roles", ...roles, ...signers, element("li", "quiet", params), ...caller),
     ...callsOf(receipt),

@@ -8,7 +8,8 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { withAbsences } from "./absences.ts";
 import { withMissingCalls } from "./missing-calls.ts";
 import { doesNotHold, receiptOf } from "./receipt.ts";
-import type { Receipt } from "./receipt.ts";
+import type { Proof, Receipt } from "./receipt.ts";
+import { currentWording, version1Wording } from "./wording.ts";
 import { refuseNewer } from "../format.ts";
 import { inFormat1Wording } from "./format1-wording.ts";
 
@@ -27,8 +28,24 @@ const shape = v.object({
  * @throws ProtocolError `NotAdmitted` for the first thing that does not hold; `Outdated` for a newer format
  */
 export function checkReceipt(text: string): Receipt {
+  return verified(text).receipt;
+}
+
+/**
+ * Verifies a receipt as {@link checkReceipt} does, and returns it in the current version. Use it to
+ * display receipts of earlier releases in the current wording.
+ *
+ * @tier advanced
+ */
+export function upgradeReceipt(text: string): Receipt {
+  const { receipt, proof } = verified(text);
+  if (receipt.version === currentWording.version) return receipt;
+  return withCheckedDoubts(receiptOf(proof), proof.events);
+}
+
+function verified(text: string): { readonly receipt: Receipt; readonly proof: Proof } {
   const given = parsed(text);
-  refuseNewer("the receipt", given, 2);
+  refuseNewer("the receipt", given, currentWording.version);
   const reading = v.safeParse(shape, given);
   if (!reading.success) throw doesNotHold("the file is not a receipt of a supported version");
   const { roster, votes, events } = reading.output.proof;
@@ -37,14 +54,21 @@ export function checkReceipt(text: string): Receipt {
     votes: votes.map((one, at) => eventIn(one, `vote ${at + 1}`)),
     events: events.map((one, at) => eventIn(one, `event ${at + 1}`)),
   };
-  const made = receiptOf(proof);
+  const isVersion1 = reading.output.version === 1;
+  const made = receiptOf(proof, isVersion1 ? version1Wording : currentWording);
   const place = difference(made, given);
-  const checked = withAbsences(withMissingCalls(made, proof.events), "roles");
-  if (place === undefined) return checked;
+  const receipt = withCheckedDoubts(made, proof.events);
+  if (place === undefined) return { receipt, proof };
   // The result of an earlier check can be checked again.
-  const forms = [inFormat1Wording(made, proof.events), checked, withAbsences(checked, "devices")];
-  if (forms.some((form) => difference(form, given) === undefined)) return checked;
+  const forms = [receipt, withAbsences(receipt, "devices")];
+  if (isVersion1) forms.push(inFormat1Wording(made, proof.events));
+  if (forms.some((form) => difference(form, given) === undefined)) return { receipt, proof };
   throw doesNotHold(`the field ${place.join(" ")} does not match the signed events`);
+}
+
+/** Adds the doubts that a check reports and a receipt's file lacks. */
+function withCheckedDoubts(receipt: Receipt, events: readonly SignedEvent[]): Receipt {
+  return withAbsences(withMissingCalls(receipt, events), "roles");
 }
 
 function parsed(text: string): unknown {

@@ -3,6 +3,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { blamesOf, recordStep } from "../event/record.ts";
 import { printable } from "../event/show.ts";
 import type { SessionIndex } from "../ledger/session-index.ts";
+import type { Wording } from "./wording.ts";
 
 export interface ReceiptFault {
   /** Id of the device that is at fault. */
@@ -18,11 +19,23 @@ type Events = readonly SignedEvent[];
 type Numbers = ReadonlyMap<string, number>;
 
 /** @param prefix of the steps' names, for the session of a call */
-export function faultsOf(index: SessionIndex, events: Events, numbers: Numbers, prefix: string) {
-  return [...contradictions(index, events, numbers, prefix), ...blames(events, numbers)];
+export function faultsOf(
+  index: SessionIndex,
+  events: Events,
+  numbers: Numbers,
+  prefix: string,
+  wording: Wording,
+): readonly ReceiptFault[] {
+  return [...contradictions(index, events, numbers, prefix, wording), ...blames(events, numbers)];
 }
 
-function contradictions(index: SessionIndex, events: Events, numbers: Numbers, prefix: string) {
+function contradictions(
+  index: SessionIndex,
+  events: Events,
+  numbers: Numbers,
+  prefix: string,
+  wording: Wording,
+): readonly ReceiptFault[] {
   const faults = new Map<string, ReceiptFault>();
   const add = (device: string, what: string, hashes: readonly string[]): void => {
     const pair = numbersOf(hashes, numbers);
@@ -32,12 +45,11 @@ function contradictions(index: SessionIndex, events: Events, numbers: Numbers, p
   };
   for (const event of events) {
     const { author, step, iteration } = event;
-    const turn = iteration === 0 ? "" : `, turn ${iteration}`;
-    add(author, `said two things at ${prefix}${step}${turn}`, index.equivocation(event));
+    add(author, wording.equivocation(prefix + step, iteration), index.equivocation(event));
   }
   // Two contents are often two events of one number, too.
   for (const { author, nonce, hashes } of index.forks())
-    add(author, `signed two events as its number ${nonce + 1}`, hashes);
+    add(author, wording.fork(nonce + 1), hashes);
   return [...faults.values()];
 }
 

@@ -16,7 +16,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { isConfirmation, openedStep, recordStep } from "../event/record.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { membersOf } from "../event/session.ts";
-import { counted, printable } from "../event/show.ts";
+import { printable } from "../event/show.ts";
 import { SessionIndex } from "../ledger/session-index.ts";
 import { lastProved, memberOf } from "./changes.ts";
 import type { AccountChange } from "./changes.ts";
@@ -26,6 +26,8 @@ import { changesOf } from "./history.ts";
 import type { History } from "./history.ts";
 import { inCausalOrder, openedBy, treeOf } from "./sessions.ts";
 import type { SessionInTree } from "./sessions.ts";
+import { currentWording } from "./wording.ts";
+import type { Wording } from "./wording.ts";
 import { valueInWords, eventInWords } from "./words.ts";
 
 export interface ReceiptEvent {
@@ -75,7 +77,7 @@ interface ReceiptCall extends Pick<
 }
 
 export interface Receipt {
-  /** 2 if it has `calls`. */
+  /** The version of the format. Releases up to 0.3 made version 1, which has other wording and no `calls`. */
   readonly version: 1 | 2;
   /** Hex hash of the account's first constitution. */
   readonly account: string;
@@ -124,16 +126,17 @@ interface Part extends SessionInTree {
  *
  * @throws ProtocolError `NotAdmitted` for the first thing that does not hold
  */
-export function receiptOf(proof: Proof): Receipt {
+export function receiptOf(proof: Proof, wording: Wording = currentWording): Receipt {
   const history = changesOf(proof);
   if (typeof history === "string") throw doesNotHold(history);
-  return receiptWith(proof, history);
+  return receiptWith(proof, history, wording);
 }
 
 /** As {@link receiptOf}, for a proof whose votes are known to give this history. */
 export function receiptWith(
   { roster, votes, events }: Proof,
   history: readonly AccountChange[],
+  wording: Wording = currentWording,
 ): Receipt {
   const { account, constitution } = roster;
   // An index would take a copy for a second event that its author has signed under one number.
@@ -157,12 +160,16 @@ export function receiptWith(
   );
   const said = ordered.map((event) => {
     const { call, prefix = "" } = places.get(event.session) ?? {};
-    return { ...inReceipt(event, numbers), step: prefix + event.step, ...present({ call }) };
+    return {
+      ...inReceipt(event, numbers, wording),
+      step: prefix + event.step,
+      ...present({ call }),
+    };
   });
   const proved = lastProved(roster, history);
   const unproved = devices.filter((device) => memberOf(proved, device) === undefined);
   return {
-    version: calls.length > 0 ? 2 : 1,
+    version: wording.version,
     account,
     history,
     members: members.map(inMembers),
@@ -170,22 +177,19 @@ export function receiptWith(
     ...present({ calledBy: site?.parent }),
     protocol,
     digest,
-    params: valueInWords(params),
+    params: valueInWords(params, wording),
     participants,
     ...present({ expires }),
-    ...(calls.length > 0 && { calls: calls.map(inCalls) }),
+    ...(calls.length > 0 && { calls: calls.map((call) => inCalls(call, wording)) }),
     events: said,
     outcome: outcomeOf(sessionOutcome(root.events, participants, () => true)),
     faults: parts.flatMap((part) =>
-      faultsOf(indexOf(part.events), part.events, numbers, prefixOf(part)),
+      faultsOf(indexOf(part.events), part.events, numbers, prefixOf(part), wording),
     ),
     doubts: [
-      ...doubtsOnKeys(history, unproved),
-      ...outsiders.map(
-        (device) =>
-          `${device} has a role in the session, but is not shown to belong to the account`,
-      ),
-      ...parts.flatMap((part) => doubtsOnPart(part, numbers)),
+      ...doubtsOnKeys(history, unproved, wording),
+      ...outsiders.map(doubtOnOutsider),
+      ...parts.flatMap((part) => doubtsOnPart(part, numbers, wording)),
     ],
     unproved,
     proof: inHex({ roster, votes, events: ordered }),
@@ -220,11 +224,15 @@ function inMembers({
   return { id, kind, key: toHex(signingKey) };
 }
 
-function inReceipt(event: SignedEvent, numbers: ReadonlyMap<string, number>): ReceiptEvent {
+function inReceipt(
+  event: SignedEvent,
+  numbers: ReadonlyMap<string, number>,
+  wording: Wording,
+): ReceiptEvent {
   const { author, epoch, step, iteration: turn, hash, parents } = event;
   const after = parents.flatMap((parent) => numbers.get(parent) ?? []).toSorted((a, b) => a - b);
   const missing = parents.length - after.length;
-  return { author, epoch, step, turn, says: eventInWords(event), after, missing, hash };
+  return { author, epoch, step, turn, says: eventInWords(event, wording), after, missing, hash };
 }
 
 /** Whom the records blame is said under faults. */
@@ -235,30 +243,35 @@ function outcomeOf(outcome: SessionOutcome): ReceiptOutcome {
   return status === "aborted" ? { status, by, reason: printable(outcome.reason) } : { status, by };
 }
 
-function doubtsOnKeys(history: readonly AccountChange[], unproved: readonly string[]) {
+function doubtsOnKeys(
+  history: readonly AccountChange[],
+  unproved: readonly string[],
+  wording: Wording,
+): readonly string[] {
   const so =
     unproved.length === 0 ? "" : `, so anybody could have signed as ${unproved.join(", ")}`;
   return history
     .filter(({ height, votedBy }) => height > 0 && votedBy.length === 0)
-    .map(({ says }) => `that ${says}, only whoever made this receipt says: no votes are here${so}`);
+    .map(({ says }) => wording.noVotes(says) + so);
 }
 
-function doubtsOnEvents(events: readonly ReceiptEvent[], participants: Participants) {
+function doubtOnOutsider(device: string): string {
+  return `${device} has a role in the session, but is not shown to belong to the account`;
+}
+
+function doubtsOnEvents(
+  events: readonly ReceiptEvent[],
+  participants: Participants,
+  wording: Wording,
+): readonly string[] {
   const missing = events.reduce((sum, event) => sum + event.missing, 0);
   const players = devicesIn(participants, []);
   const unasked = events.filter(
     ({ author, step }) => step !== openedStep && !players.includes(author),
   );
   return [
-    ...new Set(
-      unasked.map(
-        ({ author }) =>
-          `${author} has no role in the session: what it says there counts for nothing`,
-      ),
-    ),
-    ...(missing === 0
-      ? []
-      : [`${counted(missing, "event")} that its devices had seen cannot be found here`]),
+    ...new Set(unasked.map(({ author }) => wording.noRole(author))),
+    ...(missing === 0 ? [] : [wording.missingEvents(missing)]),
   ];
 }
 
@@ -319,16 +332,10 @@ function partsOf(
   ];
 }
 
-function inCalls({
-  path,
-  site,
-  id,
-  protocol,
-  digest,
-  params,
-  participants,
-  events,
-}: Part): ReceiptCall {
+function inCalls(
+  { path, site, id, protocol, digest, params, participants, events }: Part,
+  wording: Wording,
+): ReceiptCall {
   return {
     step: printable(path.join(".")),
     turn: site?.iteration ?? 0,
@@ -336,7 +343,7 @@ function inCalls({
     calledBy: site?.parent ?? "",
     protocol,
     digest,
-    params: valueInWords(params),
+    params: valueInWords(params, wording),
     participants,
     outcome: outcomeOf(sessionOutcome(events, participants, () => true)),
   };
@@ -347,13 +354,18 @@ function prefixOf({ path }: SessionInTree): string {
   return printable(path.map((label) => `${label}.`).join(""));
 }
 
-function doubtsOnPart(part: Part, numbers: ReadonlyMap<string, number>): readonly string[] {
+function doubtsOnPart(
+  part: Part,
+  numbers: ReadonlyMap<string, number>,
+  wording: Wording,
+): readonly string[] {
   const { events, participants, path } = part;
-  const said = events.map((event) => inReceipt(event, numbers));
+  const said = events.map((event) => inReceipt(event, numbers, wording));
   const place = path.length === 0 ? "" : ` (in the call ${printable(path.join("."))})`;
-  return [...doubtsOnEvents(said, participants), ...doubtsOnResults(events, participants)].map(
-    (doubt) => doubt + place,
-  );
+  return [
+    ...doubtsOnEvents(said, participants, wording),
+    ...doubtsOnResults(events, participants),
+  ].map((doubt) => doubt + place);
 }
 
 interface Surroundings {

@@ -1,35 +1,38 @@
-/** Summaries of events. The wording is part of the receipt format: `checkReceipt` of every release compares it. */
+/** Summarises events and values as text. `checkReceipt` compares this text, so it is part of the receipt format. */
 import { isBytes, isDate } from "../../dsl/support/built-ins.ts";
 import { counted, printable } from "../event/show.ts";
 import { toHex } from "../crypto/hash.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { openedStep, readRecord, recordStep } from "../event/record.ts";
 import { fromWire } from "../value/wire.ts";
+import { currentWording } from "./wording.ts";
+import type { Wording } from "./wording.ts";
 
-/** What the event says, as one goes on after its author's name. */
+/** Describes an event in a phrase that follows its author's name. */
 export function eventInWords(
   event: SignedEvent,
+  wording: Wording = currentWording,
   payload: unknown = fromWire(event.payload),
 ): string {
   const record = readRecord(event);
-  const { kind, role } = recordStep(event.step) ?? {};
-  if (event.step === openedStep) return "says what the session is";
-  if (kind === "confirmed") return `has come to the end as ${role}`;
-  if (record.kind === "completed") return `is done as ${role}`;
-  if (record.kind === "aborted") return `gives up as ${role}: ${printable(record.reason)}`;
-  if (record.kind === "cooldown") return `has all wait until epoch ${record.until}`;
-  return valueInWords(payload);
+  const { kind, role = "" } = recordStep(event.step) ?? {};
+  if (event.step === openedStep) return wording.opened;
+  if (kind === "confirmed") return wording.confirmed(role);
+  if (record.kind === "completed") return wording.completed(role);
+  if (record.kind === "aborted") return wording.aborted(role, printable(record.reason));
+  if (record.kind === "cooldown") return wording.cooldown(record.until);
+  return valueInWords(payload, wording);
 }
 
 /** A plain value; of a record, each field on its own. */
-export function valueInWords(value: unknown): string {
+export function valueInWords(value: unknown, wording: Wording = currentWording): string {
   const fields = fieldsOf(value);
-  if (fields === undefined) return inWords(value);
+  if (fields === undefined) return inWords(value, wording);
   const { to, sealed } = Object.fromEntries(fields);
   if (fields.length === 2 && typeof to === "string" && isBytes(sealed))
     return `${counted(sealed.length, "byte")} that only ${nameInWords(to)} can read`;
-  if (fields.length === 0) return "nothing more";
-  return fields.map(([name, each]) => `${nameInWords(name)}: ${inWords(each)}`).join(", ");
+  if (fields.length === 0) return wording.empty;
+  return fields.map(([name, each]) => `${nameInWords(name)}: ${inWords(each, wording)}`).join(", ");
 }
 
 function nameInWords(name: string): string {
@@ -43,15 +46,16 @@ function quoted(text: string): string {
 
 const shownBytes = 8;
 
-function inWords(value: unknown): string {
+function inWords(value: unknown, wording: Wording): string {
   if (isBytes(value)) {
     const digits = toHex(value.subarray(0, shownBytes));
     return value.length > shownBytes ? `${digits}… (${value.length} bytes)` : `0x${digits}`;
   }
   if (isDate(value)) return value.toISOString();
-  if (Array.isArray(value)) return `[${value.map(inWords).join(", ")}]`;
+  if (Array.isArray(value)) return `[${value.map((each) => inWords(each, wording)).join(", ")}]`;
   const fields = fieldsOf(value);
-  if (fields !== undefined) return `{ ${valueInWords(value)} }`;
+  if (fields?.length === 0) return wording.emptyObject;
+  if (fields !== undefined) return `{ ${valueInWords(value, wording)} }`;
   return typeof value === "string" ? quoted(value) : String(value);
 }
 

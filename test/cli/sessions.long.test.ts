@@ -37,7 +37,7 @@ async function seen(name: string, ...args: string[]) {
   );
   const arrows = await page.locator(".timeline .arrow").count();
   expect(await page.innerText("body")).not.toMatch(
-    /epoch|nothing more|laptop|client-|server-0|another version/,
+    /epoch|no data|laptop|client-|server-0|another version/,
   );
   const source = await page.content();
   expect(source.match(/not heard from: server|by epoch \d|"token"/)?.[0]).toBeUndefined();

@@ -82,7 +82,7 @@ it("names who cheated, takes what devices say for text, and has no way to the ne
   write(ledger, device("tablet"), session, "Approve", AnswerRequest, { yes: false, note });
   const said = await shown(JSON.stringify(makeReceipt(ledger, session.id)));
   expect(said).toContain(
-    "tablet said two things at Approve. Proved: the device signed both events.",
+    "tablet signed two different messages for Approve. Proved: the device signed both events.",
   );
   expect(said).toContain(note);
   const asks = () => fetch("https://example.org").then(String, String);

@@ -76,11 +76,11 @@ it("keeps the devices of an account, and those that a trial names", async () => 
 });
 
 it("shows empty records as such, and leaves a user's text alone", () => {
-  const values = [{}, "nothing more", { a: {}, b: "” { nothing more }" }];
+  const values = [{}, "no data", { a: {}, b: "” {}" }];
   expect(values.map((value) => payloadText(valueInWords(value)))).toEqual([
     "",
-    "“nothing more”",
-    String.raw`a: {}, b: “\” { nothing more }”`,
+    "“no data”",
+    String.raw`a: {}, b: “\” {}”`,
   ]);
 });
 

@@ -109,7 +109,7 @@ describe.each([
   it("has doubts if it is rebuilt without a step of a call", () => {
     const { doubts } = checked(rebuilt(receipt, ({ step }) => step !== "Dispute"));
     expect(doubts).toContainEqual(
-      expect.stringMatching(/cannot be found here \(in the call Stay\)/),
+      expect.stringMatching(/that others refer to \(in the call Stay\)/),
     );
   });
 
@@ -130,7 +130,9 @@ it("names a device that has equivocated inside a call", async () => {
   const stay = found(sessionOn(guest.ledger, found(receipt().calls?.[0]).session));
   write(guest.ledger, guest.device, stay, "Dispute", Said, { text: "quiet" });
   const { faults, events } = checked(receipt());
-  expect(faults).toMatchObject([{ device: "guest", what: "said two things at Stay.Dispute" }]);
+  expect(faults).toMatchObject([
+    { device: "guest", what: "signed two different messages for Stay.Dispute" },
+  ]);
   expect(faults[0]?.events.map((number) => events[number - 1]?.step)).toEqual([
     "Stay.Dispute",
     "Stay.Dispute",

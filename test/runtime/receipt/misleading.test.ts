@@ -54,7 +54,7 @@ it("a device that a stranger has made up is named, and the receipt is not proved
 it("the approval of a device that was not asked does not pass for one", () => {
   const { opened, approval } = sessionOf("alice");
   expect(checked([opened, approval("bob")]).doubts).toEqual([
-    "bob has no role in the session: what it says there counts for nothing",
+    "bob has no role in the session, so its events do not count",
   ]);
 });
 

@@ -41,7 +41,7 @@ describe("the receipt of a payment", () => {
   it("says who agreed to what, and in which order", () => {
     const said = honest.events.map(({ author, step, says }) => `${author} ${step}: ${says}`);
     expect(said.slice(0, 2)).toEqual([
-      "laptop opened: says what the session is",
+      "laptop opened: opens the session",
       "laptop Request: to: “the baker”, cents: 1250",
     ]);
     expect(said.slice(2, 4).toSorted()).toEqual([
@@ -70,7 +70,7 @@ describe("the receipt of a payment", () => {
     const [fault] = cheated.faults;
     expect(fault).toMatchObject({
       device: "tablet",
-      what: "said two things at Approve",
+      what: "signed two different messages for Approve",
       saidBy: [],
     });
     const shown = fault?.events.map((number) => cheated.events[number - 1]);
@@ -109,12 +109,14 @@ it("each session of an account has one, without a secret; one that was called na
 
 describe("a receipt that was changed", () => {
   it("does not hold, whichever field it was", () => {
-    const places = leavesOf(cheated);
+    const places = leavesOf(cheated).filter(([field]) => field !== "version");
     expect(places.length).toBeGreaterThan(100);
     for (const place of places) {
       expect(refusalOf(changed(cheated, place, other)), place.join(".")).toMatch(/invalid receipt/);
       expect(refusalOf(changed(cheated, place)), place.join(".")).toMatch(/invalid receipt/);
     }
+    for (const version of [undefined, 0, 1])
+      expect(refusalOf({ ...cheated, version })).toMatch(/invalid receipt/);
     expect(refusalOf({ ...honest, version: 3 })).toMatch(/newer version/);
     expect(refusalOf({ ...honest, note: "paid" })).toMatch(/the field note does not match/);
   });
@@ -154,9 +156,7 @@ describe("a receipt that was changed", () => {
     const receipt = checkReceipt(asText(makeReceipt(part, session.id)));
     const without = receipt.events.filter(({ missing }) => missing > 0).map(({ step }) => step);
     expect(without).toContain("Approve");
-    expect(receipt.doubts).toEqual([
-      expect.stringContaining("that its devices had seen cannot be"),
-    ]);
+    expect(receipt.doubts).toEqual([expect.stringContaining("that others refer to")]);
   });
 
   it("cannot have another key for a device, and says where nobody voted for a new one", () => {
@@ -184,7 +184,9 @@ describe("a receipt that was changed", () => {
     );
     expect(under(later).doubts).toHaveLength(1);
     const byHand = under({});
-    expect(byHand.doubts).toEqual([expect.stringMatching(/^that watch joins, only whoever made/)]);
+    expect(byHand.doubts).toEqual([
+      expect.stringMatching(/^the receipt has no votes for the change "watch joins"/),
+    ]);
     expect(checkReceipt(asText(byHand))).toEqual(byHand);
   });
 });
