@@ -50,6 +50,8 @@ export function setUpProject(
     const compilerOptions = {
       target: "es2023",
       module: "nodenext",
+      rootDir: ".",
+      outDir: "dist",
       strict: true,
       skipLibCheck: true,
     };
@@ -70,6 +72,12 @@ export function setUpProject(
       );
     }
   }
+  if (config !== undefined && emitsBesideSources(config.options)) {
+    const needsType = manifest?.type !== "module" && needsEsm(config.options);
+    advice.push(
+      `To keep .js files out of your sources, set "outDir": "dist" in tsconfig.json${needsType ? ' and "type": "module" in package.json' : ""}`,
+    );
+  }
   let build = manifest?.scripts?.["build"];
   if (manifest !== undefined && build === undefined) {
     build = generateAndCompile;
@@ -83,6 +91,10 @@ export function setUpProject(
     );
   }
   return [...advice, nextStep(folder, generates ? "npm run build" : "npx tsc", config, host.cwd)];
+}
+
+function emitsBesideSources({ outDir, noEmit, emitDeclarationOnly }: ts.CompilerOptions): boolean {
+  return outDir === undefined && noEmit !== true && emitDeclarationOnly !== true;
 }
 
 function nextStep(

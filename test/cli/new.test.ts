@@ -17,7 +17,9 @@ it("gives the project a build that generates first, so that no old script is com
   const { code, out } = await bench.aura("new", "poll");
   expect(code).toBe(0);
   expect(built()).toEqual({ test: "node test.js", build: "aura generate && tsc" });
-  expect(out.at(-1)).toBe("Next: npm run build, then node poll/test.js and node poll/main.js");
+  expect(out.at(-1)).toBe(
+    "Next: npm run build, then node dist/poll/test.js and node dist/poll/main.js",
+  );
 });
 
 it("leaves a build that is there alone, and says what it lacks", async () => {
@@ -34,6 +36,17 @@ it("writes into a source folder, with imports that Node's type stripping resolve
   const { out } = await bench.aura("new", "src/poll");
   expect(out.at(-1)).toContain("node out/poll/main.js");
   expect(bench.read("src/poll/main.ts")).toContain('"./generated/poll.protocol.ts"');
+});
+
+it.each([
+  ["module", 'set "outDir": "dist" in tsconfig.json'],
+  ["commonjs", 'set "outDir": "dist" in tsconfig.json and "type": "module" in package.json'],
+])("says how to keep .js files out of the sources of a %s project", async (type, advice) => {
+  const compilerOptions = { module: "nodenext", verbatimModuleSyntax: true };
+  bench.write("package.json", JSON.stringify({ type }));
+  bench.write("tsconfig.json", JSON.stringify({ compilerOptions }));
+  const { out } = await bench.aura("new", "poll");
+  expect(out.at(-2)).toBe(`To keep .js files out of your sources, ${advice}`);
 });
 
 it("follows the reference of a tsconfig.json without sources", async () => {

@@ -43,7 +43,7 @@ it.concurrent.each(INSTALLATIONS.slice(0, sized(2, INSTALLATIONS.length)))(
     expect(await run(project, aura, "--version")).toBe(`${manifest.version}\n`);
     await run(project, aura, "new", "ask");
     await run(project, manager, "run", "build");
-    expect(await run(project, "node", "ask/main.js")).toBe(
+    expect(await run(project, "node", "dist/ask/main.js")).toBe(
       "phone: 1 said yes\nlaptop: 1 said yes\n",
     );
     await run(project, aura, "simulate", "ask", "--runs", "3");

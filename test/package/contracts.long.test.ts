@@ -73,12 +73,13 @@ it("compiles what new, import --contract and freeze write", () => {
 });
 
 it.each(["poll", "whole"])("the starter %s passes its test, and its program runs", (name) => {
-  expect(run(bench.folder, `${name}/test.js`).stdout).toBe(`${name}: all devices count 1\n`);
-  expect(run(bench.folder, `${name}/main.js`).stdout).toContain("laptop: 1 said yes");
+  expect(run(bench.folder, `dist/${name}/test.js`).stdout).toBe(`${name}: all devices count 1\n`);
+  expect(run(bench.folder, `dist/${name}/main.js`).stdout).toContain("laptop: 1 said yes");
+  expect(bench.list(name).filter((file) => file.endsWith(".js"))).toEqual([]);
 });
 
 it("a frozen contract runs, and keeps its digest", () => {
-  expect(run(bench.folder, "frozen.js")).toMatchObject({ stdout: "410 true\n", stderr: "" });
+  expect(run(bench.folder, "dist/frozen.js")).toMatchObject({ stdout: "410 true\n", stderr: "" });
 });
 
 /** What `aura explore` puts in its page. */
