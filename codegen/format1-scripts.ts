@@ -8,6 +8,7 @@ import { filesOf, generatedFrom } from "./generate.ts";
 import { readChoreographies } from "./read/choreography.ts";
 import { isRoleModule } from "./files/script-names.ts";
 import { onDisk, readSource } from "./files/text-file.ts";
+import { isSameProgram } from "./write/compare.ts";
 
 /**
  * Whether version 0.1 would generate this source's scripts as they are. The digest does not tell, because it leaves out
@@ -27,6 +28,6 @@ export function hasCurrentFormat1Scripts(path: string): boolean {
   // A caller that was generated later adds the modules of roles.
   const present = generatedFrom(path).filter((file) => !isRoleModule(basename(file)));
   return [...wanted.keys(), ...present].every(
-    (file) => existsSync(file) && readSource(file) === wanted.get(file),
+    (file) => existsSync(file) && isSameProgram(readSource(file), wanted.get(file) ?? ""),
   );
 }

@@ -8,7 +8,6 @@ import { leakWarnings } from "./check/leaks.ts";
 import { compile, openProject, scriptsKey } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
 import { hasLegacyScripts } from "./digest/legacy.ts";
-import { formatterWarnings } from "./check/formatted.ts";
 import {
   entriesOf,
   generatedIn,
@@ -28,6 +27,7 @@ import { declaringSources, importedChoreographies } from "./project/search.ts";
 import { explainedFileError, lookUp, makeFolder, onDisk, readSource } from "./files/text-file.ts";
 import { withResolvableImports } from "./project/turbopack.ts";
 import { warningsIn } from "./check/warnings.ts";
+import { isSameProgram, isSameText } from "./write/compare.ts";
 import { printEvents } from "./write/events.ts";
 import { printProtocol } from "./write/protocol.ts";
 import { scriptFile } from "./files/script-names.ts";
@@ -179,7 +179,8 @@ function needsWriting({ path, locals, choreographies }: Compiled): boolean {
   const files = filesOf(path, locals);
   return (
     files.some(
-      ([file, text]) => !existsSync(file) || readSource(file) !== withResolvableImports(file, text),
+      ([file, text]) =>
+        !existsSync(file) || !isSameProgram(readSource(file), withResolvableImports(file, text)),
     ) &&
     !files.some(([file]) => isHandWritten(file)) &&
     !choreographies.some(hasLegacyScripts)
@@ -214,7 +215,6 @@ export function generateAll(generating: Generating): Generation {
       named,
     ),
     ...leakWarnings(roles, wanted, named),
-    ...(check ? formatterWarnings(wanted, named) : []),
   ];
   return {
     outcomes: [
@@ -357,11 +357,14 @@ function updateFile(file: string, text: string, cwd: string, check: boolean): Ge
   const path = relative(cwd, file);
   return onDisk(path, () => {
     const wanted = withResolvableImports(file, text);
-    const found = existsSync(file) && readSource(file);
-    // Earlier versions wrote `.js` in Next.js projects too.
-    const isCurrent = found === wanted || (check && found === text);
-    if (isCurrent) return { path, status: "current" };
-    if (check) return { path, status: "outdated" };
+    const found = existsSync(file) ? readSource(file) : "";
+    if (check) {
+      // Earlier versions wrote `.js` in Next.js projects too.
+      const isCurrent = [...new Set([wanted, text])].some((each) => isSameProgram(found, each));
+      return { path, status: isCurrent ? "current" : "outdated" };
+    }
+    // Rewriting a formatted file would undo the formatter's work, and wake every watcher.
+    if (isSameText(found, wanted)) return { path, status: "current" };
     makeFolder(dirname(file));
     writeFileSync(file, wanted);
     return { path, status: "written" };

@@ -120,7 +120,7 @@ function nameOf(kind: ts.SyntaxKind): string {
 }
 
 /** Names and literals, by value. */
-function leafOf(node: ts.Node): Tree | undefined {
+export function leafOf(node: ts.Node): Tree | undefined {
   if (ts.isMemberName(node)) return node.text;
   if (ts.isTemplateLiteralToken(node)) {
     const template = ts.findAncestor(node, ts.isTemplateLiteral);

@@ -26,7 +26,8 @@ interface Carried {
   readonly remembered?: string | undefined;
 }
 
-const REMEMBERED = "// Before an import stopped resolving:";
+/** Starts the comment in a script that keeps its earlier digests while an import does not resolve. */
+export const rememberedMark = "// Before an import stopped resolving:";
 const carried = new WeakMap<SourceChoreography, Carried>();
 
 /**
@@ -66,7 +67,7 @@ function nextCarried(choreography: SourceChoreography): Carried {
   const isAtRisk = legacy !== undefined && kept.digest !== digest;
   return {
     legacy: nextLegacyDigest(before, digest, computed),
-    remembered: isAtRisk ? `${REMEMBERED} ${kept.digest} ${legacy}` : undefined,
+    remembered: isAtRisk ? `${rememberedMark} ${kept.digest} ${legacy}` : undefined,
   };
 }
 
@@ -88,11 +89,11 @@ function generatedDigests({
   const roles = Object.keys(global.roles);
   const name = `${scriptFile(global.name, roles[0] ?? "", roles)}.ts`;
   const script = ts.sys.readFile(posix.join(posix.dirname(file), generatedFolder, name)) ?? "";
-  const [, digest, legacy] = new RegExp(`${REMEMBERED} (\\w{64}) (\\w{64})`).exec(script) ?? [];
+  const [, digest, legacy] = new RegExp(`${rememberedMark} (\\w{64}) (\\w{64})`).exec(script) ?? [];
   return {
     complete: digest === undefined ? undefined : { digest, legacy },
-    digest: /\bdigest:\s*["'](\w{64})/.exec(script)?.[1],
-    legacy: /\blegacyDigest:\s*["'](\w{64})/.exec(script)?.[1],
+    digest: /\bdigest["']?:\s*["'](\w{64})/.exec(script)?.[1],
+    legacy: /\blegacyDigest["']?:\s*["'](\w{64})/.exec(script)?.[1],
   };
 }
 

@@ -8,6 +8,9 @@ import { generatedFolder } from "../read/source.ts";
 import { readSource } from "../files/text-file.ts";
 import { generatedMark } from "../write/script.ts";
 
+/** The line that names a generated file's source. An import sorter may have moved it from the top. */
+const sourceLine = new RegExp(String.raw`^${generatedMark} from \.\./(.+): do not edit`, "m");
+
 /** A generated file, and the source that it names. */
 interface Generated {
   readonly path: string;
@@ -21,9 +24,7 @@ export function generatedIn(folder: string): readonly Generated[] {
     .filter((name) => isTypeScript(name) || isScriptOfRoleD(name))
     .flatMap((name) => {
       const path = join(scripts, name);
-      const [head = ""] = readSource(path).split("\n", 1);
-      if (!head.startsWith(generatedMark)) return [];
-      const source = /^ from \.\.\/(.+): do not edit/.exec(head.slice(generatedMark.length))?.[1];
+      const source = sourceLine.exec(readSource(path))?.[1];
       return source === undefined ? [] : [{ path, source: join(folder, basename(source)) }];
     });
 }

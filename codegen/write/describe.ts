@@ -1,4 +1,4 @@
-/** A comment for each instruction: what it does, in a sentence. */
+/** Describes each instruction in a sentence, for generated comments, diagrams and the explorer. */
 import { amountText } from "../../dsl/model/code.ts";
 import { allSteps } from "../../dsl/model/global.ts";
 import type { GlobalStep } from "../../dsl/model/global.ts";
@@ -8,10 +8,10 @@ import type { Timing } from "../../dsl/projection/script.ts";
 import type { SourceCode } from "../read/source.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 
-/** The steps of a choreography by their labels; a label stands for one event. */
+/** The steps of a choreography by label. Steps that share a label have the same event. */
 export type StepsByLabel = ReadonlyMap<string, GlobalStep<SourceCode>>;
 
-/** All steps of `steps`, at any depth, by label; a recursion before its `again`. */
+/** Indexes `steps` at any depth. A loop's label gives the loop, and not its `again`. */
 export function stepsByLabel(steps: readonly GlobalStep<SourceCode>[]): StepsByLabel {
   return new Map(
     allSteps(steps)
@@ -20,61 +20,60 @@ export function stepsByLabel(steps: readonly GlobalStep<SourceCode>[]): StepsByL
   );
 }
 
-/** What `node` does. */
 export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabel): string {
   switch (node.instruction) {
     case "WriteToLedger":
-      return `${node.label}: ${turn(node.only)}write to the ledger${pinned(node.pins)}, for ${receiver(node, steps)}${voted(node)}${node.commits ? "; a commit point" : ""}.`;
+      return `${node.label}: ${ifSelected(node.only)}send to ${receiver(node, steps)}${pinClause(node.pins)}${failoverClause(node)}${node.commits ? "; this is a commit point" : ""}.`;
     case "AwaitEvent":
-      return `${node.label}: ${node.toOnly ? "if this device is selected, " : ""}wait for ${node.only ? "one of " : ""}${node.from}${pinned(node.pins, " to say")}${howLong(node)}${orGoOn(node.onTimeout)}${voted(node)}.`;
+      return `${node.label}: ${ifSelected(node.toOnly)}wait for ${node.only ? "the selected " : ""}${node.from}${pinClause(node.pins)}${deadlineClause(node)}${ifOptional(node.onTimeout)}${failoverClause(node)}.`;
     case "AwaitThreshold":
-      return `${node.label}: wait for ${amountText(node.atLeast)} of ${node.from}${howLong(node)}${orGoOn(node.onTimeout)}.`;
+      return `${node.label}: wait for ${amountText(node.atLeast)} of ${node.from}${deadlineClause(node)}${ifOptional(node.onTimeout)}.`;
     case "Compute":
-      return `${node.label}: compute${combined(node.label, steps)}.`;
+      return `${node.label}: compute locally${quorumClause(node.label, steps)}.`;
     case "WaitEpochs":
-      return `${node.label}: sleep${howLong(node)}${unlessVetoed(node)}.`;
+      return `${node.label}: sleep${deadlineClause(node)}${unlessVetoed(node)}.`;
     case "CheckForEvent":
-      return `${node.label}: look for ${node.of}, without waiting.`;
+      return `${node.label}: check whether ${node.of} has arrived, without waiting.`;
     case "Branch":
       if (node.only !== undefined)
-        return `${node.label}: ${"from" in node ? `follow the selected ${node.from}` : "decide if this device is selected, or else follow the one that is"}.`;
-      if ("decide" in node) return `${node.label}: decide${alike(node.label, steps)}.`;
-      return `${node.label}: go on as ${node.from} tells.`;
+        return `${node.label}: ${"from" in node ? `follow the choice of the selected ${node.from}` : "choose a branch if this device is selected, or else follow the selected member's choice"}.`;
+      if ("decide" in node) return `${node.label}: choose a branch${ifShared(node.label, steps)}.`;
+      return `${node.label}: follow the choice of ${node.from}.`;
     case "Loop":
-      if (node.atMost === UNTIL_CANCELLED) return `${node.label}: repeat until cancelled.`;
-      return `${node.label}: repeat, up to ${amountText(node.atMost)} turns.`;
+      if (node.atMost === UNTIL_CANCELLED) return `${node.label}: loop until cancelled.`;
+      return `${node.label}: loop, for at most ${amountText(node.atMost)} iterations.`;
     case "Again":
-      return `${node.label}: once more.`;
+      return `${node.label}: start the next iteration.`;
     case "Fork":
       if (node.first !== undefined)
-        return `${node.label}: race, until ${node.first} records the first block to end.`;
-      return `${node.label}: side by side.`;
+        return `${node.label}: race the blocks, until ${node.first} records which one ended first.`;
+      return `${node.label}: run the blocks in parallel.`;
     case "RunSubProtocol":
-      return `${node.label}: ${running(node.label, steps)} as ${node.as}${forEach(node)}${orGoOn(node.onAbort ?? node.onTimeout)}.`;
+      return `${node.label}: ${callText(node.label, steps)} as ${node.as}${eachClause(node)}${ifOptional(node.onAbort ?? node.onTimeout)}.`;
     case "Abort":
-      return "Give the session up.";
+      return "Abort the session.";
     case "AwaitAbort":
-      return `Wait for ${node.from} to give the session up.`;
+      return `Wait for ${node.from} to abort the session.`;
     case "Return":
-      return node.label === undefined ? "The end." : `The result is ${node.label}.`;
+      return node.label === undefined ? "End without a result." : `The result is ${node.label}.`;
   }
 }
 
-function howLong({ until, interrupts }: Timing): string {
-  if (interrupts === true) return " while another block can end";
-  return until === undefined ? "" : " until its date";
+function deadlineClause({ until, interrupts }: Timing): string {
+  if (interrupts === true) return " as long as another block of the race can end";
+  return until === undefined ? "" : " until the step's date";
 }
 
-function turn(only: SourceCode | undefined): string {
-  return only === undefined ? "" : "where it is this device's turn, ";
+function ifSelected(selection: unknown): string {
+  return selection ? "if this device is selected, " : "";
 }
 
-function pinned(pins: string | undefined, says = ""): string {
-  return pins === undefined ? "" : `${says} which events of ${pins} count`;
+function pinClause(pins: string | undefined): string {
+  return pins === undefined ? "" : ` (the list of the ${pins} messages that count)`;
 }
 
-function voted({ failover }: { readonly failover?: true }): string {
-  return failover === undefined ? "" : "; a majority decides whether it counts";
+function failoverClause({ failover }: { readonly failover?: true }): string {
+  return failover === undefined ? "" : "; a majority decides whether the message counts";
 }
 
 function receiver(
@@ -86,50 +85,49 @@ function receiver(
   }: Extract<ProjectedNode<SourceCode>, { readonly instruction: "WriteToLedger" }>,
   steps: StepsByLabel,
 ): string {
-  if (toOnly !== undefined)
-    return `the selected ${toEach}${addressed ? ", which waits for it" : ""}`;
-  if (addressed) return `each other ${toEach}, which waits for it`;
-  if (toEach !== undefined) return `each of ${toEach}`;
+  if (toOnly !== undefined) return `the selected ${toEach}`;
+  if (addressed) return `each other ${toEach}`;
+  if (toEach !== undefined) return `each ${toEach}`;
   const step = steps.get(label);
   return step?.verb === "send" ? step.to : everyone;
 }
 
-function combined(label: string, steps: StepsByLabel): string {
+function quorumClause(label: string, steps: StepsByLabel): string {
   const step = steps.get(label);
   const combines = step?.verb === "local" ? step.combines : undefined;
-  return combines === undefined ? "" : `, the same from every quorum of ${combines}`;
+  return combines === undefined ? "" : `; every quorum of ${combines} gives the same value`;
 }
 
-function forEach({ each, atLeast }: ProjectedCall<SourceCode>): string {
+function eachClause({ each, atLeast }: ProjectedCall<SourceCode>): string {
   if (each === undefined) return "";
-  if (atLeast === undefined) return ", in a session of this member's own";
-  return ` with each of ${each}, and wait for ${amountText(atLeast)} of them`;
+  if (atLeast === undefined) return ", in a separate session for this member";
+  return ` with each ${each}, and wait for ${amountText(atLeast)} of them`;
 }
 
-function orGoOn(absent: "absent" | undefined): string {
-  return absent === undefined ? "" : ", or go on without";
+function ifOptional(absent: "absent" | undefined): string {
+  return absent === undefined ? "" : ", or continue without the value";
 }
 
-function alike(label: string, steps: StepsByLabel): string {
+function ifShared(label: string, steps: StepsByLabel): string {
   const step = steps.get(label);
-  return step?.verb === "choice" && step.by === everyone ? ", as everyone does alike" : "";
+  return step?.verb === "choice" && step.by === everyone ? ", the same one on every device" : "";
 }
 
-function running(label: string, steps: StepsByLabel): string {
+function callText(label: string, steps: StepsByLabel): string {
   const step = steps.get(label);
   switch (step?.verb) {
     case "call":
       return `run ${step.callee.name}`;
     case "acquire":
-      return `take the lock ${step.lock} by ${step.callee.name}`;
+      return `acquire the lock ${step.lock} by running ${step.callee.name}`;
     case "release":
-      return `give the lock ${step.lock} back by ${step.callee.name}`;
+      return `release the lock ${step.lock} by running ${step.callee.name}`;
     default:
       return "run";
   }
 }
 
-/** Who can end the session while others sleep. */
+/** Returns the clause that names the role whose veto aborts the session during a wait, if there is one. */
 export function unlessVetoed({
   vetoedBy,
   atLeast = 1,
@@ -137,5 +135,6 @@ export function unlessVetoed({
   readonly vetoedBy?: string;
   readonly atLeast?: unknown;
 }): string {
-  return vetoedBy === undefined ? "" : `, unless ${amountText(atLeast)} of ${vetoedBy} end it all`;
+  if (vetoedBy === undefined) return "";
+  return `, unless vetoed by ${atLeast === 1 ? "" : `${amountText(atLeast)} of `}${vetoedBy}`;
 }

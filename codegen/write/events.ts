@@ -1,5 +1,4 @@
 /** The file of the events that a choreography declares beside itself, or implies. */
-import { posix } from "node:path";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { impliedEvents, impliedName } from "../read/contract.ts";
 import { ownEvents } from "../read/own-events.ts";
@@ -7,7 +6,7 @@ import type { SourceCode } from "../read/source.ts";
 import { withCopies } from "./copies.ts";
 import { ownModule, printNames, relocate } from "./imports.ts";
 import { fitsLine, indented } from "./layout.ts";
-import { generatedMark } from "./script.ts";
+import { markLine } from "./script.ts";
 
 /** Nothing where all events are in modules of their own. */
 export function printEvents(choreography: SourceChoreography): string | undefined {
@@ -23,7 +22,8 @@ export function printEvents(choreography: SourceChoreography): string | undefine
   const placed = (module: string): string => (module === "" ? ownModule(file) : relocate(module));
   const fields = implied.map(printImplied);
   return [
-    `${generatedMark} from ../${posix.basename(file)}: do not edit, run "aura generate".`,
+    markLine(choreography),
+    "",
     printNames(names.map((name) => ({ ...name, module: placed(name.module) }))),
     "",
     ...events.map(([name, { text }]) => `export const ${name} = ${text};`),

@@ -18,9 +18,17 @@ import { commonJsNames, scriptFile, valuesFile } from "../files/script-names.ts"
 /** The names that every generated script imports from the language. */
 export const scriptTypes = ["ActionsOf", "ChangeIn", "ScriptOf", "Unchanged"] as const;
 
-/** What the script should be, and whether it is: two types of every script. */
-export const expected = "ScriptOfToday";
-export const verdict = "ScriptIsOfToday";
+/** The name of the type that projection gives a script. */
+export const expected = "ExpectedScriptType";
+
+/** The name of the type that fails to compile if the script differs from its expected type. */
+export const verdict = "ScriptIsUpToDate";
+
+/** Maps the names that releases up to 0.3 gave these two types to their current names. */
+export const earlierTypeNames: ReadonlyMap<string, string> = new Map([
+  ["ScriptOfToday", expected],
+  ["ScriptIsOfToday", verdict],
+]);
 
 /** The names of types that no constant of a script may have. */
 export const typesOfScript: readonly string[] = [...scriptTypes, expected, verdict];

@@ -54,6 +54,7 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
   const typed = hasFunction ? `${value} as const satisfies AmountsOf<typeof ${source}>` : value;
   return [
     firstLine(choreography),
+    "",
     printPlaced([...copies.names, ...imports], choreography),
     "",
     ...copies.lines,
@@ -66,7 +67,7 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
     "  outline: true,",
     "} as const;",
     "",
-    `/** The steps of each role of ${global.name}, without its code. No device can play an outline. */`,
+    `/** Each role's steps in ${global.name}, without its code. Devices use them to check their peers. */`,
     `${all === "outlines" ? "export " : ""}const ${all}: ${type} = ${typed};`,
     ...(all === "outlines" ? [] : [`export { ${all} as outlines };`]),
     "",

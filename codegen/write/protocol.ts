@@ -1,5 +1,4 @@
 /** What an application imports of a choreography: its name, its version, and the scripts of all roles. */
-import { posix } from "node:path";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { moduleExtension } from "../read/extension.ts";
 import type { SourceCode } from "../read/source.ts";
@@ -13,7 +12,7 @@ import {
 } from "./imports.ts";
 import { fitsLine, indented } from "./layout.ts";
 import { scriptBinding, scriptFile } from "../files/script-names.ts";
-import { generatedMark } from "./script.ts";
+import { markLine } from "./script.ts";
 import { isContract, uncountedLoops } from "./uncounted.ts";
 
 export function printProtocol(choreography: SourceChoreography): string {
@@ -32,7 +31,8 @@ export function printProtocol(choreography: SourceChoreography): string {
   const renamed = (role: string, separator: string): string =>
     bound(role) === role ? role : `${role}${separator}${bound(role)}`;
   return [
-    `${generatedMark} from ../${posix.basename(file)}: do not edit, run "aura generate".`,
+    markLine(choreography),
+    "",
     ...names
       .toSorted()
       .map((role) => printImport([renamed(role, " as ")], JSON.stringify(scriptOf(role)), false)),
@@ -41,7 +41,7 @@ export function printProtocol(choreography: SourceChoreography): string {
     printImport([`${exportName} as ${type}`], JSON.stringify(sourceModule(choreography)), true),
     "",
     ...(isContract(global) ? printNamedType(type) : []),
-    `/** What an application starts, and is invited to: ${global.name}. */`,
+    `/** The protocol ${global.name}, with the script of each role. Pass it to a host to run it. */`,
     `export const ${exportName}: ProtocolOf<${[source, ...uncountedLoops(choreography)].join(", ")}> = {`,
     `  name: "${global.name}",`,
     `  digest: ${bound(names[0] ?? "")}.digest,`,
@@ -60,7 +60,7 @@ function printNamedType(type: string): readonly string[] {
   return [
     `type ${type}Type = typeof ${type};`,
     "",
-    "/** As an interface, which the compiler does not walk again for each action. @public */",
+    "/** The choreography's type as an interface, so that the compiler evaluates it once. @public */",
     `export interface ${type}Named extends ${type}Type {}`,
     "",
   ];

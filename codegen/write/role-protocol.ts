@@ -55,10 +55,11 @@ export function printRoleProtocol(local: Role): string {
   const type = `RoleProtocolOf<${[`typeof ${source}`, `"${role}"`, ...uncountedLoops(choreography)].join(", ")}>`;
   return [
     firstLine(choreography),
+    "",
     printPlaced(names, choreography),
     "",
     ...own.lines,
-    `/** ${global.name} for a device that plays only ${role}. It has outlines of the other roles. */`,
+    `/** The protocol ${global.name} for a device that plays only ${role}, without the other roles' code. */`,
     `${protocol === exportName ? "export " : ""}const ${protocol}: ${type} = {`,
     `  name: "${global.name}",`,
     `  digest: ${script}.digest,`,

@@ -52,6 +52,7 @@ export function printScript(script: ProjectedRole<SourceChoreography>, format: 1
   return [
     firstLine(choreography),
     `// ${global.name}: ${global.session.trim().split(/\s+/).join(" ")}`,
+    "",
     printImports(names, choreography),
     "",
     ...lines,
@@ -77,7 +78,7 @@ export function scriptParts(
   const lines = [
     `interface ${expected} extends ScriptOf<typeof ${exportName}, "${role}"> {}`,
     "",
-    `/** What ${role} does in ${global.name}, step by step. */`,
+    `/** The instructions that the role ${role} runs in ${global.name}. */`,
     `${binding === role ? "export " : ""}const ${binding} = {`,
     `  protocol: ${printName(choreography)},`,
     `  role: "${role}",`,
@@ -96,7 +97,7 @@ export function scriptParts(
     `} as const satisfies ActionsOf<${expected}>;`,
     ...(binding === role ? [] : [`export { ${binding} as ${role} };`]),
     "",
-    "/** Compiles as long as the script is of today's choreography. @public */",
+    "/** Fails to compile if the choreography's steps have changed: run `aura generate`. @public */",
     `export type ${verdict} = Unchanged<ChangeIn<typeof ${binding}, ${expected}>>;`,
   ];
   return { names: [...own, ...scripts.names], lines };

@@ -28,7 +28,7 @@ export function printValues(choreography: SourceChoreography): ReadonlyMap<strin
     return [
       markLine(choreography),
       uncheckedLine,
-      ...(imports === "" ? [] : [imports]),
+      ...(imports === "" ? [] : ["", imports]),
       "",
       ...own.map(printDeclaration),
       ...typed.map(({ text }) => `export declare const ${exportName}: ${text};`),

@@ -39,7 +39,7 @@ export type Unchanged<Change extends never> = Change;
 /** Used by generated scripts: a message that says where script `S` differs from `Expected`, or `never` if it matches. */
 export type ChangeIn<S, Expected> = S extends Expected
   ? never
-  : `this script is not of today's choreography${SeenAt<Unlike<S, Expected>>}: run aura generate`;
+  : `this script no longer matches its choreography${SeenAt<Unlike<S, Expected>>}: run aura generate`;
 
 /** One place is told; of more than one, none says all. */
 type SeenAt<Place> = IsSingle<Place> extends true ? `, see ${Place & string}` : "";

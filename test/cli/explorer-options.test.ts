@@ -44,7 +44,8 @@ describe("a call with each", () => {
       says: "calls sample, master as owner, worker as sampler, once for each worker; the quorum is 2",
       does: {
         master: "run sample as owner with each of worker, and wait for 2 of them",
-        worker: "run sample as sampler, in a session of this member's own, or go on without",
+        worker:
+          "run sample as sampler, in a separate session for this member, or continue without the value",
       },
     });
     expect(states).toContain("run sample as owner with each of worker, and wait for 2 of them");

@@ -232,7 +232,7 @@ export const idle = choreography("idle", {
     );
     expect((await bench.aura("generate", "idle.ts")).errors).toEqual([]);
     expect(bench.read("generated/idle.guest.ts")).toContain(
-      '  steps: [\n    // The end.\n    { instruction: "Return" },\n  ],\n',
+      '  steps: [\n    // End without a result.\n    { instruction: "Return" },\n  ],\n',
     );
   });
 });

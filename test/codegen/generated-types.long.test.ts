@@ -58,7 +58,7 @@ for (const version of sampledVersions) {
 
     it.each(wrong.map(({ name }) => name))("refuses %s, in one sentence", (name) => {
       const text =
-        /^\d+:\d+ error TS2344: Type '"this script is not of today's choreography(?:, see [^"]+)?: run aura generate"' does not satisfy the constraint 'never'\.$/;
+        /^\d+:\d+ error TS2344: Type '"this script no longer matches its choreography(?:, see [^"]+)?: run aura generate"' does not satisfy the constraint 'never'\.$/;
       expect(saidOf(name)).toEqual([expect.stringMatching(text)]);
     });
 

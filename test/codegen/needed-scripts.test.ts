@@ -89,14 +89,6 @@ describe("a file of any name without scripts", () => {
   });
 });
 
-it("says to exclude generated files from a formatter that rewrote them", async () => {
-  bench.write("choreography.ts", contract("pay"));
-  await bench.aura("generate");
-  bench.write("generated/pay.a.ts", bench.read("generated/pay.a.ts").replaceAll('"', "'"));
-  const { errors } = await bench.aura("generate", "--check");
-  expect(errors.at(-1)).toContain("Exclude generated/ from your formatter");
-});
-
 it("adds a callee's duration to its caller's, in the units of a contract", async () => {
   bench.write("review.ts", contract("review", { callee: "pay" }));
   bench.write("pay.ts", contract("pay", { within: "3d" }));

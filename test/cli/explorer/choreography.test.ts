@@ -48,7 +48,10 @@ it("has the steps of each branch, and what each role does there", () => {
       ["Reject", ["Reject"]],
     ],
   );
-  expect(choice?.does).toEqual({ buyer2: "decide", seller: "go on as buyer2 tells" });
+  expect(choice?.does).toEqual({
+    buyer2: "choose a branch",
+    seller: "follow the choice of buyer2",
+  });
 });
 
 it("has what is wrong where it belongs, at both branches that a role cannot tell apart", () => {
