@@ -11,8 +11,9 @@ import { onDisk, readSource } from "./files/text-file.ts";
 import { isSameProgram } from "./write/compare.ts";
 
 /**
- * Whether version 0.1 would generate this source's scripts as they are. The digest does not tell, because it leaves out
- * the actions of single roles. The rules are not checked: some are stricter than that version's.
+ * Returns whether the existing scripts of `path` are exactly those that version 0.1 would generate.
+ * It compares their text, because the digest omits single roles' actions. The rules are not
+ * checked, since some are stricter than that version's.
  */
 export function hasCurrentFormat1Scripts(path: string): boolean {
   const source = onDisk(path, () => openProject().addSourceFileAtPath(path));
@@ -25,7 +26,7 @@ export function hasCurrentFormat1Scripts(path: string): boolean {
     }),
   );
   const wanted = new Map(filesOf(path, locals, 1));
-  // A caller that was generated later adds the modules of roles.
+  // Ignore the per-role modules, which a caller that was generated later may have added.
   const present = generatedFrom(path).filter((file) => !isRoleModule(basename(file)));
   return [...wanted.keys(), ...present].every(
     (file) => existsSync(file) && isSameProgram(readSource(file), wanted.get(file) ?? ""),

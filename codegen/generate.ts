@@ -1,4 +1,7 @@
-/** Choreographies in, local scripts out: one file a role, in a folder beside the choreography. */
+/**
+ * `aura generate`: compiles choreographies and writes one script per role into a `generated/`
+ * folder beside each source.
+ */
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import type { SourceFile } from "ts-morph";
@@ -35,9 +38,12 @@ import { printScript } from "./write/script.ts";
 import { printValues } from "./write/values.ts";
 
 export interface GenerateOptions {
-  /** Files with choreographies; without any, those that {@link searchChoreographies} finds. */
+  /**
+   * The source files with choreographies. By default, those that {@link searchChoreographies}
+   * finds.
+   */
   readonly files?: readonly string[];
-  /** Folder that paths are relative to. */
+  /** The folder that paths are relative to. */
   readonly cwd: string;
   /** Only compare: write nothing, and report what is not current. */
   readonly check?: boolean;
@@ -45,31 +51,30 @@ export interface GenerateOptions {
   readonly onFile?: OnFile | undefined;
 }
 
-/** Called before each source is compiled. */
+/** A progress callback, called before each source is compiled. */
 export type OnFile = (done: number, all: number) => void;
 
-/** What became of one generated file. */
+/** The status of one generated file after a run. */
 export interface GenerateOutcome {
-  /** Path relative to the folder. */
+  /** The file's path, relative to `cwd`. */
   readonly path: string;
   readonly status: "current" | "written" | "removed" | "outdated" | "stray";
 }
 
 export interface GenerateReport {
   readonly outcomes: readonly GenerateOutcome[];
-  /** What cannot be read statically, and rules that are broken, each with its place. */
+  /** The errors, each with its position: code that cannot be read statically, and broken rules. */
   readonly refused: readonly ProtocolError[];
   /** Risks that do not stop generation; absent if there are none. */
   readonly warnings?: readonly string[];
 }
 
 /**
- * Projects the choreographies of `options.files` and writes one local script a role beside each.
- * So it does for the user's choreographies that they call, if those have missing or stale scripts.
- * Nothing is written for a file in which anything is refused.
- *
- * @throws ProtocolError `InvalidInput` for a file that is not there, holds no choreography, or
- *   cannot be read or written
+ * Projects the choreographies of `options.files`, and writes one script per role beside each. It
+ * also generates the user's choreographies that they call, if those have missing or stale scripts.
+ * Nothing is written for a file that has an error.
+ * @throws ProtocolError `InvalidInput` for a file that does not exist, holds no choreography, or
+ * cannot be read or written
  */
 export function generate(options: GenerateOptions): GenerateReport {
   const { files = [], cwd, check = false, onFile } = options;
@@ -98,13 +103,13 @@ export function generate(options: GenerateOptions): GenerateReport {
   }
 }
 
-interface Generating {
+interface GenerationRequest {
   readonly paths: readonly string[];
-  /** Sources that are generated too, unless they are refused. */
+  /** Further sources to generate. They are skipped if they have errors. */
   readonly optional?: readonly string[];
-  /** Where to remove the scripts of sources that are gone. */
+  /** The folders in which to remove the scripts of deleted sources. */
   readonly folders: readonly string[];
-  /** The user named the paths, so each must hold a choreography. */
+  /** True if the user named the paths, so that each must hold a choreography. */
   readonly isNamed: boolean;
   readonly cwd: string;
   readonly check: boolean;
@@ -119,13 +124,15 @@ export interface Generation {
   readonly locals: Compilation["locals"];
 }
 
-/** A compiled source. */
 interface Compiled extends Compilation {
   readonly path: string;
   readonly source: SourceFile;
 }
 
-/** A search by text also finds the source of a choreography inside a string. */
+/**
+ * Returns whether a file has neither choreographies nor errors. The text search also finds files
+ * that only have a choreography inside a string.
+ */
 function isEmpty({ choreographies, problems }: Compilation): boolean {
   return choreographies.length === 0 && problems.length === 0;
 }
@@ -135,15 +142,16 @@ function compiledOf(source: SourceFile, taken: Set<string>): Compiled {
 }
 
 /**
- * Compiles `paths`, and the other sources whose scripts are needed. A project that works must not fail for a file that
- * was not asked for, so only a callee without scripts can be refused or outdated.
+ * Compiles `paths`, and the other sources whose scripts are needed. A working project must not fail
+ * because of a file that was not requested, so among those only a callee without scripts can be
+ * reported as refused or outdated.
  */
-function compileAll(generating: Generating): readonly Compiled[] {
-  const { paths, optional = [], isNamed, cwd, check, onFile } = generating;
+function compileAll(request: GenerationRequest): readonly Compiled[] {
+  const { paths, optional = [], isNamed, cwd, check, onFile } = request;
   const project = openProject();
   const open = (path: string) =>
     onDisk(relative(cwd, path), () => project.addSourceFileAtPath(path));
-  // All at once, for every file that is added later makes the compiler begin anew.
+  // Add all files first, because each later addition makes ts-morph rebuild its program.
   const sources = paths.map(open);
   const others = check ? [] : optional.map(open);
   for (const source of [...sources, ...others]) ownModules(source);
@@ -160,7 +168,7 @@ function compileAll(generating: Generating): readonly Compiled[] {
     return compiledOf(source, new Set([...beside, ...names]));
   };
   for (const other of others) compiled.push(...[further(other)].filter(needsWriting));
-  // The map grows while it is walked.
+  // A worklist: the loop also visits the callees that it adds to the map.
   const seen = new Map(compiled.map((each) => [each.path, each]));
   for (const caller of seen.values()) {
     for (const callee of caller.problems.length > 0 ? [] : ownCallees(caller.choreographies)) {
@@ -174,7 +182,10 @@ function compileAll(generating: Generating): readonly Compiled[] {
   return compiled;
 }
 
-/** Whether scripts are missing or stale, and can be written. Those of version 0.1 stay, or their digest would change. */
+/**
+ * Returns whether a source's scripts are missing or stale, and may be overwritten. Scripts of
+ * version 0.1 are kept, because regenerating would change their digest.
+ */
 function needsWriting({ path, locals, choreographies }: Compiled): boolean {
   const files = filesOf(path, locals);
   return (
@@ -187,9 +198,9 @@ function needsWriting({ path, locals, choreographies }: Compiled): boolean {
   );
 }
 
-export function generateAll(generating: Generating): Generation {
-  const { folders, cwd, check } = generating;
-  const compiled = compileAll(generating);
+export function generateAll(request: GenerationRequest): Generation {
+  const { folders, cwd, check } = request;
+  const compiled = compileAll(request);
   const named = (path: string) => relative(cwd, path);
   const accepted = compiled.filter(({ problems }) => problems.length === 0);
   const roles = accepted.flatMap(({ locals }) => locals);
@@ -205,7 +216,8 @@ export function generateAll(generating: Generating): Generation {
     ...accepted.flatMap(({ path }) => generatedFrom(resolve(path))),
     ...folders.filter((folder) => !failed.has(folder)).flatMap(orphansIn),
   ]);
-  // First: where case is ignored, a stale file can be the very file that is written next.
+  // Remove before writing. On a case-insensitive file system, a stale file can be the same file
+  // that is written next.
   const removed = [...stale]
     .filter((path) => !wanted.has(path))
     .map((path) => removeStray(path, cwd, check));
@@ -246,7 +258,7 @@ function refuseHandWritten(file: string, cwd: string): void {
   });
 }
 
-/** The error that `file`, which was asked for by name, holds nothing to work on. */
+/** Returns the error for a file that the user named and that holds no choreography. */
 export function noChoreography(file: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
@@ -255,7 +267,7 @@ export function noChoreography(file: string): ProtocolError {
   });
 }
 
-/** The error that `command` was to look for choreographies itself, and found none. */
+/** Returns the error for a `command` that searched for choreographies and found none. */
 export function noneFound(command: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
@@ -264,7 +276,7 @@ export function noneFound(command: string): ProtocolError {
   });
 }
 
-/** The paths of `files`, each of which must be there. */
+/** Resolves `files` against `cwd`, and throws unless each is an existing source file. */
 export function existing(files: readonly string[], cwd: string): readonly string[] {
   return files.map((file) => {
     const path = resolve(cwd, file);
@@ -290,7 +302,7 @@ export function isScribble(path: string): boolean {
   return /\.(?:nu)?scr$/i.test(path);
 }
 
-/** Why the compiler would not read a file of this name. */
+/** Returns the error for a path whose extension TypeScript does not read, or `undefined`. */
 export function extensionProblem(path: string): Pick<SourceProblem, "what" | "todo"> | undefined {
   if (/\.[cm]?[jt]sx?$/.test(path)) return undefined;
   if (isScribble(path))
@@ -301,7 +313,10 @@ export function extensionProblem(path: string): Pick<SourceProblem, "what" | "to
   };
 }
 
-/** Every `choreography.ts` below `folder`, and every other file that scripts were generated of. */
+/**
+ * Returns every `choreography.ts` below `folder`, and every other file that already has generated
+ * scripts.
+ */
 export function findChoreographies(folder: string): readonly string[] {
   if (existsSync(join(folder, frozenManifest))) return [];
   const entries = entriesOf(folder).sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -313,7 +328,10 @@ export function findChoreographies(folder: string): readonly string[] {
   });
 }
 
-/** What {@link findChoreographies} finds in `folders`; if that is nothing, every source that declares a choreography. */
+/**
+ * Returns the files that {@link findChoreographies} finds in `folders` or, if there are none, every
+ * source that declares a choreography.
+ */
 export function searchChoreographies(folders: readonly string[]): readonly string[] {
   const found = folders.flatMap(findChoreographies);
   return found.length > 0 ? found : folders.flatMap(declaringSources);
@@ -326,7 +344,10 @@ function foldersUnder(folder: string): readonly string[] {
   return [folder, ...inner.flatMap(({ name }) => foldersUnder(join(folder, name)))];
 }
 
-/** The scripts of `locals` and their protocols, beside `source`. */
+/**
+ * Returns the path and text of the files to generate for `source`: scripts, protocols, events and
+ * instance values.
+ */
 export function filesOf(
   source: string,
   locals: Compilation["locals"],
@@ -359,7 +380,8 @@ function updateFile(file: string, text: string, cwd: string, check: boolean): Ge
     const wanted = withResolvableImports(file, text);
     const found = existsSync(file) ? readSource(file) : "";
     if (check) {
-      // Earlier versions wrote `.js` in Next.js projects too.
+      // With `check`, also accept `.js` imports, which earlier versions wrote in Next.js projects
+      // too.
       const isCurrent = [...new Set([wanted, text])].some((each) => isSameProgram(found, each));
       return { path, status: isCurrent ? "current" : "outdated" };
     }

@@ -1,4 +1,7 @@
-/** Writes down a run while it goes on. It runs on a device's command line, and in the page itself. */
+/**
+ * Records a simulation's notices as a run for the explorer. This code runs both in the CLI and in
+ * the page's worker.
+ */
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
@@ -20,11 +23,14 @@ export class Recorder implements Onlooker {
   readonly #moments: Moment[] = [];
   readonly #arrows: Arrow[] = [];
   readonly #waits: OpenWait[] = [];
-  /** The wait that each lane is in. */
+  /** The current wait of each lane, by lane index. */
   readonly #open = new Map<number, OpenWait>();
-  /** The moment at which each event was written: by its hash; by its session, step and author; and by these and its turn. */
+  /**
+   * The moment at which each event was sent, under three keys: its hash, "SESSION STEP AUTHOR", and
+   * the latter with the iteration.
+   */
   readonly #written = new Map<string, number>();
-  /** How many turns of a step each lane has heard. */
+  /** The number of iterations of each step that each lane has received. */
   readonly #heard = new Map<string, number>();
 
   constructor(cast: Cast) {
@@ -56,7 +62,7 @@ export class Recorder implements Onlooker {
   fault(epoch: number, device: string, text: string): void {
     const hit = this.#lanes.flatMap((lane, at) => (lane.device === device ? [at] : []));
     if (hit.length === 0) hit.push(this.#laneOf(device, ""));
-    // Only this stops all its roles: a device that is cut off goes on waiting.
+    // Only a power loss stops all of a device's roles. A disconnected device keeps waiting.
     const isOff = text === "loses power";
     for (const lane of isOff ? hit : hit.slice(-1)) {
       if (isOff) this.#end(lane);
@@ -64,7 +70,10 @@ export class Recorder implements Onlooker {
     }
   }
 
-  /** @param devices in the order of their lanes, which is then the same in runs that are compared */
+  /**
+   * Returns the recorded run.
+   * @param devices sets the order of the lanes, so that two runs being compared line up
+   */
   run(devices: readonly string[]): Omit<ShownRun, "title" | "broken"> {
     const lanes = this.#lanes.toSorted(
       (a, b) => devices.indexOf(a.device) - devices.indexOf(b.device) || (a.role < b.role ? -1 : 1),
@@ -95,14 +104,15 @@ export class Recorder implements Onlooker {
     const place = (author: string): string => `${session} ${step} ${author}`;
     const before = this.#moments.at(-1);
     const isMore = before?.lane === lane && before.text === said.text && notice.kind === "wrote";
-    // What is told to each of a family is told at once.
+    // Show the messages to all members of a family as a single send.
     if (isMore && written === undefined) return;
     this.#end(lane);
     const at = this.#moments.length;
     const more = written === undefined ? (said.more ?? "") : contentOf(written);
     const moment = { epoch, lane, step, ...said, more };
     if (notice.kind === "wrote") {
-      // A fault is aimed at the label that the event has in its own session.
+      // Drop the call path, because injected faults target the label that the event has in its own
+      // session.
       const label = step.slice(nameIn(part, "").length);
       this.#moments.push({ ...moment, slot: { label, turn: iteration } });
       this.#written.set(place(device), at);
@@ -125,13 +135,14 @@ export class Recorder implements Onlooker {
   #wait(part: PlayedRole, notice: Extract<Notice, { kind: "waiting" }>): void {
     const { device, have, need, deadline } = notice;
     const missing = this.#cast.sendersIn(notice);
-    // A wait for the end of a stream has a deadline only in name.
+    // A wait for the end of a stream has only a nominal deadline, which is not shown.
     const until = deadline < UNTIL_CANCELLED ? deadline : undefined;
     const lane = this.#laneOf(device, part.role);
     const step = this.#cast.awaitedIn(notice);
     const before = this.#open.get(lane);
     const isSame = before?.step === step && before.missing.join() === missing.join();
-    // A wait inside a block says more than the wait for the winner.
+    // Keep showing a wait inside a race's block, which is more informative than the wait for the
+    // winner.
     if (isSame || (before !== undefined && this.#cast.isRace(notice.step))) return;
     this.#end(lane);
     const from = Math.max(this.#moments.length - 1, 0);
@@ -147,7 +158,10 @@ export class Recorder implements Onlooker {
     this.#open.delete(lane);
   }
 
-  /** A fault can come before a device has played any role: its first role takes over that lane. */
+  /**
+   * Finds or creates the lane for a device's role. A fault can create a lane before the device
+   * plays any role, and the device's first role then takes over that lane.
+   */
   #laneOf(device: string, role: string): number {
     const found = this.#lanes.findIndex(
       (lane) => lane.device === device && [role, ""].includes(lane.role),

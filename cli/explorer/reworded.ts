@@ -7,7 +7,7 @@ export function payloadText(says: string): string {
   return says === currentWording.empty || says === "undefined" ? "" : says;
 }
 
-/** An error of the runtime, with times since the epoch `start`. */
+/** Rewrites the epochs in a runtime error message as durations, measured from the epoch `start`. */
 export function withDurations(text: string, start = 0, epochMs = 1000): string {
   const span = (epochs: number): string => timeText({ epochMs }, epochs);
   return text

@@ -1,4 +1,4 @@
-/** A signed event as a moment in the lane of the role that wrote it. */
+/** Converts a signed event to a moment in the lane of the role that wrote it. */
 import { addresseeOf } from "../../runtime/event/addressed.ts";
 import { clockedStep, isClockStep } from "../../runtime/event/commit.ts";
 import { callsStep, computedStep, isComputedStep } from "../../runtime/event/computed.ts";
@@ -18,17 +18,17 @@ import { partyName, withNames } from "./signed-lanes.ts";
 
 export interface SignedScene {
   readonly lanes: Lane[];
-  /** All steps, also those inside calls. */
+  /** All steps, including those inside calls. */
   readonly steps: readonly ShownStep[];
   readonly calls: readonly ReceiptCall[];
-  /** By the event's hash. */
+  /** The decoded record of each event, by the event's hash. */
   readonly records: ReadonlyMap<string, SessionRecord>;
   /** The epoch of the first event. */
   readonly start: number;
   readonly epochMs: number;
 }
 
-type Deed = Pick<Moment, "text"> & Partial<Moment>;
+type MomentParts = Pick<Moment, "text"> & Partial<Moment>;
 
 export function momentOf(event: ReceiptEvent, scene: SignedScene): Moment {
   const { lanes, start } = scene;
@@ -46,18 +46,21 @@ export function momentOf(event: ReceiptEvent, scene: SignedScene): Moment {
   return { epoch, lane, kind: "wrote", step, ...deed, more: withNames(more, lanes) };
 }
 
-/** The session that an event is in. */
-interface Place {
-  /** The start of its steps' names. */
+/** The session that an event belongs to: the top-level one or a nested call. */
+interface EventSession {
+  /** The call path that prefixes the names of the session's steps, such as `Stay.`. */
   readonly prefix: string;
-  /** With the labels that they have in that session. */
+  /** The session's own steps, labelled without the prefix. */
   readonly steps: readonly ShownStep[];
-  /** Of a call: the shown role for each of its own, and all of those. */
+  /**
+   * For a call: the top-level role that plays each of the callee's roles. `players` lists those
+   * top-level roles.
+   */
   readonly roles?: ShownCall["roles"] | undefined;
   readonly players?: readonly string[] | undefined;
 }
 
-function placeOf(call: ReceiptCall | undefined, all: readonly ShownStep[]): Place {
+function placeOf(call: ReceiptCall | undefined, all: readonly ShownStep[]): EventSession {
   const prefix = call === undefined ? "" : `${call.step}.`;
   const steps = all
     .filter(({ label }) => label.startsWith(prefix) && !label.includes(".", prefix.length))
@@ -66,7 +69,10 @@ function placeOf(call: ReceiptCall | undefined, all: readonly ShownStep[]): Plac
   return { prefix, steps, roles: called?.roles, players: from };
 }
 
-/** The device's lane in one of these roles, or its first. One that has no role gets a lane of its own. */
+/**
+ * Returns the index of the device's lane for one of `roles`, or else of its first lane. Adds a lane
+ * if the device has none.
+ */
 export function laneOf(device: string, lanes: Lane[], roles: readonly string[] = []): number {
   const own = lanes.filter((lane) => lane.device === device);
   const found = own.find(({ role }) => roles.includes(role)) ?? own[0];
@@ -75,9 +81,9 @@ export function laneOf(device: string, lanes: Lane[], roles: readonly string[] =
 
 function messageOf(
   event: ReceiptEvent,
-  { prefix, steps }: Place,
+  { prefix, steps }: EventSession,
   scene: SignedScene,
-): Deed | undefined {
+): MomentParts | undefined {
   const step = stepOf(event.step, steps);
   if (step === undefined) return undefined;
   const label = prefix + step.label;
@@ -93,7 +99,10 @@ function messageOf(
   return { ...sent, addressee, text: `sends ${label} to ${receiver}` };
 }
 
-function rulingOf({ step, says, turn }: ReceiptEvent, { prefix, steps }: Place): Deed | undefined {
+function rulingOf(
+  { step, says, turn }: ReceiptEvent,
+  { prefix, steps }: EventSession,
+): MomentParts | undefined {
   const { label: race = "", parts = [] } = raceOf(step, steps) ?? {};
   const label = prefix + race;
   const block = parts.find((part) => says === valueInWords({ block: part.label }))?.label;
@@ -111,12 +120,15 @@ function raceOf(record: string, steps: readonly ShownStep[]): ShownStep | undefi
   return steps.find(({ label, stride }) => stride !== undefined && isRulingOf(record, label));
 }
 
-/** The start or the end of a call, after which the role goes on. */
+/**
+ * Describes the record of a call's start or end. Neither finishes the role, which continues in the
+ * caller.
+ */
 function callRecordOf(
   event: ReceiptEvent,
   call: ReceiptCall,
   scene: SignedScene,
-): Deed | undefined {
+): MomentParts | undefined {
   const iteration = call.turn === 0 ? "" : `in iteration ${call.turn + 1}`;
   if (event.step === openedStep)
     return { kind: "did", text: `opens the call ${call.step}`, more: iteration };
@@ -142,7 +154,7 @@ function abortReason(
     : undefined;
 }
 
-function recordOf(event: ReceiptEvent, { prefix }: Place, scene: SignedScene): Deed {
+function recordOf(event: ReceiptEvent, { prefix }: EventSession, scene: SignedScene): MomentParts {
   const { step, says, author } = event;
   const { lanes } = scene;
   const voted = votedLabel(step);
@@ -166,7 +178,7 @@ function recordOf(event: ReceiptEvent, { prefix }: Place, scene: SignedScene): D
   return { text: `sends ${prefix}${step}`, more };
 }
 
-function writersOf(step: string, place: Place): readonly string[] | undefined {
+function writersOf(step: string, place: EventSession): readonly string[] | undefined {
   const { steps, roles } = place;
   const message = clockedStep("past", step) ?? clockedStep("commit", step);
   if (message !== undefined) return writersOf(message, place);
@@ -187,7 +199,10 @@ function continuingRole(step: string): string | undefined {
   return /^continued\.([^.]+)\./.exec(step)?.[1];
 }
 
-/** The step of an event that is for one device of a family ends in its name. */
+/**
+ * Finds the step that an event belongs to. An event addressed to one member of a family has that
+ * device's name as a suffix.
+ */
 function stepOf(step: string, steps: readonly ShownStep[]): ShownStep | undefined {
   const device = addresseeOf(step);
   const label = device === undefined ? step : step.slice(0, -device.length - 1);

@@ -1,4 +1,7 @@
-/** The run that a receipt tells of: what devices signed, and what each had seen by then. */
+/**
+ * Converts a receipt to a run for the explorer, showing what each device signed and what it had
+ * seen by then.
+ */
 import { readEvents } from "../../hosts/wire/ledger.ts";
 import { fromHex } from "../../runtime/crypto/hash.ts";
 import { readRecord } from "../../runtime/event/record.ts";
@@ -24,7 +27,8 @@ export function runOfReceipt(
   const between = isServed(participants) ? betweenRoles : betweenDevices;
   const { moments: said, arrows, places } = between(events, scene);
   const inferred = inferredWaits({ lanes, moments: said }, steps);
-  // Without evidence, a party of several roles is blamed in the one that owes the earliest step.
+  // The earliest step whose wait ended in an abort. A party with several roles that is blamed
+  // without evidence is shown in this step's sending role.
   const owed = scene.steps.find(({ label }) =>
     inferred.some(({ at, to }) => at === label && said[to ?? -1]?.kind === "gave up"),
   );
@@ -49,7 +53,7 @@ export function runOfReceipt(
   return { title, lanes, moments: [...named, ...blamed], arrows, waits, broken, epochMs };
 }
 
-/** The epoch from which a run's times count. */
+/** Returns the earliest epoch in a receipt, from which the run's times are measured. */
 export function startOf({ events }: Receipt): number {
   return events.reduce((first, { epoch }) => Math.min(first, epoch), Infinity);
 }
@@ -81,7 +85,10 @@ function blameOf(
   return { kind: "blamed", text: `is to blame: ${what}`, more };
 }
 
-/** Its events in the order of time, but none before one that its author had seen. */
+/**
+ * Sorts a receipt's events by epoch, keeping each event after its causal parents, and renumbers the
+ * references to them.
+ */
 function byEpoch(receipt: Receipt): Receipt {
   const timed: { event: ReceiptEvent; number: number; epoch: number }[] = [];
   for (const event of receipt.events) {

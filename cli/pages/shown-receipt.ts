@@ -1,4 +1,4 @@
-/** What a receipt says, once it is known to hold. */
+/** Renders a verified receipt as DOM nodes for the receipt page. */
 import type { Receipt, ReceiptEvent, ReceiptFault } from "aura-choreography/runtime";
 import { valueInWords } from "../../runtime/receipt/words.ts";
 import { callInWords, callOf, ownStep } from "../output/receipt-calls.ts";
@@ -31,7 +31,7 @@ export function shown(receipt: Receipt): readonly Node[] {
     ...faults.map((fault) => faultOf(fault, name)),
     element("h3", "", "Events in causal order"),
     element("ol", "events", ...events.map((event, at) => eventOf(event, at + 1, name, receipt))),
-    ...grounds(receipt),
+    ...assumptions(receipt),
   ];
 }
 
@@ -78,7 +78,8 @@ function eventOf(event: ReceiptEvent, number: number, name: Naming, receipt: Rec
   const { author, step, turn, says, after, epoch } = event;
   const call = callOf(receipt, event);
   const isEvidence = receipt.faults.some(({ events }) => events.includes(number));
-  // Steps of the protocol begin with a capital; of a record, its words say all.
+  // Protocol steps start with a capital letter. Lower-case steps are runtime records, whose
+  // description needs no label.
   const isRecord = /^[a-z]/.test(ownStep(event, call));
   const label = isRecord ? (call?.step ?? "") : turn === 0 ? step : `${step}, iteration ${turn}`;
   const seen = after.length === 0 ? "had seen nothing" : `had seen ${after.join(", ")}`;
@@ -92,8 +93,8 @@ function eventOf(event: ReceiptEvent, number: number, name: Naming, receipt: Rec
   );
 }
 
-/** What the verdict rests on, and what no receipt can say. */
-function grounds({ account, history, members }: Receipt): readonly Node[] {
+/** Renders the assumptions behind the verdict, and the limits of what a receipt proves. */
+function assumptions({ account, history, members }: Receipt): readonly Node[] {
   const paragraph = (text: string): Node => element("p", "", text);
   const changes = history.map(({ says, votedBy }) => {
     const votes = votedBy.length === 0 ? "" : ` (voted by ${votedBy.join(", ")})`;

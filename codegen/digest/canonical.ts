@@ -48,7 +48,10 @@ const associative: ReadonlySet<ts.SyntaxKind> = new Set([
 
 export class CanonicalCode {
   readonly #graph: ModuleGraph;
-  /** Numbered in order of first use, so file names and the order of declarations do not matter. */
+  /**
+   * The declarations reached so far. They are numbered in order of first use, so that file names
+   * and the order of declarations do not matter.
+   */
   readonly #reached = new Map<ts.Node, number>();
   readonly #unread = new Map<string, UnreadImport>();
 
@@ -92,12 +95,12 @@ export class CanonicalCode {
     return Array.from(this.#reached.keys(), (node) => this.treeOf(node));
   }
 
-  /** The paths of the files that hold those declarations. */
+  /** Returns the paths of the files that hold the declarations reached so far. */
   files(): readonly string[] {
     return [...this.#reached.keys()].map((node) => originOf(node).file);
   }
 
-  /** The imports that those trees use, and whose code they lack. */
+  /** Returns the imports that the trees use, but whose code could not be read. */
   unread(): readonly UnreadImport[] {
     return [...this.#unread.values()];
   }
@@ -119,7 +122,9 @@ function nameOf(kind: ts.SyntaxKind): string {
   return kindNames.get(kind) ?? "";
 }
 
-/** Names and literals, by value. */
+/**
+ * Returns the tree of a name or a literal, normalized by value, or `undefined` for any other node.
+ */
 export function leafOf(node: ts.Node): Tree | undefined {
   if (ts.isMemberName(node)) return node.text;
   if (ts.isTemplateLiteralToken(node)) {
@@ -140,7 +145,10 @@ export function leafOf(node: ts.Node): Tree | undefined {
   return ["regexp", text.replace(/\w*$/, (flags) => flags.split("").sort().join(""))];
 }
 
-/** The content of optional braces: `if (a) { b; }`, `() => { return b; }`. */
+/**
+ * Returns the content of a block whose braces are optional, as in `if (a) { b; }` or
+ * `() => { return b; }`.
+ */
 function withoutBraces(block: ts.Block): ts.Node | undefined {
   const [only, second] = operandsOf(block);
   if (only === undefined || second !== undefined) return undefined;
@@ -149,7 +157,10 @@ function withoutBraces(block: ts.Block): ts.Node | undefined {
   return ts.isIfStatement(parent) || ts.isIterationStatement(parent, false) ? only : undefined;
 }
 
-/** Meaning that is not in a node's children. */
+/**
+ * Returns the parts of a node's meaning that are not among its children, such as a unary operator
+ * or `const`.
+ */
 function marksOf(node: ts.Node): readonly string[] {
   if (ts.isPrefixUnaryExpression(node) || ts.isPostfixUnaryExpression(node))
     return [nameOf(node.operator)];
@@ -161,7 +172,10 @@ function marksOf(node: ts.Node): readonly string[] {
     : [];
 }
 
-/** The children that matter. Where position alone gives a child its meaning, absent ones keep their place. */
+/**
+ * Returns the children that affect a node's meaning. In `for` and `if`, where position matters, an
+ * absent child keeps its slot.
+ */
 function operandsOf(node: ts.Node): readonly (ts.Node | undefined)[] {
   if (ts.isForStatement(node))
     return [node.initializer, node.condition, node.incrementor, node.statement];

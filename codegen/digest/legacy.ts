@@ -1,4 +1,7 @@
-/** The digest as format 1 computed it: over tokens, within the choreography's folder. Its results must not change. */
+/**
+ * The legacy digest, as format 1 computed it: over tokens, and only within the choreography's
+ * folder. Its results must not change.
+ */
 import { posix } from "node:path";
 import { Node, ts } from "ts-morph";
 import type { ArrowFunction, FunctionDeclaration, FunctionExpression } from "ts-morph";
@@ -22,7 +25,9 @@ interface Digests {
 
 interface Carried {
   readonly legacy: string | undefined;
-  /** The digests from before an import stopped resolving, as a comment for the script. */
+  /**
+   * A comment for the script, which preserves the digests from before an import stopped resolving.
+   */
   readonly remembered?: string | undefined;
 }
 
@@ -31,9 +36,10 @@ export const rememberedMark = "// Before an import stopped resolving:";
 const carried = new WeakMap<SourceChoreography, Carried>();
 
 /**
- * The legacy digest to write into scripts. It sees layout and misses helpers, so the existing scripts decide: it
- * survives reformatting, and is dropped after a change that it cannot see. An unbuilt package looks like such a change,
- * so it returns if the complete build has the earlier digest.
+ * Returns the legacy digest to write into scripts. That digest is sensitive to layout and blind to
+ * helpers, so it is carried over from the existing scripts: it is kept after reformatting, and
+ * dropped after a change that it cannot detect. An unbuilt package looks like such a change, so the
+ * digest is restored once a complete build matches again.
  */
 export function carriedLegacyDigest(choreography: SourceChoreography): Carried {
   if (isBuiltIn(choreography.file) || choreography.instance || isAfterFormat1(choreography.global))
@@ -43,7 +49,10 @@ export function carriedLegacyDigest(choreography: SourceChoreography): Carried {
   return next;
 }
 
-/** Whether it uses what format 1 had no words for, so that no session of that format can be its own. */
+/**
+ * Returns whether the choreography uses a feature that format 1 lacked, so that it can have no
+ * format 1 sessions.
+ */
 function isAfterFormat1(global: GlobalType<SourceCode>): boolean {
   return (
     impliedEvents(global).length > 0 ||
@@ -77,7 +86,10 @@ function nextLegacyDigest(before: Digests, digest: string, legacy: string): stri
   return before.legacy === undefined || before.legacy === legacy ? undefined : legacy;
 }
 
-/** Whether the existing scripts are those that format 1 generates from this choreography. */
+/**
+ * Returns whether the existing scripts have the digest that format 1 computes for this
+ * choreography.
+ */
 export function hasLegacyScripts(choreography: SourceChoreography): boolean {
   return generatedDigests(choreography).digest === legacyDigestOf(choreography.global);
 }
@@ -108,15 +120,18 @@ export function legacyDigestOf(global: GlobalType<SourceCode>): string {
   );
 }
 
-/** The function itself, and nothing that it uses; `""` where its module is not in the folder. */
+/**
+ * Returns the tokens of a function, without the code that it uses, or `""` if it is declared
+ * outside the folder.
+ */
 function functionSource(code: SourceCode): string {
   const found = functionAt(expressionOf(code), posix.dirname(code.place.file));
   return found === undefined ? "" : tokensOf(found);
 }
 
 /**
- * What an event is declared to be: its schema, and what that names in the folder. A function that a
- * schema names enters as it is, without what it uses.
+ * Returns the tokens of an event's declaration, and of the declarations in the folder that it
+ * refers to. A function that a schema names is included without the code that it uses.
  */
 function eventSource(code: SourceCode): readonly string[] {
   const folder = posix.dirname(code.place.file);
@@ -139,13 +154,13 @@ function tokensOf(node: Node): string {
   scanner.setText(node.getText());
   const tokens: string[] = [];
   while (scanner.scan() !== ts.SyntaxKind.EndOfFileToken) tokens.push(scanner.getTokenText());
-  // A comma at the end is layout.
+  // Ignore trailing commas, which are only formatting.
   return tokens.join(" ").replaceAll(/ , (?=[)\]}])/g, " ");
 }
 
 type AnyFunction = ArrowFunction | FunctionExpression | FunctionDeclaration;
 
-/** The function that `node` is, or is the name of. */
+/** Returns the function that `node` is or refers to. */
 function functionAt(node: Node | undefined, folder: string): AnyFunction | undefined {
   if (node === undefined) return undefined;
   if (Node.isArrowFunction(node) || Node.isFunctionExpression(node)) return node;

@@ -1,4 +1,7 @@
-/** The files that were generated in a project before: each says in its first line what it is from. */
+/**
+ * Finds the files that the generator has written in a project. The first line of each names its
+ * source.
+ */
 import { existsSync, readdirSync, realpathSync } from "node:fs";
 import type { Dirent } from "node:fs";
 import { basename, join } from "node:path";
@@ -17,7 +20,9 @@ interface Generated {
   readonly source: string;
 }
 
-/** The generated files beside the sources in `folder`. What they were compiled to is none of them. */
+/**
+ * Returns the generated TypeScript files of the sources in `folder`, without their compiled output.
+ */
 export function generatedIn(folder: string): readonly Generated[] {
   const scripts = join(folder, generatedFolder);
   return filesIn(scripts)
@@ -30,8 +35,8 @@ export function generatedIn(folder: string): readonly Generated[] {
 }
 
 /**
- * The sources of the generated files in `folder`. If one is missing it may have been renamed, so every file there
- * that declares a choreography counts.
+ * Returns the sources of the generated files in `folder`. If one is missing it may have been
+ * renamed, so every file there that declares a choreography is included.
  */
 export function sourcesIn(folder: string): readonly string[] {
   const sources = [...new Set(generatedIn(folder).map(({ source }) => source))];
@@ -47,11 +52,14 @@ export function sourcesIn(folder: string): readonly string[] {
     );
 }
 
-/** The protocols in `folder` whose scripts belong to a source, other than `sources`, that still declares them. */
+/**
+ * Returns the names of the protocols generated in `folder` from files other than `sources`, if
+ * those files still declare them.
+ */
 export function protocolsOfOthers(folder: string, sources: readonly string[]): readonly string[] {
   return generatedIn(folder).flatMap(({ path, source }) => {
     if (!path.endsWith(".protocol.ts") || !existsSync(source)) return [];
-    // Where case is ignored, two spellings name one file.
+    // Compare real paths, since two spellings can name one file on a case-insensitive file system.
     if (sources.some((each) => realpathSync.native(each) === realpathSync.native(source)))
       return [];
     const declared = [
@@ -65,7 +73,7 @@ export function protocolsOfOthers(folder: string, sources: readonly string[]): r
   });
 }
 
-/** Whether `path` holds text that the generator did not write. */
+/** Returns whether `path` holds text that the generator did not write. */
 export function isHandWritten(path: string): boolean {
   const text = existsSync(path) ? readSource(path).trim() : "";
   return text !== "" && !text.includes(generatedMark);
@@ -80,7 +88,10 @@ function filesIn(folder: string): readonly string[] {
   return entriesOf(folder).flatMap((entry) => (entry.isFile() ? entry.name : []));
 }
 
-/** Empty for a folder that is absent or another user's, such as a database's volume in the project. */
+/**
+ * Lists a folder. The result is empty if the folder is missing or unreadable, like a database's
+ * volume that another user owns.
+ */
 export function entriesOf(folder: string): Dirent[] {
   try {
     return readdirSync(folder, { withFileTypes: true });
@@ -91,12 +102,15 @@ export function entriesOf(folder: string): Dirent[] {
   }
 }
 
-/** Version 0.1 wrote the role `d` to `NAME.d.ts`. A real declaration file has one more dot. */
+/**
+ * Recognizes `NAME.d.ts`, to which version 0.1 wrote the script of a role named `d`. A script's
+ * real declaration file has one more dot.
+ */
 function isScriptOfRoleD(name: string): boolean {
   return /^[^.]+\.d\.ts$/.test(name);
 }
 
-/** Whether a file's name is that of a source, and no declaration. */
+/** Returns whether `name` is a `.ts` file other than a declaration file. */
 export function isTypeScript(name: string): boolean {
   return /(?<!\.d)\.ts$/.test(name);
 }

@@ -1,4 +1,7 @@
-/** The file of the events that a choreography declares beside itself, or implies. */
+/**
+ * Prints `NAME.events.ts`, which holds the events that a choreography's file declares or its steps
+ * imply.
+ */
 import type { SourceChoreography } from "../read/choreography.ts";
 import { impliedEvents, impliedName } from "../read/contract.ts";
 import { ownEvents } from "../read/own-events.ts";
@@ -8,7 +11,10 @@ import { ownModule, printNames, relocate } from "./imports.ts";
 import { fitsLine, indented } from "./layout.ts";
 import { markLine } from "./script.ts";
 
-/** Nothing where all events are in modules of their own. */
+/**
+ * Returns the text of the events file, or `undefined` if all events are imported from other
+ * modules.
+ */
 export function printEvents(choreography: SourceChoreography): string | undefined {
   const { file, global } = choreography;
   const events = [...ownEvents(global)];

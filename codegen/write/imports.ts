@@ -1,4 +1,7 @@
-/** The names of a generated script: its own role's imports and no others, none of them twice. */
+/**
+ * Prints the imports of generated modules, and chooses local names that do not collide. A script
+ * imports only the names that its own role needs.
+ */
 import { posix } from "node:path";
 import { ProtocolError } from "../../dsl/index.ts";
 import { recursionsOf } from "../../dsl/projection/iterations.ts";
@@ -19,21 +22,26 @@ import { commonJsNames, scriptFile, valuesFile } from "../files/script-names.ts"
 export const scriptTypes = ["ActionsOf", "ChangeIn", "ScriptOf", "Unchanged"] as const;
 
 /** The name of the type that projection gives a script. */
-export const expected = "ExpectedScriptType";
+export const expectedTypeName = "ExpectedScriptType";
 
 /** The name of the type that fails to compile if the script differs from its expected type. */
-export const verdict = "ScriptIsUpToDate";
+export const checkTypeName = "ScriptIsUpToDate";
 
 /** Maps the names that releases up to 0.3 gave these two types to their current names. */
 export const earlierTypeNames: ReadonlyMap<string, string> = new Map([
-  ["ScriptOfToday", expected],
-  ["ScriptIsOfToday", verdict],
+  ["ScriptOfToday", expectedTypeName],
+  ["ScriptIsOfToday", checkTypeName],
 ]);
 
-/** The names of types that no constant of a script may have. */
-export const typesOfScript: readonly string[] = [...scriptTypes, expected, verdict];
+/**
+ * The type names that every script imports or declares, and that user code in it must not reuse.
+ */
+export const typesOfScript: readonly string[] = [...scriptTypes, expectedTypeName, checkTypeName];
 
-/** Import statements for `names` and for the script's own types, ordered by module. */
+/**
+ * Prints the imports of a script: `names`, and the types that every script needs, ordered by
+ * module.
+ */
 export function printImports(
   names: readonly ImportedName[],
   choreography: SourceChoreography,
@@ -46,7 +54,9 @@ export function printImports(
   return printPlaced(names, choreography, types);
 }
 
-/** Import statements for `names`, whose modules are as the choreography's file names them. */
+/**
+ * Prints import statements for `names`, whose specifiers are relative to the choreography's file.
+ */
 export function printPlaced(
   names: readonly ImportedName[],
   choreography: SourceChoreography,
@@ -67,7 +77,10 @@ export function typeName(imported: string, module: string, local = imported): Im
   return { local, imported, module, attributes: "", typeOnly: true };
 }
 
-/** The same for `names` alone, whose modules are as this file names them, beside the `types` of each. */
+/**
+ * Prints import statements for `names`, whose specifiers are already relative to the generated
+ * file. `types` holds further type imports by module.
+ */
 export function printNames(
   names: readonly ImportedName[],
   types = new Map<string, Set<string>>(),
@@ -76,7 +89,7 @@ export function printNames(
   const namespaces = new Set<string>();
   for (const name of oncePerName(names)) {
     const module = JSON.stringify(name.module);
-    // A type has no attributes: they tell the loader of a value.
+    // Import attributes only affect how a value is loaded, so a type import omits them.
     const from = name.typeOnly ? module : `${module} ${name.attributes}`.trimEnd();
     if (name.imported === "*" || name.imported === "default") {
       namespaces.add(printNamespace(name, from));
@@ -89,19 +102,24 @@ export function printNames(
   );
 }
 
-/** The module that exports the choreography, or only its type if it is an instance that no file exports. */
+/**
+ * Returns the specifier of the module that exports the choreography. For an unexported fragment
+ * instance, that is a generated module with only its type.
+ */
 export function sourceModule({ file, instance }: SourceChoreography): string {
   if (instance?.type === undefined) return ownModule(file);
   return relocate(valuesModule(instance, valuesFile(instance.name, 0)));
 }
 
-/** The choreography's own file, as its project lets the folder of generated scripts name it. */
+/** Returns the specifier with which generated scripts import the choreography's own file. */
 export function ownModule(file: string): string {
   const source = `../${posix.basename(file)}`;
   return moduleExtension(file) === ".ts" ? source : source.replace(/\.([cm]?)tsx?$/, ".$1js");
 }
 
-/** What is a value in one place and a type in another is imported as a value. */
+/**
+ * Deduplicates `names`. A name that is used both as a value and as a type is imported as a value.
+ */
 function oncePerName(names: readonly ImportedName[]): readonly ImportedName[] {
   const types = names.filter((name) => name.typeOnly);
   const values = names.filter((name) => !name.typeOnly);
@@ -129,7 +147,10 @@ function addTo(groups: Map<string, Set<string>>, module: string, item: string): 
   groups.set(module, group.add(item));
 }
 
-/** A module as the folder of generated scripts, one level down, names it. */
+/**
+ * Rewrites a specifier that is relative to the choreography's file so that it is relative to
+ * `generated/`.
+ */
 export function relocate(module: string): string {
   if (!module.startsWith(".")) return module;
   const moved = posix.join("..", module);
@@ -137,7 +158,7 @@ export function relocate(module: string): string {
   return moved.startsWith(beside) ? `./${moved.slice(beside.length)}` : moved;
 }
 
-/** `import { a, b } from "m";`, with one name a line where it is too long. */
+/** Prints `import { a, b } from "m";`, with one name per line if it is too long. */
 export function printImport(names: readonly string[], from: string, typeOnly: boolean): string {
   const keyword = typeOnly ? "import type " : "import ";
   const line = `${keyword}{ ${names.join(", ")} } from ${from};`;
@@ -145,7 +166,7 @@ export function printImport(names: readonly string[], from: string, typeOnly: bo
   return [`${keyword}{`, ...names.map((name) => `  ${name},`), `} from ${from};`].join("\n");
 }
 
-/** What the script of a role takes from elsewhere. */
+/** Returns the names that the user code in a role's script needs to import. */
 export function ownNames(
   { choreography, body }: ProjectedRole<SourceChoreography>,
   params: SourceChoreography["params"],
@@ -163,16 +184,18 @@ export function ownNames(
   ];
 }
 
-/** The schema by which a script parses its params. Built-in protocols only validate theirs. */
+/**
+ * Returns the schema with which a script parses its params. The scripts of built-in protocols have
+ * none, since their params are only validated.
+ */
 export function scriptParams({ file, params }: SourceChoreography): SourceChoreography["params"] {
   return isBuiltIn(file) ? undefined : params;
 }
 
 /**
- * A script's constant has the role's name, and beside it stand the types that it satisfies: none of
- * them may be the name of an import.
- *
- * @throws ProtocolError `NotProjectable` where one is
+ * Checks that a script's imports collide neither with its constant, which is named after the role,
+ * nor with the types that it declares.
+ * @throws ProtocolError `NotProjectable` if two names collide
  */
 export function refuseClashes(script: ProjectedRole<SourceChoreography>): void {
   const { choreography, role } = script;
@@ -201,7 +224,7 @@ export function refuseClashes(script: ProjectedRole<SourceChoreography>): void {
   }
 }
 
-/** Words that no constant of a module can be named. */
+/** The words that cannot name a module-level constant. */
 export const reservedWords: ReadonlySet<string> = new Set(
   (
     "arguments await break case catch class const continue debugger default delete do else enum " +
@@ -217,9 +240,9 @@ export interface ScriptNames {
 }
 
 /**
- * Names each script of `runs` like its role; where that is one of `taken`, or the name of another
- * script, like its choreography and its role: `voter`, else `lockingVoter`. This package exports the
- * scripts of its own protocols with these alone: `takeLockProtocol.scripts.voter`.
+ * Chooses a local name for each callee script in `runs`. It is the role's name (`voter`) or, if
+ * that is taken, the choreography's and the role's (`lockingVoter`). Built-in scripts are reached
+ * through their protocol, as in `takeLockProtocol.scripts.voter`.
  */
 export function nameScripts(
   runs: readonly { readonly scripts: CalleeScripts; readonly role: string }[],

@@ -1,4 +1,7 @@
-/** The scripts of all roles without their functions: a device follows the other roles' steps by them. */
+/**
+ * Prints a protocol's outlines: the scripts of all roles without their functions. A device uses
+ * them to track the other roles' steps.
+ */
 import { posix } from "node:path";
 import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts";
 import { streamsOf } from "../../dsl/projection/streams.ts";
@@ -21,7 +24,10 @@ import type { Written } from "./layout.ts";
 import { writeRecursions, writeStreams } from "./recursions.ts";
 import { firstLine, printName, versionLines } from "./script.ts";
 
-/** A device calls these functions of its own script only. Of other scripts it reads events, deadlines and counts. */
+/**
+ * The fields that an outline replaces by a placeholder. A device calls these functions only in its
+ * own script, and reads just events, deadlines and counts from the others.
+ */
 const functionFields: ReadonlySet<string> = new Set([...actionFields, "only", "toOnly", "params"]);
 
 export function printOutlines(choreography: SourceChoreography, roles: readonly Role[]): string {
@@ -30,11 +36,11 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
   const outlined = roles.map((role) => ({ ...role, body: outlineOf(role.body, choreography) }));
   const own = outlined.flatMap((role) => ownNames(role, params));
   const used = new Set(own.map(({ local }) => local));
-  const head = freeName("shared", "head", used);
+  const shared = freeName("shared", "head", used);
   const all = freeName("role", "outlines", used);
-  const callees = nameCallees(choreography, outlined, [...used, head, all]);
+  const callees = nameCallees(choreography, outlined, [...used, shared, all]);
   const fields = outlined.map(
-    (role) => [role.role, writeOutline(role, head, callees.nameOf)] as const,
+    (role) => [role.role, writeOutline(role, shared, callees.nameOf)] as const,
   );
   const type = `Outlines<${quoted(choreography.instance?.declaredName ?? global.name)}, ${roles.map(({ role }) => quoted(role)).join(" | ")}>`;
   const value = printValue({ fields }, "", 0);
@@ -50,7 +56,7 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
     ...(dates.length === 0 ? [] : [typeName("ScriptOf", languageModule)]),
     ...(hasFunction || dates.length > 0 ? [typeName(exportName, "", source)] : []),
   ];
-  const copies = withCopies(own, choreography, [head, all, ...imports.map(({ local }) => local)]);
+  const copies = withCopies(own, choreography, [shared, all, ...imports.map(({ local }) => local)]);
   const typed = hasFunction ? `${value} as const satisfies AmountsOf<typeof ${source}>` : value;
   return [
     firstLine(choreography),
@@ -58,7 +64,7 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
     printPlaced([...copies.names, ...imports], choreography),
     "",
     ...copies.lines,
-    `const ${head} = {`,
+    `const ${shared} = {`,
     `  protocol: ${printName(choreography)},`,
     ...versionLines(choreography),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
@@ -74,17 +80,20 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
   ].join("\n");
 }
 
-/** @param head the constant with the fields that all roles share */
+/**
+ * Converts one role's outline to a printable object.
+ * @param shared the name of the constant with the fields that all roles share
+ */
 function writeOutline(
   { choreography: { global }, role, body }: Role,
-  head: string,
+  shared: string,
   nameOf: NameOfScript,
 ): Written {
   const recursions = writeRecursions(recursionsOf(global, body));
   const streams = writeStreams(streamsOf(global, role));
   return withoutComments({
     fields: [
-      [`...${head}`, `...${head}`],
+      [`...${shared}`, `...${shared}`],
       ["role", quoted(role)],
       ["steps", writeBody(body, stepsByLabel(global.steps), nameOf)],
       ...(recursions.items.length === 0 ? [] : [["recursions", recursions] as const]),
@@ -119,7 +128,10 @@ function withoutComments(value: Written): Written {
   return { fields: value.fields.map(([name, inner]) => [name, withoutComments(inner)]) };
 }
 
-/** A nested choreography's outlines, or its scripts if they hold no role's code. */
+/**
+ * Chooses the imports for the callees: their outlines, or their full scripts if those hold no
+ * role's code.
+ */
 function nameCallees(caller: SourceChoreography, roles: readonly Role[], taken: readonly string[]) {
   const runs = roles.flatMap(({ body }) => runsOf(body));
   const isOutlined = (scripts: CalleeScripts) => hasPrivateCode(calleeRoles(caller, scripts));

@@ -1,4 +1,7 @@
-/** What an application imports of a choreography: its name, its version, and the scripts of all roles. */
+/**
+ * Prints `NAME.protocol.ts`, the module that an application imports. It holds the protocol's name,
+ * its digest and the scripts of all roles.
+ */
 import type { SourceChoreography } from "../read/choreography.ts";
 import { moduleExtension } from "../read/extension.ts";
 import type { SourceCode } from "../read/source.ts";
@@ -18,7 +21,7 @@ import { isContract, uncountedLoops } from "./uncounted.ts";
 export function printProtocol(choreography: SourceChoreography): string {
   const { file, global, exportName, languageModule, params } = choreography;
   const names = Object.keys(global.roles);
-  // Roles begin with a small letter.
+  // The name is capitalized so that it cannot collide with a role.
   const type = capitalized(`${exportName}Choreography`);
   const source = isContract(global) ? `${type}Named` : `typeof ${type}`;
   const scriptOf = (role: string) =>
@@ -66,7 +69,7 @@ function printNamedType(type: string): readonly string[] {
   ];
 }
 
-/** What the schema of the parameters is made of. */
+/** Prints the imports that the params schema needs. */
 function printSchemaNames({ names }: SourceCode, file: string): string {
   return printNames(
     names.map((name) => ({

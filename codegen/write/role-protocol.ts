@@ -1,4 +1,7 @@
-/** The protocol for a device that plays one role: that role's script, and outlines of the others. */
+/**
+ * Prints the protocol module for a device that plays one role. It has that role's script, and
+ * outlines of the others.
+ */
 import { posix } from "node:path";
 import type { ImportedName } from "../read/source.ts";
 import { generatedFolder } from "../read/source.ts";
@@ -41,7 +44,8 @@ export function printRoleProtocol(local: Role): string {
   };
   const used = new Set([exportName, script, ...own.names.map((name) => name.local)]);
   const outlines = own.lines.length > 0 ? "role_outlines" : freeName("role", "outlines", used);
-  // The script needs the choreography's name for its type.
+  // An inlined script refers to the choreography's type by its export name, so the protocol then
+  // needs another local name.
   const [source, protocol] =
     own.lines.length > 0
       ? [exportName, "role_protocol"]
@@ -73,8 +77,9 @@ export function printRoleProtocol(local: Role): string {
 }
 
 /**
- * The role's script again, with copies of what the script's own module imports from a choreography's file;
- * `undefined` if that module imports nothing that can be copied.
+ * Returns an inlined copy of the role's script, with copies of the declarations that it would
+ * import from a choreography's file. Returns `undefined` if there is nothing to copy, so that the
+ * script's own module can be imported.
  */
 function ownScript(local: Role): Copies | undefined {
   const { choreography, role, body } = local;

@@ -1,4 +1,7 @@
-/** The generated modules with an instance's arguments and its fragment's constants. */
+/**
+ * Prints the generated modules that hold a fragment instance's arguments and its fragment's
+ * constants.
+ */
 import type { Name, Uses } from "../fragments/copier.ts";
 import { textOf } from "../fragments/origin.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
@@ -8,7 +11,10 @@ import { valuesFile } from "../files/script-names.ts";
 import { printNames, relocate } from "./imports.ts";
 import { markLine, uncheckedLine } from "./script.ts";
 
-/** By file name, without its extension. None for a choreography that is no instance. */
+/**
+ * Returns the text of each value module, by file name without the extension. It is empty unless the
+ * choreography is a fragment instance.
+ */
 export function printValues(choreography: SourceChoreography): ReadonlyMap<string, string> {
   const { instance, exportName, file } = choreography;
   if (instance === undefined) return new Map();

@@ -1,11 +1,13 @@
 /**
- * Type level: the actions that each role of a contract passes at run time, each with what the role knows at its step.
+ * Computes the type of the `actions` option from a contract: for each role, the functions that it
+ * must pass, each with the context that the role has at that step.
  *
- * A step's context is not kept while the chain grows, since a declaration file would then repeat all earlier facts at
- * every step. It is cut from the facts at the end of the step's own chain, by the labels that came before.
+ * A step's context is not stored while the chain grows, since a declaration file would then repeat
+ * all earlier facts at every step. It is recovered from the facts at the end of the step's own
+ * chain, by picking the labels that precede the step.
  *
- * The compiler prints a type's arguments in its errors. So the types that users see take only a role, a label and the
- * contract `G`, which the generator names, and look up the rest.
+ * The compiler prints a type's arguments in its errors. So the types that users see take only a
+ * role, a label and the contract `G`, which the generator names, and look up the rest.
  */
 import type { Accept, Addressee, Awaitable } from "../model/action.ts";
 import type { EachIn, PassingInputs, WithMember } from "../model/call-marks.ts";
@@ -22,19 +24,25 @@ import type {
 import type { Retry } from "../model/retry.ts";
 import type { Everyone } from "../model/role.ts";
 
-/** What `undo` learns of the call that it compensates. @tier internal */
+/**
+ * Identifies the action call that an `undo` function compensates.
+ * @tier internal
+ */
 export interface Undone {
-  /** The key that the action received. */
+  /** The idempotency key that the action received. */
   readonly idempotencyKey: string;
-  /** The session that has no result with the action's answer. */
+  /**
+   * The session in which the action ran, and whose result does not account for the action's answer.
+   */
   readonly session: { readonly id: string };
   /** The step's label. */
   readonly step: string;
 }
 
 /**
- * By role, the actions of choreography `G`; `unknown` if it has all its code inline. `Uncounted` names the loops whose
- * iterations a role cannot count, as `"PROTOCOL ROLE LOOP"`: only the generator can work them out.
+ * The `actions` option of the choreography `G`, or `unknown` if all its code is inline. `Uncounted`
+ * lists the loops whose iterations a role cannot count, as `"PROTOCOL ROLE LOOP"`. Only the
+ * generator can compute that list.
  * @tier internal
  */
 export type ActionsIn<G, Uncounted> =
@@ -54,12 +62,15 @@ export type ActionsByRoleName<G> = {
   readonly [R in keyof Contract<G>["roles"]]: ActionsOfRole<R & string, G>;
 };
 
-/** An object whose keys are `All`, and optional unless they are `Needed`. */
+/** An object type with the keys `All`, of which only `Needed` are required. */
 type Keys<All, Needed> = Record<Needed & string, unknown> &
   Partial<Record<Exclude<All, Needed> & string, unknown>>;
 
-/** Whether a step leaves its function out, by the options that it was given. */
-type IsOpen<Given> = [Given & ("payload" | "action" | "pins" | "decide")] extends [never]
+/**
+ * `true` if a step with the options `Given` declares a type but omits its function, so that its
+ * role must pass an action.
+ */
+type OmitsFunction<Given> = [Given & ("payload" | "action" | "pins" | "decide")] extends [never]
   ? [Given & ("event" | "schema" | "result" | "branches")] extends [never]
     ? false
     : true
@@ -71,7 +82,10 @@ interface AnySteps {
   readonly beside?: unknown;
 }
 
-/** The commonest steps have their function, and are told apart at the least cost. */
+/**
+ * The roles that must pass an action in `Steps`. Messages with an inline `payload` are the most
+ * common steps, so they are ruled out first.
+ */
 type PassingRoles<Steps, Found> = Steps extends AnySteps
   ? PassingRoles<
       Steps["init"],
@@ -84,18 +98,21 @@ type PassingRoles<Steps, Found> = Steps extends AnySteps
   : Found;
 
 type OwnerIfOpen<Step, Given> =
-  IsOpen<Given> extends true
+  OmitsFunction<Given> extends true
     ? Step["by" & keyof Step]
     : IsEmpty<Given> extends true
       ? MayPass
       : never;
 
-/** Whether a step is a message without a payload, by the options that it was given. */
+/** `true` if a step with the options `Given` is a message without a payload. */
 type IsEmpty<Given> = [Given & ("event" | "schema" | "pins" | "at" | "branches")] extends [never]
   ? true
   : false;
 
-/** Among the roles that must pass an action, it marks that one may: for an empty message. No role looks like it. */
+/**
+ * A marker in the union of `PassingRoles`, meaning that some role may pass an optional action for
+ * an empty message. It cannot collide with a role's name.
+ */
 type MayPass = "~optional";
 
 type PassingInside<Step, Beside> = Step extends { readonly branches: infer Parts }
@@ -122,10 +139,17 @@ type PassingIn<G> =
     ? PassingRoles<Steps, never>
     : never;
 
-/** What a call keeps of its callee: nothing, unless a role passes actions to it. @tier internal */
+/**
+ * The callee `G` if it is a contract, and otherwise `unknown`. A call step keeps its callee's type
+ * only if a role passes actions to it.
+ * @tier internal
+ */
 export type IfContract<G> = [PassingIn<G>] extends [never] ? unknown : G;
 
-/** A chain as its steps see it: its key in `"~facts"`, and the innermost loop around it with what the loops give. */
+/**
+ * The position of a chain: its key in `"~facts"`, the extra context from the enclosing loops, and
+ * the innermost loop's label.
+ */
 interface Scope<Part, Turn, Loop> {
   readonly part: Part;
   readonly turn: Turn;
@@ -135,8 +159,8 @@ interface Scope<Part, Turn, Loop> {
 type AnyScope = Scope<unknown, unknown, unknown>;
 
 /**
- * One place at which a step is written; `Before` are the labels of the steps that precede it. It holds no facts: the
- * compiler would walk them all each time that it tests a site.
+ * One occurrence of a step in a contract. `Before` are the labels of the steps that precede it. It
+ * holds no facts, because the compiler would walk them all each time that it tests a site.
  */
 interface Site<Step, Beside, In, Before> {
   readonly step: Step;
@@ -165,7 +189,10 @@ type SitesIn<Steps, In extends AnyScope, Before, Turns> = Walk<
   never
 >;
 
-/** `List` has the first step last. `Turns` has what each loop gives its actions. */
+/**
+ * Collects the `Site` of every step in `List`, which is reversed so that the first step is its
+ * `last`. `Turns` maps each loop to the extra context of its actions.
+ */
 type Walk<List, In extends AnyScope, Before, Turns, Found> = List extends AnySteps
   ? List["last"] extends { readonly composite: true }
     ? Past<
@@ -216,8 +243,8 @@ type SitesInParts<Parts, Step extends string, In extends AnyScope, Before, Turns
 type At<T, Key> = T[Key & keyof T];
 
 /**
- * What is the same for all entries. The compiler walks `G` again for each action, so the generator passes an interface,
- * which it does not look into.
+ * The parts of the contract `G` that all entries of `actions` share. The compiler walks `G` again
+ * for each action, so the generator passes an interface, which it does not look into.
  */
 interface Contract<G> {
   readonly name: At<Of<G, "head">, "name"> & string;
@@ -226,7 +253,9 @@ interface Contract<G> {
     Exclude<PassingRoles<Of<G, "steps">, never>, MayPass>
   >;
   readonly own: At<Of<G, "head">, "own">;
-  /** The facts at the end of each chain. */
+  /**
+   * The facts at the end of the main chain (under `""`) and of each branch, block and loop body.
+   */
   readonly parts: Known<"", Of<G, "facts">> &
     ("~facts" extends keyof Of<G, "declared"> ? At<Of<G, "declared">, "~facts"> : unknown);
   readonly declared: Of<G, "declared">;
@@ -248,20 +277,25 @@ export interface StepsOfContract<G> {
   readonly declared: Of<G, "declared">;
 }
 
-/** Where a label is in several branches, it has the union of its sites. */
+/**
+ * Indexes `Sites` by label. A label that occurs in several branches maps to the union of its sites.
+ */
 type ByLabel<Sites> = { readonly [S in Sites as LabelAt<S>]: S extends AnySite ? S : never };
 
-/** The contract as one role sees it. */
-interface Passer<G, Role extends string> extends Contract<G> {
+/** The contract `G` from the point of view of the role `Role`. */
+interface RoleView<G, Role extends string> extends Contract<G> {
   readonly role: Role;
   readonly contract: G;
   readonly uncounted: At<G, "~uncounted">;
-  /** Other roles' steps are listed too, because the compiler does not look for excess properties in what a function returns. */
+  /**
+   * The keys of the role's actions. Other roles' steps are included so that they can be rejected,
+   * because the compiler does not check a function's return value for excess properties.
+   */
   readonly labels: Keys<LabelAt<SitesOf<G>>, LabelIfPassed<SitesOf<G>, Role>>;
   readonly passed: LabelIfPassed<SitesOf<G>, Role>;
 }
 
-/** What a context is cut from. */
+/** The parts of a contract from which a role's contexts are computed. */
 interface RoleFacts {
   readonly name: string;
   readonly own: unknown;
@@ -271,23 +305,26 @@ interface RoleFacts {
   readonly uncounted: unknown;
 }
 
-interface AnyPasser extends RoleFacts {
+interface AnyRoleView extends RoleFacts {
   readonly contract: unknown;
   readonly byLabel: { readonly [label: string]: AnySite };
   readonly passed: unknown;
 }
 
-/** Not by `At`: the compiler would work out all the keys again. */
-type SiteAt<L, P extends AnyPasser> = P["byLabel"][L & string];
+/**
+ * The sites of the step `L`. It indexes directly, because `At` would make the compiler compute all
+ * the keys again.
+ */
+type SiteAt<L, P extends AnyRoleView> = P["byLabel"][L & string];
 
 /** The actions of one role of `G`, by label. @tier internal */
 export type ActionsOfRole<Role extends string, G> = {
-  readonly [L in keyof Passer<G, Role>["labels"]]: ActionAt<Role, L, G>;
+  readonly [L in keyof RoleView<G, Role>["labels"]]: ActionAt<Role, L, G>;
 };
 
 /** A role's entry for one step. @tier internal */
 export type ActionAt<Role extends string, L, G> =
-  Passer<G, Role> extends infer P extends AnyPasser
+  RoleView<G, Role> extends infer P extends AnyRoleView
     ? SiteAt<L, P> extends infer S extends AnySite
       ? S["step"]["verb"] extends "call"
         ? CalleeEntry<S, P>
@@ -304,7 +341,7 @@ type LabelIfOpen<S extends AnySite, Role> = S["step"]["verb"] extends "call"
     ? S["step"]["label"]
     : never
   : Role extends S["step"]["by"]
-    ? IsOpen<S["beside"]> extends true
+    ? OmitsFunction<S["beside"]> extends true
       ? S["step"]["label"]
       : never
     : never;
@@ -325,8 +362,8 @@ interface ActionParts<Answer, Role extends string, L, G> {
    */
   readonly accept?: CheckAt<Role, L, G>;
   /**
-   * Compensates a `run` whose answer is in no result. It makes the step `once` for this role. It replaces an inline
-   * `undo`.
+   * Compensates a `run` whose answer is not part of any session's result. It makes the step `once`
+   * for this role, and replaces an inline `undo`.
    */
   readonly undo?: (answer: Answer, call: Undone) => unknown;
   /** Calls `run` again if it throws. It replaces an inline `retry`. */
@@ -351,8 +388,9 @@ type OtherEntry<S extends AnySite, Role extends string, L, G> = [
     : `${WhyNoAction<S["step"], Role>}: remove it from the actions of ${Role}`;
 
 /**
- * The optional action of an empty message, which is sent when the action returns. Its answer goes only to `undo` and
- * `onOrphan`. If the message begins a branch of a passed choice, `ask` for the choice instead.
+ * The optional action of an empty message, which is sent when the action returns. Its answer is
+ * passed only to `undo` and `onOrphan`. If the message begins a branch of a passed choice, `ask`
+ * for the choice instead.
  * @tier internal
  */
 export interface BeforeEmpty<Context> {
@@ -374,7 +412,7 @@ export interface AcceptOnly<_Sentence extends string, Role extends string, L, G>
 }
 
 type CheckAt<Role extends string, L, G> =
-  SiteAt<L, Passer<G, Role>> extends infer S extends AnySite
+  SiteAt<L, RoleView<G, Role>> extends infer S extends AnySite
     ? IsReceiver<S["step"], Role> extends true
       ? CheckOf<At<Of<G, "declared">, L>, L & string, ValuesKnownToReceiver<Role, L, G>>
       : `${Role} receives nothing at '${L & string}': leave accept out`
@@ -386,7 +424,10 @@ type CheckOf<E, L extends string, Context> = E extends ByGroup
     ? Accept<PayloadOf<E>, Context>
     : never;
 
-/** With `only`, the other members of the sender's family receive too. */
+/**
+ * `true` if `Role` receives the event of `Step`. With `only`, the other members of the sender's
+ * family receive it too.
+ */
 type IsReceiver<Step extends AnyStep, Role> = Step extends { readonly to: infer To }
   ? Role extends To
     ? true
@@ -401,14 +442,17 @@ type IsReceiver<Step extends AnyStep, Role> = Step extends { readonly to: infer 
         : true
       : false;
 
-/** The actions of the callee's role that this role plays. */
-type CalleeEntry<S extends AnySite, P extends AnyPasser> =
+/**
+ * A role's entry for a call: the actions of the callee's role that it plays, and `inputs` if it
+ * passes those.
+ */
+type CalleeEntry<S extends AnySite, P extends AnyRoleView> =
   P["role"] extends PassingInputs<At<S["step"], "given">>
     ? InputsEntry<S, P> & (unknown extends S["beside"] ? unknown : CalleeActions<S, P>)
     : CalleeActions<S, P>;
 
 /** A role's entry for a call whose `inputs` it passes. */
-interface InputsEntry<S extends AnySite, P extends AnyPasser> {
+interface InputsEntry<S extends AnySite, P extends AnyRoleView> {
   /** Computes this role's `device` in the callee. */
   readonly inputs: (
     context: ValuesKnownTo<P["role"], S["step"]["label"], P["contract"]> &
@@ -416,7 +460,7 @@ interface InputsEntry<S extends AnySite, P extends AnyPasser> {
   ) => Awaitable<At<At<At<S["step"], "callee">, "own">, "device">>;
 }
 
-type CalleeActions<S extends AnySite, P extends AnyPasser> = unknown extends S["beside"]
+type CalleeActions<S extends AnySite, P extends AnyRoleView> = unknown extends S["beside"]
   ? `'${S["step"]["label"]}' calls a choreography that has all its code: remove it from the actions`
   : [PlayedBy<S["step"], P["role"]>] extends [never]
     ? `${P["role"]} takes no part in the call '${S["step"]["label"]}': remove it from its actions`
@@ -440,7 +484,10 @@ export type ValuesKnownTo<Role extends string, L, G> = {
   readonly [K in keyof ContextAt<Role, L, G>]: ContextAt<Role, L, G>[K];
 };
 
-/** The same for its `accept`. @tier internal */
+/**
+ * The context of a role's `accept` at the step `L`: `ValuesKnownTo` without the field `to`.
+ * @tier internal
+ */
 export type ValuesKnownToReceiver<Role extends string, L, G> = {
   readonly [K in keyof ContextAt<Role, L, G> as Exclude<K, keyof Addressee>]: ContextAt<
     Role,
@@ -450,13 +497,16 @@ export type ValuesKnownToReceiver<Role extends string, L, G> = {
 };
 
 type ContextAt<Role extends string, L, G> =
-  Passer<G, Role> extends infer P extends AnyPasser
+  RoleView<G, Role> extends infer P extends AnyRoleView
     ? SiteAt<L, P> extends infer S extends AnySite
       ? P["own"] & TurnAt<S["scope"], P> & InAnyBranch<FactsAt<S, P>> & AddressedIn<S["step"]>
       : never
     : never;
 
-/** A label in several branches has one action. A value that only some of them know is `undefined` in the others. */
+/**
+ * Aligns the contexts `Each` of a label that occurs in several branches, which share one action. A
+ * value that only some branches have is `undefined` in the others.
+ */
 type InAnyBranch<Each, Labels extends PropertyKey = KeysIn<Each>> = Each extends unknown
   ? [Labels] extends [keyof Each]
     ? Each
@@ -471,21 +521,28 @@ type FactsAt<S, P extends RoleFacts> = S extends AnySite
   ? KnownBefore<S["scope"]["part"], P, S["before"] & keyof KnownIn<S["scope"]["part"], P>>
   : never;
 
-/** As `Pick`, without the facts themselves as an argument. */
+/**
+ * Picks `Labels` from the facts of `Part`. Unlike `Pick`, it does not take the facts as a type
+ * argument.
+ */
 type KnownBefore<Part, P extends RoleFacts, Labels extends keyof KnownIn<Part, P>> = {
   readonly [L in Labels]: KnownIn<Part, P>[L];
 };
 
 type KnownIn<Part, P extends RoleFacts> = At<At<P["parts"], Part>, P["role"]>;
 
-/** From any entry of a role's actions, what the role knows at the end of each chain. @tier internal */
+/**
+ * The values that a role knows at the end of each chain, recovered from the type of any `Entry` of
+ * its actions.
+ * @tier internal
+ */
 export type KnownByEntry<Entry> = Entry extends
   | ActionParts<infer _Answer, infer Role, infer _Label, infer G>
   | AcceptOnly<string, infer Role, infer _Label, infer G>
-  ? KnownInParts<Passer<G, Role>>
+  ? KnownInParts<RoleView<G, Role>>
   : never;
 
-type KnownInParts<P extends AnyPasser> = {
+type KnownInParts<P extends AnyRoleView> = {
   [Part in keyof P["parts"]]: KnownIn<Part, P>;
 }[keyof P["parts"]];
 
@@ -494,11 +551,11 @@ type Earlier<Values, Before> = Pick<Values, Before & keyof Values>;
 type TurnAt<In extends AnyScope, P extends RoleFacts> = [In["loop"]] extends [never]
   ? unknown
   : [`${P["name"]} ${P["role"]} ${In["loop"] & string}` & P["uncounted"]] extends [never]
-    ? ToldOf<In["turn"], keyof At<At<P["declared"], "~inner">, P["role"]>>
+    ? LoopContextFor<In["turn"], keyof At<At<P["declared"], "~inner">, P["role"]>>
     : unknown;
 
-/** Of the previous iteration, a role has only the values that it was told. */
-type ToldOf<Turn, Labels> = Turn extends { readonly last: infer Last }
+/** Restricts the `last` of a loop's context to the `Labels` that the role knows. */
+type LoopContextFor<Turn, Labels> = Turn extends { readonly last: infer Last }
   ? Omit<Turn, "last"> & { readonly last: Earlier<Last, Labels> }
   : Turn;
 
@@ -517,7 +574,11 @@ type AnswerAt<Step extends AnyStep, Declared> = Step extends {
 type FirstLabels<Parts> =
   Parts extends Snoc<infer Init, { readonly label: infer L }> ? L | FirstLabels<Init> : never;
 
-/** `ActionReturning` as release 0.2 wrote it, for the programs and declaration files that name it. @tier internal */
+/**
+ * The form of `ActionReturning` in release 0.2, kept for programs and declaration files that name
+ * it.
+ * @tier internal
+ */
 export type Action<
   _Sentence extends string,
   Context,
@@ -534,7 +595,10 @@ export type Action<
       readonly undo?: (answer: Answer, call: Undone) => unknown;
     };
 
-/** The same for `AcceptOnly`. @tier internal */
+/**
+ * The form of `AcceptOnly` in release 0.2, kept for programs and declaration files that name it.
+ * @tier internal
+ */
 export interface OnlyCheck<_Sentence extends string, S extends AnySite, P extends RoleFacts> {
   readonly accept: CheckOf<
     At<P["declared"], S["step"]["label"]>,

@@ -1,31 +1,45 @@
-/** Why a choice cannot be projected to a role that does not make it, in words for its author. */
+/**
+ * Merge conflicts: why a choice cannot be projected onto a role that does not decide it, and the
+ * error message for that.
+ */
 import type { Branch, Choice } from "../model/global.ts";
 import type { ProjectedNode } from "./local.ts";
 
-/** What keeps two local behaviours from being one. @tier internal */
+/**
+ * The reason why a role's behaviours in two branches cannot be merged.
+ * @tier internal
+ */
 export type ConflictReason =
   /** The same label stands for two different events. */
   | "payload"
-  /** It waits for different senders. */
+  /** The role waits for a different sender in each branch. */
   | "senders"
-  /** It waits in the one and acts in the other. */
+  /** The role waits in one branch and acts in the other (a mixed choice). */
   | "mixed"
-  /** It is done in the one and waits in the other. */
+  /** The role has finished in one branch and waits in the other. */
   | "ending"
-  /** It is done in the one and acts in the other. */
+  /** The role has finished in one branch and acts in the other. */
   | "acting"
-  /** It acts, or is done, in the one, and the other is given up. */
+  /**
+   * One branch aborts, and in the other the role acts or finishes before the abort could reach it.
+   */
   | "abort"
-  /** It goes on differently, and nobody tells it how. */
+  /** The role continues differently, and no event tells it which branch was taken. */
   | "untold";
 
-/** The first actions that do not go together; `undefined` where there is none. */
+/**
+ * The first pair of instructions that cannot be merged. A node is `undefined` if its branch has no
+ * instruction left.
+ */
 export interface Clash<Code> {
   readonly reason: ConflictReason;
   readonly nodes: readonly [ProjectedNode<Code> | undefined, ProjectedNode<Code> | undefined];
 }
 
-/** A choice that role `role` cannot follow. @tier internal */
+/**
+ * A choice that cannot be projected onto `role`, with the two branches that conflict.
+ * @tier internal
+ */
 export interface Conflict<Code> extends Clash<Code> {
   readonly role: string;
   readonly choice: Choice<Code>;
@@ -34,7 +48,7 @@ export interface Conflict<Code> extends Clash<Code> {
   readonly todo: string;
 }
 
-/** The conflict of `role` at `choice`, with the sentences that say it. */
+/** Builds the `Conflict` of `role` at `choice`, with its error message and advice. */
 export function conflictAt<Code>(
   role: string,
   choice: Choice<Code>,
@@ -53,7 +67,7 @@ export function conflictAt<Code>(
   return { role, choice, branches, reason, nodes, what, todo };
 }
 
-/** What role does at `node`, as the rest of a sentence about it. */
+/** Describes an instruction as a verb phrase for an error message, such as "sends Ask". */
 function inWords<Code>(node: ProjectedNode<Code> | undefined): string {
   switch (node?.instruction) {
     case undefined:

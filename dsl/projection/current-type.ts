@@ -1,6 +1,6 @@
 /**
- * Type level: is a generated script of today's choreography? One change of that leaves a script wrong
- * in many places, so the compiler is asked once, and answers in one sentence.
+ * The compile-time check that a generated script still matches its choreography. One change to the
+ * choreography can make a script wrong in many places, so the check reports a single error.
  */
 import type { Project, RoleIn } from "./project-type.ts";
 import type { ScriptBody } from "./script.ts";
@@ -8,9 +8,9 @@ import type { LocalScript } from "./script-type.ts";
 
 /** The type of the script of `Role` in choreography `G`. No script satisfies it if `G` has no such role. */
 export type ScriptOf<G, Role extends string> =
-  Role extends RoleIn<G> ? LocalScript<Project<G, Role>> : Strays;
+  Role extends RoleIn<G> ? LocalScript<Project<G, Role>> : NoSuchRole;
 
-interface Strays {
+interface NoSuchRole {
   readonly role: never;
   readonly steps: ScriptBody;
 }
@@ -39,9 +39,12 @@ export type Unchanged<Change extends never> = Change;
 /** Used by generated scripts: a message that says where script `S` differs from `Expected`, or `never` if it matches. */
 export type ChangeIn<S, Expected> = S extends Expected
   ? never
-  : `this script no longer matches its choreography${SeenAt<Unlike<S, Expected>>}: run aura generate`;
+  : `this script no longer matches its choreography${SeenAt<Differences<S, Expected>>}: run aura generate`;
 
-/** One place is told; of more than one, none says all. */
+/**
+ * The ", see …" part of the stale-script message. It is empty unless the script differs in exactly
+ * one place.
+ */
 type SeenAt<Place> = IsSingle<Place> extends true ? `, see ${Place & string}` : "";
 
 type IsSingle<K, All = K> = [K] extends [never]
@@ -52,34 +55,40 @@ type IsSingle<K, All = K> = [K] extends [never]
       : false
     : never;
 
-/** The fields of `S` that are not as `T` says, and of lists the first step that is not. */
-type Unlike<S, T, In extends string = ""> = {
+/**
+ * The names of the fields in which the script `S` differs from its expected type `T`. For a list of
+ * steps, it names the first step that differs.
+ */
+type Differences<S, T, In extends string = ""> = {
   readonly [K in keyof T & string]-?: Pick<S, K & keyof S> extends Pick<T, K>
     ? never
     : K extends "steps"
-      ? StepUnlike<S[K & keyof S], T[K]>
+      ? StepDifferences<S[K & keyof S], T[K]>
       : K extends "branches" | "blocks"
-        ? PartUnlike<S[K & keyof S], T[K]>
+        ? PartDifferences<S[K & keyof S], T[K]>
         : `${K}${In}`;
 }[keyof T & string];
 
-type PartUnlike<S, T> = {
-  readonly [K in keyof T & string]: StepUnlike<S[K & keyof S], T[K]>;
+type PartDifferences<S, T> = {
+  readonly [K in keyof T & string]: StepDifferences<S[K & keyof S], T[K]>;
 }[keyof T & string];
 
-type StepUnlike<S, T> = S extends readonly [infer Step, ...infer More]
+type StepDifferences<S, T> = S extends readonly [infer Step, ...infer More]
   ? T extends readonly [infer Expected, ...infer Others]
     ? Step extends Expected
-      ? StepUnlike<More, Others>
+      ? StepDifferences<More, Others>
       : Step extends Pick<Expected, keyof Expected & keyof Kind>
-        ? Unlike<Step, Expected, ` in ${NameOf<Step>}`>
+        ? Differences<Step, Expected, ` in ${NameOf<Step>}`>
         : NameOf<Step>
     : "its end"
   : T extends readonly []
     ? never
     : "its end";
 
-/** A step that differs in one of these is another step. */
+/**
+ * The fields that identify a step. If either differs, the whole step is reported rather than one of
+ * its fields.
+ */
 interface Kind {
   readonly instruction: string;
   readonly label: string;

@@ -1,4 +1,4 @@
-/** What one role does at a step that holds no other steps. */
+/** Projects a simple step, which has no nested steps, onto one role. */
 import { dateName, isDated } from "../model/dates.ts";
 import { ProtocolError } from "../errors/errors.ts";
 import { allSteps, isEventStep } from "../model/global.ts";
@@ -23,13 +23,13 @@ import type { Given } from "./given.ts";
 import type { ProjectedBody, ProjectedCall } from "./local.ts";
 import type { Env } from "./unfold.ts";
 
-/** A step that holds no others and that the next step follows. */
+/** A step that has no nested steps and is neither a jump nor an abort. */
 type PlainStep<Code> = Exclude<
   GlobalStep<Code>,
   Choice<Code> | Rec<Code> | Again | Parallel<Code> | { readonly verb: "abort" }
 >;
 
-/** What the role of `env` does at `step`; nothing where it takes no part. */
+/** Returns the instructions of `env.role` for `step`, which are empty if the role takes no part. */
 export function projectStep<Code>(step: PlainStep<Code>, env: Env<Code>): ProjectedBody<Code> {
   const timing = {
     ...(isDated(step) && { until: dateName(step, env.global.steps) }),
@@ -87,19 +87,19 @@ function nodesOf<Code>(step: PlainStep<Code>, env: Env<Code>): ProjectedBody<Cod
       return [{ instruction: "WaitEpochs", label, epochs, ...veto }];
     }
     case "check":
-      return role === step.at || step.at === everyone ? [look(step, global)] : [];
+      return role === step.at || step.at === everyone ? [projectCheck(step, global)] : [];
     case "call":
-      return run(step, env).map((node) => ({ ...node, ...callOptions(step, role) }));
+      return projectCall(step, env).map((node) => ({ ...node, ...callOptions(step, role) }));
     case "acquire":
     case "release":
-      return run(step, env);
+      return projectCall(step, env);
   }
 }
 
 function projectBroadcast<Code>(step: Broadcast<Code>, env: Env<Code>): ProjectedBody<Code> {
   const { label, by: from, event, within, payload, only } = step;
   const pins = present({ pins: step.pins });
-  const named = naming(step, env);
+  const named = memberSelection(step, env);
   const failover = present({ failover: step.failover });
   const wait = { within, ...named, ...optional(step, commonAt(step, env)), ...failover };
   if (env.role !== from)
@@ -113,8 +113,8 @@ function projectBroadcast<Code>(step: Broadcast<Code>, env: Env<Code>): Projecte
     ...present({ commits: step.commits }),
     ...pins,
   } as const;
-  // Of a family, those who are not named wait for the one who is.
-  return [{ ...write, ...(only === undefined ? lateness(step) : wait) }];
+  // With `only`, the members that are not selected wait for the sender at this same instruction.
+  return [{ ...write, ...(only === undefined ? sendDeadline(step) : wait) }];
 }
 
 interface Durable<Code> {
@@ -130,8 +130,8 @@ function durable<Code>({ once, undo, retry }: Durable<Code>): Durable<Code> {
   };
 }
 
-/** Until when a step that may be missing is still to be written. */
-function lateness<Code>({ within, onTimeout }: Broadcast<Code> | Send<Code>) {
+/** Returns the fields that give the sender of an optional step its deadline. */
+function sendDeadline<Code>({ within, onTimeout }: Broadcast<Code> | Send<Code>) {
   return onTimeout === undefined ? {} : { within, onTimeout };
 }
 
@@ -149,18 +149,21 @@ function projectSend<Code>(step: Send<Code>, env: Env<Code>): ProjectedBody<Code
       ...present({ commits: step.commits }),
     } as const;
     const more = { ...(sealed && { sealedTo: to }), ...(each && { toEach: to }) };
-    const late = step.only === undefined ? lateness(step) : {};
-    // Within one family, the receivers wait at the write.
+    const late = step.only === undefined ? sendDeadline(step) : {};
+    // If a family sends to itself, the receiving members wait at the write instruction.
     const wait = from === to ? { within, ...mine, ...optional(step) } : late;
-    return [{ ...write, ...naming(step, env), ...more, ...wait }];
+    return [{ ...write, ...memberSelection(step, env), ...more, ...wait }];
   }
   if (env.role !== to) return [];
   const wait = { instruction: "AwaitEvent", label, from, event, within } as const;
-  return [{ ...wait, ...naming(step, env), ...mine, ...optional(step) }];
+  return [{ ...wait, ...memberSelection(step, env), ...mine, ...optional(step) }];
 }
 
-/** Which members of a family write and receive, and from what everyone works it out. */
-function naming<Code>(step: Broadcast<Code> | Send<Code>, env: Env<Code>) {
+/**
+ * Returns the functions that select the sending and receiving members, with the labels of the
+ * agreed values that they read.
+ */
+function memberSelection<Code>(step: Broadcast<Code> | Send<Code>, env: Env<Code>) {
   const { only } = step;
   const toOnly = step.verb === "send" ? step.toOnly : undefined;
   if (only === undefined && toOnly === undefined) return {};
@@ -176,7 +179,10 @@ interface Optional<Code> {
   readonly accept?: Code;
 }
 
-/** @param given to a check that several roles make */
+/**
+ * Returns the fields `onTimeout` and `accept` of a wait.
+ * @param given the labels of the values that `accept` receives, if several roles run it
+ */
 function optional<Code>(
   { onTimeout, accept }: Optional<Code>,
   given?: Given,
@@ -184,7 +190,7 @@ function optional<Code>(
   return { ...present({ onTimeout, accept }), ...(accept !== undefined && given) };
 }
 
-function look<Code>({ label, of }: Check, global: GlobalType<Code>) {
+function projectCheck<Code>({ label, of }: Check, global: GlobalType<Code>) {
   const seen = allSteps(global.steps).find((step) => step.label === of && isEventStep(step));
   switch (seen?.verb) {
     case "broadcast":
@@ -218,7 +224,7 @@ function callOptions<Code>(step: Call<Code>, role: string): Partial<ProjectedCal
   return { ...options, atLeast, within, ...present({ onTimeout }) };
 }
 
-function run<Code>(
+function projectCall<Code>(
   step: Call<Code> | Acquire<Code> | Release<Code>,
   env: Env<Code>,
 ): readonly ProjectedCall<Code>[] {

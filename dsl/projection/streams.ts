@@ -13,10 +13,10 @@ import { allNodes } from "./script.ts";
 import type { Stream } from "./script.ts";
 import { isStep, recursionsOf } from "./iterations.ts";
 
-/** Iterations in a segment. All devices of a session must have the same. */
+/** The number of iterations in a segment. All devices of a session must use the same value. */
 const SEGMENT_LENGTH = 64;
 
-/** Why a stream stays in one session. */
+/** The reason why a stream cannot run in segments, with advice. */
 interface Obstacle<Code> {
   readonly rec: Rec<Code>;
   readonly what: string;
@@ -26,21 +26,24 @@ interface Obstacle<Code> {
 type Reason = Omit<Obstacle<unknown>, "rec">;
 
 interface Plans<Code> {
-  /** By role. */
+  /** The segmented streams of each role. */
   readonly streams: ReadonlyMap<string, readonly Stream[]>;
   readonly obstacles: readonly Obstacle<Code>[];
 }
 
-/** A loop and its surroundings. */
+/** A loop, with its position in the choreography. */
 interface Site<Code> {
   readonly rec: Rec<Code>;
-  /** The steps on the path to it. */
+  /** The steps on the path that leads to the loop. */
   readonly before: Steps<Code>;
-  /** What follows it, up to the end of its parallel block or of the choreography. It runs in the last segment. */
+  /**
+   * The steps after the loop, up to the end of its parallel block or of the choreography. They run
+   * in the last segment.
+   */
   readonly after: Steps<Code>;
-  /** The label of a loop around it. */
+  /** The label of the enclosing loop, if there is one. */
   readonly outer: string | undefined;
-  /** Steps follow a parallel around it. */
+  /** True if the loop is in a parallel block and further steps follow that parallel. */
   readonly isJoined: boolean;
   readonly isRaced?: boolean;
 }
@@ -91,7 +94,10 @@ function sitesIn<Code>(steps: Steps<Code>, around: Omit<Site<Code>, "rec">): rea
   });
 }
 
-/** Steps of a segment cannot refer to events of another session. */
+/**
+ * Returns the reason why the stream's position prevents segments, if there is one. A segment is a
+ * separate session, so its steps cannot refer to events from before it.
+ */
 function obstacleAt<Code>(site: Site<Code>, streams: readonly Site<Code>[]): Reason | undefined {
   const { rec, after, outer, isJoined } = site;
   const before = allSteps(site.before);
@@ -130,8 +136,9 @@ function sourceOf<Code>(step: GlobalStep<Code>): string | undefined {
 }
 
 /**
- * A role that knows where each iteration begins counts them. Any other role follows a single device: once that has left
- * the segment without the awaited event, the event belongs to a later one.
+ * Plans how each role finds the end of a segment. A role that knows where each iteration begins
+ * counts them. Any other role follows a single device: once that has left the segment without the
+ * awaited event, the event belongs to a later segment.
  */
 function planOf<Code>(
   global: GlobalType<Code>,
@@ -168,9 +175,9 @@ function planOf<Code>(
   const roles = parts.map(({ role }) => role);
   const missable = new Set(allSteps(global.steps).filter(canBeMissing).map(ownerOf));
   const optional = roles.filter((role) => global.roles[role] === "one" && missable.has(role));
-  // Some role must set the pace.
+  // At least one role must be required, to set the pace.
   const hasOptional = optional.length > 0 && optional.length < roles.length;
-  const head = {
+  const shared = {
     loop: rec.label,
     length: segmentLength(rec),
     roles,
@@ -179,18 +186,24 @@ function planOf<Code>(
   return new Map(
     parts.map(({ role, steps, firsts, counts }) => [
       role,
-      { ...head, steps, firsts, ...(!counts && { follows: true }) },
+      { ...shared, steps, firsts, ...(!counts && { follows: true }) },
     ]),
   );
 }
 
-/** A race with a long loop in it, such as a streamed answer, would fill a whole segment's session. */
+/**
+ * Returns the iterations per segment. It is fewer if the body has a race with a long loop, such as
+ * a streamed answer, which would otherwise exceed a session's event limit.
+ */
 function segmentLength<Code>({ steps }: Rec<Code>): number {
   const stride = Math.max(1, ...allSteps(steps).filter(isRace).map(strideOf));
   return Math.max(2, Math.min(SEGMENT_LENGTH, Math.floor(MAX_EVENTS / 2 / stride)));
 }
 
-/** Whether the role knows that an iteration has begun before it waits for that iteration's first event. */
+/**
+ * Returns whether the role knows that an iteration has begun before it waits for that iteration's
+ * first event.
+ */
 function canCount<Code>(
   global: GlobalType<Code>,
   rec: Rec<Code>,
@@ -201,13 +214,16 @@ function canCount<Code>(
     recursionsOf(global, body).find(({ label }) => label === rec.label) ?? {};
   const isAmbiguous = allNodes(body).some((node) => {
     if (node.instruction !== "Branch" || isStep(node)) return false;
-    const ways = Object.keys(node.branches).filter((label) => steps.includes(label));
-    return new Set(ways.map((label) => begins.includes(label))).size > 1;
+    const branchLabels = Object.keys(node.branches).filter((label) => steps.includes(label));
+    return new Set(branchLabels.map((label) => begins.includes(label))).size > 1;
   });
   return atMost !== undefined && !isAmbiguous;
 }
 
-/** The steps that can be a role's first, and whether some path passes without any. */
+/**
+ * Returns the labels in `taken` that can come first in `steps`, and whether some path passes
+ * through without any of them.
+ */
 function firstsIn<Code>(
   steps: Steps<Code>,
   taken: ReadonlySet<string>,

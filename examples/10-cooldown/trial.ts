@@ -1,4 +1,4 @@
-/** Owners who look at their devices in time or not, and veto what they do not know. */
+/** A simulation fixture in which owners veto at random times, some of them too late. */
 import { trialOf } from "aura-choreography/testing";
 import { helper } from "./generated/cooldown.helper.ts";
 import { owner } from "./generated/cooldown.owner.ts";
@@ -14,7 +14,7 @@ export const trial = trialOf({
       params: { device: "a tablet" },
       cancels: ({ id }) => {
         const epoch = vetoes.get(id) ?? 0;
-        // Most owners say nothing, and the helper has no reason to.
+        // Most owners never veto, and the helper never cancels its own request.
         return id === first || epoch > 100 ? undefined : epoch;
       },
     };

@@ -5,7 +5,10 @@ import { payout as v1 } from "./frozen/payout.v1/index.ts";
 import { payout } from "./generated/payout.protocol.ts";
 import type { Services } from "./services.ts";
 
-/** Stores the bank's reference. After a crash it may receive the same one again. */
+/**
+ * Stores the bank's payment reference. After a crash, it may be called again with the same
+ * reference.
+ */
 export type Book = (invoice: string, reference: string) => void;
 
 /**

@@ -1,4 +1,7 @@
-/** Years of an account's life, through the public methods of `Home`. */
+/**
+ * Tells the story of an account through the public methods of `Home`: keys, a lost device,
+ * guardians and a recovery.
+ */
 import type { Home } from "aura-choreography";
 import { verifyStatement } from "aura-choreography";
 import { toHex } from "aura-choreography/runtime";

@@ -14,7 +14,8 @@ export const director: RoleActions<typeof expense, "director"> = { "Grant | Deny
 export const provider = (bank: Bank): RoleActions<typeof expense, "provider"> => ({
   Settled: {
     run: ask,
-    // It also gets a transfer that is confirmed after its claim has expired or was cancelled.
+    // `undo` also receives a transfer that is confirmed after its claim has expired or was
+    // cancelled.
     undo: ({ transfer }, { idempotencyKey }) => bank.recall(transfer, idempotencyKey),
   },
 });
@@ -25,7 +26,8 @@ export const finance = (
 ): RoleActions<typeof expense, "finance"> => ({
   Remind: {
     run: ({ params }) => mailManager(`the claim of ${params.claimant} is still waiting`),
-    // If the manager then answers, there is nothing to take back, and nothing to report.
+    // An empty `undo` keeps the reminder from being reported as an orphan if the manager then
+    // answers.
     undo: () => undefined,
   },
   Payout: {

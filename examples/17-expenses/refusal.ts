@@ -1,4 +1,4 @@
-/** The errors of `start` and `answer` that the request caused, in HTTP's terms. */
+/** Maps the errors of `start` and `answer` that a request caused to HTTP responses. */
 import { ProtocolError } from "aura-choreography/server";
 
 export interface Refusal {
@@ -7,7 +7,9 @@ export interface Refusal {
   readonly issues?: ProtocolError["issues"];
 }
 
-/** Throws any other error again. */
+/**
+ * Returns the HTTP status and message for an error that the request caused, and rethrows any other.
+ */
 export function refusalOf(error: unknown): Refusal {
   if (!(error instanceof ProtocolError) || error.reason === "Closed") throw error;
   const { code, reason, issues } = error;

@@ -8,7 +8,7 @@ export const trial = trialOf({
   streamIterations: 2,
   actions: {
     user: { Prompt: ({ turn }) => (turn === 0 ? "A story?" : "A sum?") },
-    // A simulation has no network, so this model counts.
+    // A simulation has no network, so this fake model sends numbers as its tokens.
     model: {
       "Token | Done": ({ Prompt, turn }) => (turn < Prompt.length / 2 ? "Token" : "Done"),
       Token: ({ turn }) => String(turn),

@@ -23,7 +23,8 @@ export function serveBookings(store: string, bank: Bank, time: TimeSource) {
       host: { "Accept | Counter | Decline": ask, Counter: ask },
       agent: { Ruling: ask },
       provider: {
-        // The undo also gets a payment that arrives after its booking has ended. Two webhooks can report one payment, so that is the key.
+        // `undo` also receives a payment that arrives after its booking has ended. Two webhooks can
+        // report one payment, so the payment's id is the idempotency key.
         Paid: {
           run: ask,
           undo: ({ payment }) => bank.refund({ payment, idempotencyKey: `undo-${payment}` }),
@@ -51,7 +52,7 @@ export function serveBookings(store: string, bank: Bank, time: TimeSource) {
   });
 }
 
-/** All that a user's status page shows, or `undefined` if the booking is not theirs. */
+/** Returns the data for a user's status page, or `undefined` if the booking is not theirs. */
 export async function statusOf(bookings: Bookings, id: string, user: string) {
   const [[session], history, prompts] = await Promise.all([
     bookings.list({ id, user }),

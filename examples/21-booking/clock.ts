@@ -9,7 +9,10 @@ export interface DemoClock {
   readonly skipDays: (days: number) => void;
 }
 
-/** @param file keeps the skipped time, so that the clock does not go back at a restart */
+/**
+ * Returns a clock that follows real time, plus the skipped days.
+ * @param file stores the skipped time, so that the clock does not go back at a restart
+ */
 export function demoClock(file: string): DemoClock {
   const real = wallClock({ epochMs: 1000 });
   let skipped = existsSync(file) ? Number(readFileSync(file, "utf8")) : 0;

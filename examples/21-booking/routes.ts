@@ -18,7 +18,7 @@ export function routes(bookings: Bookings): Hono<Visited> {
       bookings.list(whose),
       bookings.list({ ...whose, ended: true, limit: 20 }),
     ]);
-    // A form that is sent twice starts one booking.
+    // The form carries this id, so sending it twice starts only one booking.
     const id = Buffer.from(systemEntropy(4)).toString("hex");
     return c.html(homePage(c.var, lists.flat(), id, problem), problem === undefined ? 200 : 422);
   }
@@ -45,7 +45,8 @@ export function routes(bookings: Bookings): Hono<Visited> {
     .post("/bookings/:id", async (c) => {
       const id = c.req.param("id");
       const { step = "", promptId = "", euros, text } = await formOf(c);
-      // A branch's name as the step answers the host's choice and its message at once.
+      // Passing a branch's name as the step answers both the host's choice and that branch's
+      // message.
       const value = euros === undefined ? { text } : { euros: Number(euros || Number.NaN) };
       const problem = await bookings
         .answer(id, step, value, { user: c.var.user, promptId })
@@ -66,7 +67,7 @@ async function formOf(c: Context): Promise<Form> {
   return Object.fromEntries(new URLSearchParams(await c.req.text()));
 }
 
-/** Throws an error that the request has not caused again. */
+/** Returns the message for an error that the request caused, and rethrows any other. */
 function problemOf(error: unknown): string {
   if (!(error instanceof ProtocolError) || error.reason === "Closed") throw error;
   if (error.code === "NotAdmitted") return "That is not yours to answer.";

@@ -1,4 +1,4 @@
-/** The client's side of a session with a server. It needs no account, relay or storage. */
+/** `connect`, the client side of a session with a server. It needs no account, relay or storage. */
 import type { Complete, Generated, RequiredIn } from "../../dsl/application/arguments-type.ts";
 import type { Awaitable } from "../../dsl/model/action.ts";
 import type { Duration } from "../../dsl/model/duration.ts";
@@ -38,30 +38,40 @@ interface ClientSettings<Who> {
   /** The role or roles that the client plays. Without a `room`, the server plays the rest. */
   readonly role: RolesOf<Who>;
   /**
-   * Passed to the server's `authenticate`. It is not stored. A function is called for each connection. If it throws,
-   * the client retries as after a lost connection, and then fails with `InvalidInput`.
+   * The credential to pass to the server's `authenticate`. It is not stored. A function is called
+   * for each connection. If the function throws, the client retries as after a lost connection, and
+   * then fails with `InvalidInput`.
    */
   readonly credential?: string | (() => Awaitable<string | null | undefined>) | undefined;
   /** Clients that pass the same room share one session. At most 256 characters. */
   readonly room?: string | undefined;
   /**
-   * Stores the session, so that a later call with the same protocol, room, roles and params resumes it. In a browser
-   * it names an IndexedDB database. That is `aura-client/FOLDER`, and needs https or localhost. With `reauthenticate`,
-   * a changed credential or a `credential` function, a stored session is not shown, run or cancelled until the server
-   * has admitted the user. If the client answers while offline, the deadline of the reply counts from the delivery.
+   * Stores the session, so that a later call with the same protocol, room, roles and params resumes
+   * it. In a browser, the session is stored in the IndexedDB database `aura-client/FOLDER`, which
+   * needs https or localhost.
+   *
+   * With `reauthenticate`, a changed credential or a `credential` function, a stored session is not
+   * shown, run or cancelled until the server has admitted the user. If the client answers while
+   * offline, the deadline of the reply counts from the delivery.
    */
   readonly folder?: string | undefined;
   /** Cancels the session. */
   readonly signal?: AbortSignal;
   /** How long the server has to admit this client: a duration, or seconds. Defaults to `"60s"`. */
   readonly handshakeTimeout?: number | Duration;
-  /** Receives each of the client's actions whose answer is in no result. Without it, those of `once` steps are logged. */
+  /**
+   * Called for each of the client's actions that no session result accounts for. By default,
+   * orphans of `once` steps are logged.
+   */
   readonly onOrphan?: (orphan: Orphan) => Awaitable<void>;
-  /** Receives what `result` cannot say: that an `undo` failed, or that a step was kept although this run failed. By default it is logged. */
+  /**
+   * Called for errors that `result` cannot report: an `undo` failed, or a step was kept although
+   * this run failed. By default they are logged.
+   */
   readonly onError?: (error: ProtocolError) => void;
-  /** Receives each step of the session, without payloads. */
+  /** Called with a notice for each step of the session. Notices contain no payloads. */
   readonly observe?: Observer;
-  /** Defaults to the wall clock. */
+  /** The clock for timeouts. Defaults to the wall clock. */
   readonly time?: TimeSource;
 }
 
@@ -71,8 +81,8 @@ export type ConnectOptions<Params, Who, Inputs, Actions = unknown> = ClientSetti
   (object extends (undefined extends Params ? object : Params)
     ? {
         /**
-         * The session's public parameters. In a room, the first client that passes them sets them. A client that
-         * passes others is refused.
+         * The session's public parameters. In a room, the first client that passes params sets
+         * them, and a client that passes different ones is refused.
          */
         readonly params?: Params;
       }
@@ -87,12 +97,12 @@ export type ConnectOptions<Params, Who, Inputs, Actions = unknown> = ClientSetti
         readonly inputs: Inputs;
       });
 
-/** In a room, another client may pass them. */
+/** The type of `params`, which is optional in a room because another client may pass them. */
 type ParamsIn<Room, Params, Input> =
   | GivenParams<Params, Input>
   | ([Room] extends [string] ? undefined : never);
 
-/** Infers whether the client is in a room. */
+/** Captures the type of the `room` option, to infer whether the client is in a room. */
 interface InRoom<Room> {
   readonly room?: Room;
 }
@@ -104,13 +114,16 @@ export interface ClientRun<Result> {
   /** Aborts the session. The server can read the reason. */
   readonly cancel: (reason?: string) => void;
   /**
-   * The signed record of the session, once both sides have ended. It waits ten seconds for another client that is
-   * offline, and then has the outcome `open`.
+   * Returns the signed record of the session, once both sides have ended. It waits ten seconds for
+   * another client that is offline, after which the receipt's outcome is `open`.
    */
   readonly receipt: () => Promise<Receipt>;
 }
 
-/** What `connect` returns: a {@link ClientRun} with its notices, prompts and roster. @tier everyday */
+/**
+ * The run that `connect` returns: a {@link ClientRun} with notices, prompts and a roster.
+ * @tier everyday
+ */
 export interface ConnectedRun<
   Result,
   Params = unknown,
@@ -120,11 +133,20 @@ export interface ConnectedRun<
   Entry = HistoryEntry,
 >
   extends ClientRun<Result>, FollowedRun<Asked, Known, Entry>, RunConnection {
-  /** Resolves once `isStored` holds. Rejects if the run fails first, or with `InvalidState` if the server has no store. */
+  /**
+   * Resolves once `isStored` is true. Rejects if the run fails first, or with `InvalidState` if the
+   * server has no store.
+   */
   readonly stored: () => Promise<void>;
-  /** Stops the run as a reload does: `result` rejects with the reason `Paused`. Without a `folder`, it cancels the session. */
+  /**
+   * Stops the run as a page reload would, leaving the session resumable: `result` rejects with the
+   * reason `Paused`. Without a `folder`, it cancels the session.
+   */
   readonly close: () => Promise<void>;
-  /** Resolves when the session begins: in a room, once every role is taken. */
+  /**
+   * Resolves with the session's participants and params when it begins. In a room, that is once
+   * every role is taken.
+   */
   readonly roster: () => Promise<ClientRoster<Params, Who>>;
 }
 

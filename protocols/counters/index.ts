@@ -1,4 +1,4 @@
-/** Counters of relationships. */
+/** The counter protocol, which issues unique sequence numbers. */
 import { counter } from "./generated/count.counter.ts";
 import { voter } from "./generated/count.voter.ts";
 import { count as generatedCount } from "./generated/count.protocol.ts";
@@ -8,7 +8,10 @@ export { countParams } from "./context.ts";
 export type { CountParams, CountedValues } from "./context.ts";
 export * from "./events.ts";
 
-/** The local scripts of counting on, by role. @tier advanced */
+/**
+ * The local scripts of the counter protocol, by role.
+ * @tier advanced
+ */
 export const countScripts = Object.freeze({ counter, voter });
 
 /** The generated protocol of the choreography `count`, which a device starts or joins. @tier advanced */

@@ -1,4 +1,4 @@
-/** A secret between two accounts. */
+/** The link protocol, in which two accounts agree on a secret. */
 import { coordinator } from "./generated/link.coordinator.ts";
 import { participant } from "./generated/link.participant.ts";
 import { link as generatedLink } from "./generated/link.protocol.ts";

@@ -1,4 +1,4 @@
-/** Getting an account back with the help of guardians, once its devices are lost. */
+/** The recovery protocol, in which guardians restore an account whose devices are lost. */
 import { guardian } from "./generated/recovery.guardian.ts";
 import { owner } from "./generated/recovery.owner.ts";
 import { seeker } from "./generated/recovery.seeker.ts";

@@ -1,4 +1,4 @@
-/** Sharing a key anew, among other members or for another threshold. */
+/** The resharing protocol, which changes a key's members or threshold. */
 import { dealer } from "./generated/resharing.dealer.ts";
 import { member } from "./generated/resharing.member.ts";
 import { proposer } from "./generated/resharing.proposer.ts";

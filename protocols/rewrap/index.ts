@@ -1,4 +1,7 @@
-/** What an account's devices keep of others, through every change of its members. */
+/**
+ * The rewrap protocol, which rotates and distributes the data keys of an account's devices when its
+ * members change.
+ */
 import { keeper } from "./generated/rewrap.keeper.ts";
 import { member } from "./generated/rewrap.member.ts";
 import { rewrap as generatedRewrap } from "./generated/rewrap.protocol.ts";

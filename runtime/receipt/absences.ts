@@ -1,6 +1,8 @@
 /**
- * Doubts about a completed session in which some participants did not complete. A family does not decide the outcome,
- * and the opener chooses which roles are families. Released verifiers refuse new doubts, so only checking adds these.
+ * Adds warnings (`doubts`) to the receipt of a completed session in which some participants did not
+ * complete. That matters because families do not decide the outcome, and the opener chooses which
+ * roles are families. Released verifiers refuse unknown doubts, so these are added only when a
+ * receipt is checked.
  */
 import { abortedStep, completedStep } from "../event/record.ts";
 import { membersOf } from "../event/session.ts";
@@ -12,8 +14,9 @@ export function hasCompleted({ events }: Receipt, role: string, device: string):
 }
 
 /**
- * @param scope `"roles"` doubts only a family of which every member signed nothing or aborted. An honest receipt is
- *   often made before the members' completions have arrived
+ * @param scope `"roles"` warns only of a family whose members all signed nothing or aborted,
+ * because an honest receipt is often made before the members' completions have arrived. `"devices"`
+ * warns of every device that did not complete
  */
 export function withAbsences(receipt: Receipt, scope: "roles" | "devices"): Receipt {
   const { outcome, participants, events, doubts } = receipt;

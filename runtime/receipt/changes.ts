@@ -2,20 +2,26 @@
 import type { AccountRoster } from "../account/authority.ts";
 import type { Constitution } from "../account/constitution.ts";
 
-/** What became of the account at a height. */
+/** One change of an account's members or keys, as a receipt lists it. */
 export interface AccountChange {
   readonly height: number;
   readonly says: string;
-  /** Device ids. Nobody for the first; of a later one, its holder's word is all that there is. */
+  /**
+   * Ids of the members that authorised the change. Empty for the account's creation, and for a
+   * change that the receipt cannot prove.
+   */
   readonly votedBy: readonly string[];
 }
 
-/** The only change of an account that still has its first constitution. */
+/** Returns the history entry for an account's creation. */
 export function beginningOf(first: Constitution): AccountChange {
-  return { height: first.height, says: saysOf(first, undefined), votedBy: [] };
+  return { height: first.height, says: describeChange(first, undefined), votedBy: [] };
 }
 
-/** The last constitution to which votes lead all the way from the account's first. Anybody can make up those after it. */
+/**
+ * Returns the last constitution that an unbroken chain of votes links to the account's first. Later
+ * ones could be forged.
+ */
 export function lastProved(
   { earlier, constitution }: AccountRoster,
   changes: readonly AccountChange[],
@@ -23,12 +29,15 @@ export function lastProved(
   return earlier.find((_, at) => changes[at + 1]?.votedBy.length === 0) ?? constitution;
 }
 
-/** Whoever belongs to the account or did before: nobody has another key later, or the id of somebody else. */
+/**
+ * Looks up a current or former member. An id's signing key never changes, and an id is never
+ * reused.
+ */
 export function memberOf({ members, former }: Constitution, id: string) {
   return [...members, ...former].find((member) => member.id === id);
 }
 
-export function saysOf(one: Constitution, previous: Constitution | undefined): string {
+export function describeChange(one: Constitution, previous: Constitution | undefined): string {
   const named = (list: Constitution["members"]) => list.map(({ id }) => id).join(", ");
   if (previous === undefined) return `the account begins with ${named(one.members)}`;
   const isIn = (list: Constitution["members"]) => new Set(list.map(({ id }) => id));

@@ -1,4 +1,6 @@
-/** Whether a receipt holds. Takes nobody's word, and needs no ledger. */
+/**
+ * Verifies a receipt from its own signed events, without a ledger and without trusting its maker.
+ */
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { readRoster } from "../account/roster-encoding.ts";
@@ -7,7 +9,7 @@ import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { withAbsences } from "./absences.ts";
 import { withMissingCalls } from "./missing-calls.ts";
-import { doesNotHold, receiptOf } from "./receipt.ts";
+import { invalidReceipt, receiptOf } from "./receipt.ts";
 import type { Proof, Receipt } from "./receipt.ts";
 import { currentWording, version1Wording } from "./wording.ts";
 import { refuseNewer } from "../format.ts";
@@ -20,12 +22,12 @@ const shape = v.object({
 });
 
 /**
- * Works out from the signed events of a receipt what it has to say, and compares.
- *
- * @param text what the file holds
- * @returns the receipt. If it is completed, `doubts` also names a family whose members all signed nothing or aborted,
- *   and the completed calls that it lacks
- * @throws ProtocolError `NotAdmitted` for the first thing that does not hold; `Outdated` for a newer format
+ * Verifies a receipt: rebuilds it from the signed events in its proof, and compares the result with
+ * the given text.
+ * @param text the receipt as JSON
+ * @returns the receipt. If it is completed, `doubts` also names a family whose members all signed
+ * nothing or aborted, and the completed calls that it lacks
+ * @throws ProtocolError `NotAdmitted` for the first check that fails; `Outdated` for a newer format
  */
 export function checkReceipt(text: string): Receipt {
   return verified(text).receipt;
@@ -47,7 +49,7 @@ function verified(text: string): { readonly receipt: Receipt; readonly proof: Pr
   const given = parsed(text);
   refuseNewer("the receipt", given, currentWording.version);
   const reading = v.safeParse(shape, given);
-  if (!reading.success) throw doesNotHold("the file is not a receipt of a supported version");
+  if (!reading.success) throw invalidReceipt("the file is not a receipt of a supported version");
   const { roster, votes, events } = reading.output.proof;
   const proof = {
     roster: rosterIn(roster),
@@ -59,11 +61,11 @@ function verified(text: string): { readonly receipt: Receipt; readonly proof: Pr
   const place = difference(made, given);
   const receipt = withCheckedDoubts(made, proof.events);
   if (place === undefined) return { receipt, proof };
-  // The result of an earlier check can be checked again.
+  // Also accept a format 1 maker's wording, and the result of an earlier check.
   const forms = [receipt, withAbsences(receipt, "devices")];
   if (isVersion1) forms.push(inFormat1Wording(made, proof.events));
   if (forms.some((form) => difference(form, given) === undefined)) return { receipt, proof };
-  throw doesNotHold(`the field ${place.join(" ")} does not match the signed events`);
+  throw invalidReceipt(`the field ${place.join(" ")} does not match the signed events`);
 }
 
 /** Adds the doubts that a check reports and a receipt's file lacks. */
@@ -83,19 +85,22 @@ function rosterIn(digits: string) {
   try {
     return readRoster(fromHex(digits));
   } catch (error) {
-    if (error instanceof ProtocolError) throw doesNotHold("its account roster is malformed");
+    if (error instanceof ProtocolError) throw invalidReceipt("its account roster is malformed");
     throw error;
   }
 }
 
 function eventIn(digits: string, name: string): SignedEvent {
-  if (!/^(?:[0-9a-f]{2})+$/.test(digits)) throw doesNotHold(`${name} is malformed`);
+  if (!/^(?:[0-9a-f]{2})+$/.test(digits)) throw invalidReceipt(`${name} is malformed`);
   const reading = readEvent(fromHex(digits), EVENT_LIMITS);
-  if (!reading.ok) throw doesNotHold(`${name} is malformed (${reading.detail})`);
+  if (!reading.ok) throw invalidReceipt(`${name} is malformed (${reading.detail})`);
   return reading.event;
 }
 
-/** Where two plain values differ first; in lists, places count from 1. */
+/**
+ * Returns the path to the first difference between two plain values, or `undefined` if they are
+ * equal. List positions count from 1.
+ */
 function difference(one: unknown, other: unknown): readonly string[] | undefined {
   if (!isNested(one) || !isNested(other)) return Object.is(one, other) ? undefined : [];
   if (Array.isArray(one) !== Array.isArray(other)) return [];

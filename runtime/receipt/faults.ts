@@ -1,4 +1,7 @@
-/** Who cheated in a session: by what it signed itself, or by what others say of it. */
+/**
+ * Lists the faults in a receipt: those proved by a device's own conflicting events, and those
+ * alleged in other devices' records.
+ */
 import type { SignedEvent } from "../event/envelope.ts";
 import { blamesOf, recordStep } from "../event/record.ts";
 import { printable } from "../event/show.ts";
@@ -9,16 +12,19 @@ export interface ReceiptFault {
   /** Id of the device that is at fault. */
   readonly device: string;
   readonly what: string;
-  /** Numbers of the events that show it. */
+  /** The numbers of the receipt's events that are cited as evidence, from 1. */
   readonly events: readonly number[];
-  /** Who says so; nobody where the events contradict each other, which anybody can see. */
+  /**
+   * Ids of the accusing devices. Empty if the events contradict each other, which anyone can
+   * verify.
+   */
   readonly saidBy: readonly string[];
 }
 
 type Events = readonly SignedEvent[];
 type Numbers = ReadonlyMap<string, number>;
 
-/** @param prefix of the steps' names, for the session of a call */
+/** @param prefix the path that precedes step names in the session of a call */
 export function faultsOf(
   index: SessionIndex,
   events: Events,
@@ -47,7 +53,7 @@ function contradictions(
     const { author, step, iteration } = event;
     add(author, wording.equivocation(prefix + step, iteration), index.equivocation(event));
   }
-  // Two contents are often two events of one number, too.
+  // An equivocation is often a fork too, and the same pair of events is reported only once.
   for (const { author, nonce, hashes } of index.forks())
     add(author, wording.fork(nonce + 1), hashes);
   return [...faults.values()];

@@ -1,4 +1,7 @@
-/** A format 1 device can make a receipt of a newer session. It shows values in wire form, and reads no commitments. */
+/**
+ * Rewords a receipt as a format 1 device would have made it for the same session: with values in
+ * wire form, and without comparing the results' commitments.
+ */
 import type { SignedEvent } from "../event/envelope.ts";
 import { readRecord } from "../event/record.ts";
 import { toWire } from "../value/wire.ts";

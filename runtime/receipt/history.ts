@@ -1,6 +1,7 @@
 /**
- * How an account came to have the devices of a session: from its first constitution, of which its id is the hash, on
- * by the votes of its devices. So whoever knows the account's id need not take anybody's word for their keys.
+ * Builds and verifies the membership history in a receipt. It leads by votes from the account's
+ * first constitution, whose hash is the account id, to the session's devices. Anyone who knows the
+ * account id can therefore verify their keys.
  */
 import { successionFault } from "../account/amendment.ts";
 import type { Constitution } from "../account/constitution.ts";
@@ -12,16 +13,22 @@ import { objectionTo, voteFault } from "../ledger/admission.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { lossProof, lossReports } from "../membership/loss.ts";
 import { successorIn } from "../account/successor.ts";
-import { memberOf, saysOf } from "./changes.ts";
+import { memberOf, describeChange } from "./changes.ts";
 import type { AccountChange } from "./changes.ts";
 
-/** The account's constitutions up to one, and the votes for each that there were votes for. */
+/**
+ * An account's constitutions up to some height, with the votes and other signed events that
+ * authorised them.
+ */
 export interface History {
   readonly roster: AccountRoster;
   readonly votes: readonly SignedEvent[];
 }
 
-/** Up to the first constitution that has the keys of `devices`, except those that never belonged to the account. */
+/**
+ * Returns the account's history up to the first constitution that lists all of `devices`, ignoring
+ * those that were never members.
+ */
 export function historyOf(ledger: Ledger, devices: readonly string[]): History {
   const { state } = ledger;
   const { account, constitution, earlier } = state.roster;
@@ -30,7 +37,8 @@ export function historyOf(ledger: Ledger, devices: readonly string[]): History {
     lineage.push(at);
     at = at.previous === undefined ? undefined : state.past(at.previous);
   }
-  // A joined device has the same constitution twice: from its invitation, and from the votes.
+  // Deduplicate by hash: a device that joined has the same constitution from its invitation and
+  // from the votes.
   const byHash = new Map([...lineage, ...earlier].map((one) => [one.hash, one]));
   const all = [...byHash.values()].toSorted((a, b) => a.height - b.height);
   const known = devices.filter((id) => memberOf(constitution, id) !== undefined);
@@ -56,9 +64,8 @@ export function historyOf(ledger: Ledger, devices: readonly string[]): History {
 }
 
 /**
- * What the votes made of the account.
- *
- * @returns a sentence without its full stop where a vote is not what it has to be
+ * Verifies a membership history, and returns its changes.
+ * @returns the changes, or a description of the fault if a vote or the order is invalid
  */
 export function changesOf({ roster, votes }: History): readonly AccountChange[] | string {
   const chain = [...roster.earlier, roster.constitution];
@@ -79,7 +86,7 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
       const survivors = new Set([...votedBy, ...loss.map(({ author }) => author)]);
       changes.push({
         height,
-        says: `${saysOf(one, previous)} after a device was lost`,
+        says: `${describeChange(one, previous)} after a device was lost`,
         votedBy: [...survivors].toSorted(),
       });
       continue;
@@ -89,7 +96,7 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
     const endorsed = [at, at + 1].flatMap((index) => recoveryAt(chain, index, votes));
     for (const endorsement of endorsed) left.delete(endorsement);
     const guardians = endorsed.map(({ author }) => author).toSorted();
-    const says = saysOf(one, previous);
+    const says = describeChange(one, previous);
     changes.push(
       guardians.length > 0
         ? { height, says: `${says} in a recovery`, votedBy: guardians }
@@ -100,7 +107,10 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
   return changes;
 }
 
-/** Some between them may be missing: even then, nobody who was ever known is forgotten, or has another key. */
+/**
+ * Checks that one constitution can follow another. Those in between may be missing, but every
+ * earlier member must still be listed with the same key.
+ */
 function orderFault(before: Constitution, next: Constitution): string | undefined {
   if (next.height <= before.height) return "its membership changes are out of order";
   if (next.previous === before.hash) return successionFault(before, next);

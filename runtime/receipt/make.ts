@@ -1,4 +1,4 @@
-/** The receipt of a session that a ledger has. */
+/** Makes the receipt of a session from a ledger's events. */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -12,18 +12,18 @@ import type { Receipt } from "./receipt.ts";
 import { openedBy, treeOf } from "./sessions.ts";
 
 /**
- * Who said what in a session and its calls, and who cheated, with all that it takes to check it: see `checkReceipt`. Nothing of it is
- * secret to the account's devices.
- *
- * @param session hex id
- * @throws ProtocolError `InvalidInput` where the ledger has no such session, or has it no more
+ * Makes a receipt: a transcript of a session and its calls, with any faults and the proof that
+ * `checkReceipt` verifies. It contains only data that all of the account's devices can read.
+ * @param session the session id, in hex
+ * @throws ProtocolError `InvalidInput` if the ledger never had the session, or has deleted its
+ * events
  */
 export function makeReceipt(ledger: Ledger, session: string): Receipt {
   const { participants, events } = recorded(ledger, session);
   return receiptOf({ ...historyOf(ledger, devicesIn(participants, events)), events });
 }
 
-/** As {@link makeReceipt}, for a ledger whose membership never changes. */
+/** Like {@link makeReceipt}, for a ledger whose membership never changes. */
 export function makeFixedReceipt(ledger: FixedLedger, session: string): Receipt {
   const { roster } = ledger.state;
   const { events } = recorded(ledger, session);

@@ -1,6 +1,8 @@
 /**
- * Doubts about calls that a receipt leaves out. No event names a parent in another session, so each role counts its completed
- * calls in a record before its own completion. Earlier releases make receipts without calls, so only checking adds these.
+ * Adds warnings (`doubts`) about calls that a receipt leaves out. No event names a parent in
+ * another session, so each role counts its completed calls in a record before its own completion.
+ * Earlier releases make receipts without calls, so these warnings are added only when a receipt is
+ * checked.
  */
 import { callsStep, isComputedPayload } from "../event/computed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -10,7 +12,7 @@ import { getOrMake } from "../get-or-make.ts";
 import type { Receipt } from "./receipt.ts";
 import { openedBy } from "./sessions.ts";
 
-/** @param events those of the receipt's proof */
+/** @param events the signed events of the receipt's proof */
 export function withMissingCalls(receipt: Receipt, events: readonly SignedEvent[]): Receipt {
   const sessions = new Map(openedBy(events).map((session) => [session.id, session]));
   const paths = new Map(receipt.calls?.map(({ session, step }) => [session, `${step}.`]));

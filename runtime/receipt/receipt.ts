@@ -1,6 +1,6 @@
 /**
- * A receipt of a session: who said what, in which order, and who cheated. All that it says follows from the signed
- * events that it holds, so that whoever has it can work it out again.
+ * Builds a receipt: a session's transcript, outcome and faults. Every field is derived from the
+ * signed events in its proof, so a verifier can rebuild it.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
@@ -33,24 +33,24 @@ import { valueInWords, eventInWords } from "./words.ts";
 export interface ReceiptEvent {
   /** Id of the device or guardian. */
   readonly author: string;
-  /** When its author says that it was. */
+  /** The epoch at which the author claims to have written the event. */
   readonly epoch: number;
-  /** Inside a call, it begins with the call's: `Stay.Dispute`. */
+  /** The event's step. Inside a call it is prefixed by the call's label, as in `Stay.Dispute`. */
   readonly step: string;
-  /** The number of its session in `calls`, from 1. Absent outside calls. */
+  /** The position of the event's session in `calls`, from 1. Absent outside calls. */
   readonly call?: number;
-  /** Of a recursion, from 0. */
+  /** The loop iteration, from 0. */
   readonly turn: number;
   readonly says: string;
-  /** Numbers of the events that its author had seen last; the first event has number 1. */
+  /** The numbers of the event's parents in the receipt. The first event has number 1. */
   readonly after: readonly number[];
-  /** How many others it had seen last that are not here. */
+  /** The number of the event's parents that are not in the receipt. */
   readonly missing: number;
-  /** Hex hash of its bytes. */
+  /** The event's hash, in hex. */
   readonly hash: string;
 }
 
-/** Whoever takes part, and the key that signs for them. */
+/** A participant or author in a receipt, with its signing key. */
 interface ReceiptMember extends Pick<Member, "id" | "kind"> {
   /** Ed25519 public key, hex. */
   readonly key: string;
@@ -58,9 +58,9 @@ interface ReceiptMember extends Pick<Member, "id" | "kind"> {
 
 interface ReceiptOutcome {
   readonly status: SessionOutcome["status"];
-  /** Devices whose records say so. */
+  /** The devices whose records decided the outcome. */
   readonly by: readonly string[];
-  /** Why it was given up, where it was. */
+  /** The reason for the abort, if the session was aborted. */
   readonly reason?: string;
 }
 
@@ -71,7 +71,7 @@ interface ReceiptCall extends Pick<
 > {
   /** The calling step, such as `Stay`, or `Stay.Appeal` for a call inside that one. */
   readonly step: string;
-  /** The iteration of that step, from 0. */
+  /** The iteration of the calling step, from 0. */
   readonly turn: number;
   readonly calledBy: string;
 }
@@ -79,31 +79,40 @@ interface ReceiptCall extends Pick<
 export interface Receipt {
   /** The version of the format. Releases up to 0.3 made version 1, which has other wording and no `calls`. */
   readonly version: 1 | 2;
-  /** Hex hash of the account's first constitution. */
+  /** The account id: the hex hash of the account's first constitution. */
   readonly account: string;
-  /** How the account came to have these members. */
+  /** The account's membership changes, up to the one that includes these members. */
   readonly history: readonly AccountChange[];
   readonly members: readonly ReceiptMember[];
-  /** Hex hash of what the session is: protocol, digest, parameters and participants among it. */
+  /** The session id: a hex hash that covers the protocol, digest, parameters and participants. */
   readonly session: string;
-  /** The session that called this one, where one did. */
+  /** The id of the session that called this one, if any. */
   readonly calledBy?: string;
   readonly protocol: string;
   readonly digest: string;
   readonly params: string;
   readonly participants: Participants;
   readonly expires?: number;
-  /** Also the calls inside calls. Absent if there are none. */
+  /** The sessions that this one called, to any depth. Absent if there are none. */
   readonly calls?: readonly ReceiptCall[];
-  /** Those of its calls too, in causal order: none stands before one that its author had seen. */
+  /** The events of the session and its calls, in causal order. */
   readonly events: readonly ReceiptEvent[];
   readonly outcome: ReceiptOutcome;
   readonly faults: readonly ReceiptFault[];
-  /** Why it says less than it could: clauses. None where all is here. */
+  /**
+   * Warnings about anything that the receipt cannot prove, such as missing events. Empty if there
+   * are none.
+   */
   readonly doubts: readonly string[];
-  /** Ids of the members whose keys no votes lead to. Unless you know these keys yourself, believe nothing that they say. */
+  /**
+   * Ids of the members whose keys no chain of votes proves. Do not trust their events unless you
+   * know these keys yourself.
+   */
   readonly unproved: readonly string[];
-  /** Hex: where the account stood, the votes that led there, and the events of the session and its calls, all as they were signed. */
+  /**
+   * The data that the receipt is derived from, in hex: the roster, the votes that led to it, and
+   * the signed events of the session and its calls.
+   */
   readonly proof: {
     readonly roster: string;
     readonly votes: readonly string[];
@@ -111,7 +120,7 @@ export interface Receipt {
   };
 }
 
-/** What a receipt is made of. */
+/** The membership history and signed events from which a receipt is built. */
 export interface Proof extends History {
   readonly events: readonly SignedEvent[];
 }
@@ -122,26 +131,25 @@ interface Part extends SessionInTree {
 }
 
 /**
- * The receipt that follows from the proof.
- *
- * @throws ProtocolError `NotAdmitted` for the first thing that does not hold
+ * Verifies a proof and builds its receipt.
+ * @throws ProtocolError `NotAdmitted` for the first check that fails
  */
 export function receiptOf(proof: Proof, wording: Wording = currentWording): Receipt {
   const history = changesOf(proof);
-  if (typeof history === "string") throw doesNotHold(history);
+  if (typeof history === "string") throw invalidReceipt(history);
   return receiptWith(proof, history, wording);
 }
 
-/** As {@link receiptOf}, for a proof whose votes are known to give this history. */
+/** Like {@link receiptOf}, for a proof whose votes are known to give this history. */
 export function receiptWith(
   { roster, votes, events }: Proof,
   history: readonly AccountChange[],
   wording: Wording = currentWording,
 ): Receipt {
   const { account, constitution } = roster;
-  // An index would take a copy for a second event that its author has signed under one number.
+  // The session index would mistake a duplicate event for a fork by its author.
   if (new Set(events.map(({ hash }) => hash)).size < events.length)
-    throw doesNotHold("it contains a duplicate event");
+    throw invalidReceipt("it contains a duplicate event");
   const tree = sessionsIn(events);
   const ordered = tree.length > 1 ? inCausalOrder(events, tree) : indexOf(events).ordered(events);
   const numbers = new Map(ordered.map(({ hash }, at) => [hash, at + 1]));
@@ -151,7 +159,8 @@ export function receiptWith(
   const [root, ...calls] = parts;
   const { id, protocol, digest, params, participants, expires, site } = root;
   const named = devicesIn(participants, ordered);
-  // Every author is a member by now. The new device of a failed recovery has a role, but no events that count.
+  // All authors were checked to be members. A participant may not be one: the new device of a
+  // failed recovery has a role, but no valid events.
   const members = named.flatMap((device) => memberOf(constitution, device) ?? []);
   const devices = members.map((member) => member.id);
   const outsiders = named.filter((device) => !devices.includes(device));
@@ -210,7 +219,7 @@ function indexOf(events: readonly SignedEvent[]): SessionIndex {
   return index;
 }
 
-/** Whoever takes part, and whoever has written something. */
+/** Returns the sorted ids of all participants and authors. */
 export function devicesIn(participants: Participants, events: readonly SignedEvent[]) {
   const players = Object.keys(participants).flatMap((role) => membersOf(participants, role));
   return [...new Set([...players, ...events.map(({ author }) => author)])].toSorted();
@@ -235,7 +244,7 @@ function inReceipt(
   return { author, epoch, step, turn, says: eventInWords(event, wording), after, missing, hash };
 }
 
-/** Whom the records blame is said under faults. */
+/** Converts an outcome for a receipt. Its accusations are left out, because `faults` lists them. */
 function outcomeOf(outcome: SessionOutcome): ReceiptOutcome {
   const { status } = outcome;
   if (status === "open") return { status, by: [] };
@@ -277,7 +286,7 @@ function doubtsOnEvents(
 
 export const DIFFERENT_RESULTS = "devices committed to different results";
 
-/** Participants whose public commitments to the agreed values differ. */
+/** Returns a warning if the participants' public commitments to the agreed values differ. */
 function doubtsOnResults(
   events: readonly SignedEvent[],
   participants: Participants,
@@ -293,7 +302,8 @@ function doubtsOnResults(
     const exact = hashes["result"]?.slice(0, TEXT_DIGITS);
     return [{ author, hash: toHex(payload.result), exact, isTouched: "touched" in hashes }];
   });
-  // As on the devices, exact hashes win, unless a role changed its copy and the other hashes agree.
+  // As on the devices, the exact hashes decide, unless a role mutated its copy of the result and
+  // the plain hashes agree.
   const isAlike = commitments.every(({ hash }) => hash === commitments[0]?.hash);
   if (isAlike && commitments.some(({ isTouched }) => isTouched)) return [];
   const isExact = commitments.every(({ exact }) => exact !== undefined);
@@ -304,13 +314,13 @@ function doubtsOnResults(
   return sides.length < 2 ? [] : [`${DIFFERENT_RESULTS}: ${sides.toSorted().join(" against ")}`];
 }
 
-/** The session that no other of these has called, and its calls. */
+/** Returns the root session of these events, followed by its calls. */
 function sessionsIn(events: readonly SignedEvent[]): readonly [SessionInTree, ...SessionInTree[]] {
   const opened = openedBy(events);
   const ids = new Set(opened.map(({ id }) => id));
   const first = opened.find(({ site }) => site === undefined || !ids.has(site.parent));
   const [root, ...calls] = first === undefined ? [] : treeOf(first, opened);
-  if (root === undefined) throw doesNotHold("the session's opening event is missing");
+  if (root === undefined) throw invalidReceipt("the session's opening event is missing");
   return [root, ...calls];
 }
 
@@ -349,7 +359,10 @@ function inCalls(
   };
 }
 
-/** The start of the names of a session's steps. Whoever opened a call chose its label. */
+/**
+ * Returns the prefix for the step names of a call's session. It is sanitised, because the device
+ * that opened the call chose its label.
+ */
 function prefixOf({ path }: SessionInTree): string {
   return printable(path.map((label) => `${label}.`).join(""));
 }
@@ -383,13 +396,13 @@ function check(
   const name = `event ${numbers.get(hash) ?? 0}, of ${author},`;
   const member = memberOf(constitution, author);
   if (event.account !== account || event.session !== session)
-    throw doesNotHold(`${name} belongs to another session`);
-  if (member === undefined) throw doesNotHold(`${name} has an author outside the account`);
+    throw invalidReceipt(`${name} belongs to another session`);
+  if (member === undefined) throw invalidReceipt(`${name} has an author outside the account`);
   if (event.authorization.kind !== member.kind || !isSignedBy(event, member.signingKey))
-    throw doesNotHold(`${name} is not signed with the key of ${author}`);
+    throw invalidReceipt(`${name} is not signed with the key of ${author}`);
 }
 
-export function doesNotHold(what: string): ProtocolError {
+export function invalidReceipt(what: string): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
     what: `invalid receipt: ${printable(what)}`,

@@ -1,4 +1,4 @@
-/** The sessions of a receipt: the one that it is about, and those of its calls to any depth. */
+/** Finds the sessions of a receipt: its own session, and that session's calls to any depth. */
 import { afterPredecessors } from "../event/causal-order.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { openedStep, readRecord } from "../event/record.ts";
@@ -14,7 +14,7 @@ export interface OpenedSession extends Omit<Session, "account" | "origin"> {
 }
 
 export interface SessionInTree extends OpenedSession {
-  /** The labels of the calls that lead to it. */
+  /** The labels of the calls that lead from the root session to this one. */
   readonly path: readonly string[];
 }
 
@@ -31,7 +31,10 @@ export function openedBy(events: readonly SignedEvent[]): readonly OpenedSession
   return [...sessions.values()];
 }
 
-/** The root, and after it the sessions that it calls, directly or not. The segments of a stream are no calls. */
+/**
+ * Returns the root, followed by the sessions that it calls, directly or not. A stream's segments do
+ * not count as calls.
+ */
 export function treeOf(
   root: OpenedSession,
   all: readonly OpenedSession[],

@@ -24,7 +24,7 @@ export function eventInWords(
   return valueInWords(payload, wording);
 }
 
-/** A plain value; of a record, each field on its own. */
+/** Formats a plain value for a receipt. An object's fields are listed one by one. */
 export function valueInWords(value: unknown, wording: Wording = currentWording): string {
   const fields = fieldsOf(value);
   if (fields === undefined) return inWords(value, wording);
@@ -39,7 +39,10 @@ function nameInWords(name: string): string {
   return /^[\w.-]+$/.test(name) ? name : quoted(name);
 }
 
-/** No text ends its own quotation, and goes on as if it were other fields. */
+/**
+ * Quotes text and escapes its quotation marks, so that it cannot end the quotation and pose as
+ * other fields.
+ */
 function quoted(text: string): string {
   return `“${printable(text).replaceAll(/[\p{Pi}\p{Pf}"\\]/gu, String.raw`\$&`)}”`;
 }

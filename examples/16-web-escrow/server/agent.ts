@@ -8,7 +8,7 @@ export const agent: RoleActions<typeof escrow, "agent"> = {
       console.log(`bank: hold ${Offer.euros} euros (key ${idempotencyKey})`);
       return { hold: idempotencyKey.slice(0, 8) };
     },
-    // The deal was cancelled, or somebody missed a deadline.
+    // Runs if the deal is cancelled or a deadline is missed.
     undo: ({ hold }) => console.log(`bank: release hold ${hold}`),
   },
   Paid: ({ Held, Accept, idempotencyKey }) => {

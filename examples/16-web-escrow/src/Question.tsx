@@ -1,4 +1,7 @@
-/** A form for one prompt. It has no rules of its own: it shows the issues that the contract's schema finds. */
+/**
+ * A form for one prompt. It does no validation itself, and shows the issues that the contract's
+ * schema finds.
+ */
 import { ProtocolError } from "aura-choreography/client";
 import { useActionState } from "react";
 import type { ReactNode } from "react";
@@ -7,9 +10,9 @@ type Texts = Readonly<Record<string, string>>;
 
 interface Props {
   readonly text: string;
-  /** Captions, by the payload's field. */
+  /** The caption of each input, keyed by the payload's field name. */
   readonly fields?: Texts;
-  /** By caption, how each button answers. */
+  /** The handler that answers the prompt for each button, keyed by the button's caption. */
   readonly buttons: Readonly<Record<string, (entered: Texts) => Promise<void>>>;
   readonly deadline: number | undefined;
 }

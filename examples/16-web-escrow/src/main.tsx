@@ -6,11 +6,14 @@ import { Buyer } from "./Buyer.tsx";
 import { Seller } from "./Seller.tsx";
 import { buy, sell } from "./runs.ts";
 
-/** Stands in for a login. */
+/** A random id that stands in for a real login. */
 const credential = localStorage.getItem("user") ?? crypto.randomUUID();
 localStorage.setItem("user", credential);
 
-/** It runs once per page, outside React, so the page has one run however often it renders. */
+/**
+ * Starts the run and returns the page. It is called once, outside React, so that re-rendering
+ * starts no second run.
+ */
 function page(): ReactNode {
   const query = new URLSearchParams(location.search);
   const buying = query.get("buy");
@@ -23,10 +26,14 @@ function page(): ReactNode {
   return <Seller run={untilOver(sell(room, credential))} link={link} />;
 }
 
-/** A room is free again after its session, so a reload would begin another deal in it. */
+/**
+ * Remembers when a deal is over. Its room is free again afterwards, so a reload would otherwise
+ * start another deal there.
+ */
 function untilOver<Run extends ReturnType<typeof buy | typeof sell>>(run: Run): Run {
   const note = (): void => localStorage.setItem(location.search, "over");
-  // The folder forgets the session before `result` resolves, and the page can close in between.
+  // Watch for `returned` instead of awaiting `result`. The stored session is deleted before
+  // `result` resolves, and the page can close in between.
   void (async () => {
     for await (const { kind } of run.events()) if (kind === "returned") note();
   })();

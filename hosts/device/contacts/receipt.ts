@@ -4,7 +4,7 @@ import { toHex } from "../../../runtime/crypto/hash.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { hasCompleted, withAbsences } from "../../../runtime/receipt/absences.ts";
 import { checkReceipt } from "../../../runtime/receipt/check.ts";
-import { doesNotHold } from "../../../runtime/receipt/receipt.ts";
+import { invalidReceipt } from "../../../runtime/receipt/receipt.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import { findCard } from "./card.ts";
 
@@ -26,7 +26,7 @@ export function checkPartyReceipt(text: string, cards: Participants): Receipt {
       .map(findCard)
       .map(({ id, key }) => `${id} ${toHex(key)}`);
     if (actual.toSorted().join() !== expected.toSorted().join())
-      throw doesNotHold(`its role '${role}' does not match the cards given for it`);
+      throw invalidReceipt(`its role '${role}' does not match the cards given for it`);
   }
   const checked = withAbsences(receipt, "devices");
   // Require each role given as a single card to have completed, even if the session's opener

@@ -11,7 +11,7 @@ export interface AccountProps {
 
 type Member = HomeStatus["members"][number];
 
-/** The account's devices or its guardians. */
+/** Lists the account's devices or its guardians, with a button to remove each. */
 export function Members({
   home,
   status,
@@ -22,7 +22,8 @@ export function Members({
 
   async function remove({ id, online }: Member): Promise<void> {
     const isLost = kind === "device" && !online;
-    // Otherwise a thief with one of two devices could evict the other.
+    // One of two devices cannot remove the other alone, or a thief with one device could evict the
+    // owner's.
     if (isLost && members.length === 2)
       throw new Error(`Open Notes on ${id} first. If it is lost, ask a guardian to replace it.`);
     const text = "Your other devices may have to confirm this. It cannot be undone.";

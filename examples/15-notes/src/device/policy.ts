@@ -9,7 +9,7 @@ import { Store } from "../ui/store.ts";
 import { ask } from "./questions.ts";
 import type { Wording } from "./questions.ts";
 
-/** Stays on the new device's screen, for the guardians who call later. */
+/** The recovery code. It stays on the new device's screen for guardians who call later. */
 export const recoveryCode = new Store<string | undefined>(undefined);
 
 export const policy: Policy = {
@@ -60,7 +60,10 @@ function aboutSharing(ids: readonly string[]): Wording {
   };
 }
 
-/** Only guardians and the new device have a code. On the owner's other devices, no is a veto. */
+/**
+ * Words the question about a recovery. Only guardians and the new device have a code. On the
+ * owner's other devices, "no" is a veto.
+ */
 function aboutRecovery({ sponsor, add, remove, code }: RecoveryRequest): Wording {
   const plan = `${sponsor} is replacing ${remove.join(", ")} with ${add.join(", ")}.`;
   const check = "Owner and guardians must all see this code. Compare it in a call.";
