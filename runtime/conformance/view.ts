@@ -38,7 +38,7 @@ function sessionOf(ledger: Ledger, session: string): Answers {
   return {
     [`events ${of}`]: hashes({}),
     [`events of a step ${of}`]: hashes({ step: "Commit" }),
-    [`events of a turn ${of}`]: hashes({ step: "Commit", iteration: 1 }),
+    [`events of an iteration ${of}`]: hashes({ step: "Commit", iteration: 1 }),
     [`events of a type ${of}`]: hashes({ type: "RequestLock" }),
     [`events of two authors ${of}`]: hashes({ authors: ["alice", "frank"] }),
     [`get(…) of each ${of}`]: events.map(({ hash }) => ledger.get(hash)?.bytes),

@@ -46,19 +46,23 @@ function refusals(): readonly Refusal[] {
 /** Returns events that are refused for their form, type or slot. */
 function misshapen(): readonly Refusal[] {
   return [
-    ["more bytes than an event has", "TooLarge", new Uint8Array(64 * 1024 + 1)],
+    ["an oversized event", "TooLarge", new Uint8Array(64 * 1024 + 1)],
     ["no bytes", "Malformed", new Uint8Array()],
     ["a null", "Malformed", Uint8Array.of(0xf6)],
     ["an unknown field", "Malformed", unsignedEvent({ extra: 1 })],
-    ["a session that is no id", "Malformed", unsignedEvent({ session: "Z" })],
+    ["an invalid session id", "Malformed", unsignedEvent({ session: "Z" })],
     [
       "parents out of order",
       "Malformed",
       unsignedEvent({ parents: ["2", "1"].map((d) => d.repeat(64)) }),
     ],
-    ["a number in another encoding", "NotCanonical", nonCanonical(stepBy("alice"))],
+    ["a non-canonical number", "NotCanonical", nonCanonical(stepBy("alice"))],
     ["a newer version", "UnknownVersion", unsignedEvent({ version: 2 })],
-    ["another account's", "WrongAccount", stepBy("alice", { account: "cd".repeat(32) }).bytes],
+    [
+      "an event of another account",
+      "WrongAccount",
+      stepBy("alice", { account: "cd".repeat(32) }).bytes,
+    ],
     ["a nonce too high", "TooManyEvents", stepBy("alice", { nonce: 1 << 16 }).bytes],
     [
       "a vote on a step",
@@ -72,7 +76,7 @@ function misshapen(): readonly Refusal[] {
       stepBy("bob", { authorization: { kind: "guardian" } }).bytes,
     ],
     [
-      "what is voted on, by a device alone",
+      "an event that needs a vote, authorized by one device",
       "NotAuthorized",
       bump({ authorization: { kind: "device" } }).bytes,
     ],
@@ -82,8 +86,12 @@ function misshapen(): readonly Refusal[] {
       stepBy("alice", { session: ROSTER.account }).bytes,
     ],
     ["an account event in another session", "Misplaced", bump({ session: SESSION }).bytes],
-    ["an account event in another's slot", "Misplaced", bump({ iteration: 2 }).bytes],
-    ["an account event of a wrong shape", "BadPayload", bump({ payload: { to: "2" } }).bytes],
+    ["an account event in the wrong slot", "Misplaced", bump({ iteration: 2 }).bytes],
+    [
+      "an account event with an invalid payload",
+      "BadPayload",
+      bump({ payload: { to: "2" } }).bytes,
+    ],
   ];
 }
 
@@ -91,17 +99,17 @@ function misshapen(): readonly Refusal[] {
 function unauthenticated(): readonly Refusal[] {
   const later = adopted({ add: [guardianMember("heidi")] }, withoutDave.next);
   return [
-    ["a step by nobody", "UnknownAuthor", stepBy("mallory").bytes],
-    [
-      "a vote under a constitution that nobody knows",
-      "UnknownConstitution",
-      bump({ on: later.next }).bytes,
-    ],
-    ["a step after its author went", "NotAMember", stepBy("dave").bytes],
+    ["a step by an unknown author", "UnknownAuthor", stepBy("mallory").bytes],
+    ["a vote under an unknown constitution", "UnknownConstitution", bump({ on: later.next }).bytes],
+    ["a step by a removed author", "NotAMember", stepBy("dave").bytes],
     ["a vote of another height", "BadSignature", voteAtAnotherHeight().bytes],
-    ["a step signed by another", "BadSignature", stepBy("alice", { signer: "bob" }).bytes],
-    ["a step that nobody signed", "BadSignature", unsignedEvent({})],
-    ["a vote with another's key", "BadSignature", bump({ author: "bob", signer: "alice" }).bytes],
+    ["a step signed by another device", "BadSignature", stepBy("alice", { signer: "bob" }).bytes],
+    ["an unsigned step", "BadSignature", unsignedEvent({})],
+    [
+      "a vote signed with another device's key",
+      "BadSignature",
+      bump({ author: "bob", signer: "alice" }).bytes,
+    ],
   ];
 }
 
@@ -115,7 +123,7 @@ function voteAtAnotherHeight(): SignedEvent {
 
 export const admissionLaws: readonly Law[] = [
   {
-    name: "what breaks a rule is quarantined for its reason, unheard, and leaves the state as it is",
+    name: "an invalid event is quarantined with its reason, reaches no subscriber, and leaves the state unchanged",
     run: async (trial) => {
       const ledger = await trial.ledger(setting);
       const before = viewOf(ledger);
@@ -125,18 +133,18 @@ export const admissionLaws: readonly Law[] = [
         const got = ledger.append(bytes);
         trial.same(`append(${what})`, got, { status: "quarantined", reason });
       }
-      trial.same("hashes of the refused that were heard of", heard, []);
+      trial.same("hashes of refused events that reached a subscriber", heard, []);
       trial.sameView("after refusals", viewOf(ledger), before);
       const kept = ledger.quarantined().map(({ reason }) => reason);
       const reasons = refusals().map(([, reason]) => reason);
       trial.same("reasons of quarantined(), oldest first", kept, reasons);
       const [, ...shown] = ledger.quarantined().map(({ bytes }) => bytes);
       const [, ...offered] = refusals().map(([, , bytes]) => bytes);
-      trial.same("bytes of quarantined(), but of those too large", shown, offered);
+      trial.same("bytes of quarantined(), except for the oversized event", shown, offered);
     },
   },
   {
-    name: "what fits every rule is admitted, in any order",
+    name: "valid events are admitted in any order",
     run: async (trial) => {
       const good = [
         stepBy("gran", { authorization: { kind: "guardian" } }),
@@ -151,7 +159,7 @@ export const admissionLaws: readonly Law[] = [
         trial.same(`append(${event.type} of ${event.author} at ${event.epoch})`, got, "admitted");
       }
       const backwards = await trial.ledger([...setting, ...good].toReversed());
-      trial.sameView("the same, last first", viewOf(backwards), viewOf(ledger));
+      trial.sameView("the same events in reverse order", viewOf(backwards), viewOf(ledger));
     },
   },
 ];

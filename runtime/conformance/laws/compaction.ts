@@ -40,7 +40,7 @@ const isStep = ({ author, step }: SignedEvent): boolean => author !== "alice" &&
 
 export const compactionLaws: readonly Law[] = [
   {
-    name: "a closed session's events go; how it ended, and the state hash, stay",
+    name: "compaction drops a closed session's events, and keeps its outcome and the state hash",
     run: async (trial) => {
       const ledger = await trial.ledger(completedSession());
       trial.same("compact() before a snapshot", ledger.compact(), []);
@@ -51,17 +51,21 @@ export const compactionLaws: readonly Law[] = [
       trial.same("compact()", ledger.compact(), [session]);
       trial.same("compact() again", ledger.compact(), []);
       trial.same("state.hash()", ledger.state.hash(), before);
-      trial.same("retractions, since nothing was taken back", gone, []);
+      trial.same("retractions during compaction", gone, []);
       const left = ledger.events({ session }).map(({ author, step }) => `${author} ${step}`);
       const expected = ["alice opened", "alice completed.leader", "bob Step3", "carol Step3"];
-      trial.same("events left: records and last words", left.toSorted(), expected.toSorted());
+      trial.same(
+        "remaining events: the records and each author's last event",
+        left.toSorted(),
+        expected.toSorted(),
+      );
       trial.same("state.session(…).status", ledger.state.session(session)?.status, "Completed");
       const leaves = completedSession().map(leafOf).toSorted();
       trial.same("closed(…)", ledger.closed(session), { session, leaves });
     },
   },
   {
-    name: "what was dropped does not come back, and nothing new comes in",
+    name: "a compacted session admits neither dropped events nor new ones",
     run: async (trial) => {
       const ledger = await trial.ledger(completedSession());
       appendAll(ledger, snapshot(ledger));
@@ -71,34 +75,34 @@ export const compactionLaws: readonly Law[] = [
       }
       const dropped = completedSession().filter((event) => isStep(event));
       const found = dropped.map(({ hash }) => ledger.get(hash));
-      trial.same("get(…) of what was dropped", found, [undefined, undefined]);
+      trial.same("get(…) of dropped events", found, [undefined, undefined]);
       const refused = { status: "quarantined", reason: "Closed" };
       trial.same("append(a late event)", ledger.append(late.bytes), refused);
     },
   },
   {
-    name: "a replica that lacks an event of the snapshot drops nothing; one with an event more refuses it",
+    name: "a replica that lacks an event of the snapshot drops nothing; one with an extra event refuses that event",
     run: async (trial) => {
       const signed = snapshot(await trial.ledger(completedSession()));
       const more = await trial.ledger([late, ...completedSession(), ...signed]);
-      trial.same("compact() with an event more", more.compact(), [session]);
+      trial.same("compact() with an extra event", more.compact(), [session]);
       trial.same("get(…) of that event", more.get(late.hash), undefined);
       const refused = { status: "quarantined", reason: "Closed" };
       trial.same("append(…) of that event", more.append(late.bytes), refused);
       const [first, ...rest] = completedSession();
       const lacking = await trial.ledger([...rest, ...signed]);
-      trial.same("compact() with an event less", lacking.compact(), []);
+      trial.same("compact() with a missing event", lacking.compact(), []);
       const unclosed = lacking.unclosed().map((each) => each.session);
-      trial.same("unclosed() with an event less", unclosed, [session]);
+      trial.same("unclosed() with a missing event", unclosed, [session]);
       const told = more.closed(session);
       trial.same("learnClosed(…)", told && lacking.learnClosed(told), true);
-      trial.same("compact() with an event less, again", lacking.compact(), []);
+      trial.same("compact() with a missing event, again", lacking.compact(), []);
       if (first !== undefined) lacking.append(first.bytes);
       trial.same("compact() with that event", lacking.compact(), [session]);
     },
   },
   {
-    name: "a snapshot says the same on every replica, and counts with the votes of a quorum only",
+    name: "a snapshot is the same on every replica, and takes effect only with a quorum of votes",
     run: async (trial) => {
       const ledger = await trial.ledger(completedSession());
       const other = await trial.ledger(completedSession().toReversed());
@@ -112,7 +116,7 @@ export const compactionLaws: readonly Law[] = [
     },
   },
   {
-    name: "from what is left, a replica starts again with the same state hash",
+    name: "a replica that restarts from compacted events has the same state hash",
     run: async (trial) => {
       const ledger = await trial.ledger(completedSession());
       appendAll(ledger, snapshot(ledger));
@@ -126,7 +130,7 @@ export const compactionLaws: readonly Law[] = [
     },
   },
   {
-    name: "what closed(…) gives proves to a third party that an event was there",
+    name: "the result of closed(…) proves an event's inclusion to a third party",
     run: async (trial) => {
       const ledger = await trial.ledger(completedSession());
       const signed = snapshot(ledger);
@@ -136,7 +140,7 @@ export const compactionLaws: readonly Law[] = [
       const event = completedSession().find((each) => isStep(each));
       const proof = closed && event && closedProof(closed, event);
       const holds = proof !== undefined && verifiesClosed(proof, signed, ROSTER.constitution);
-      trial.same("whether the proof from closed(…) holds", holds, true);
+      trial.same("whether the proof from closed(…) verifies", holds, true);
     },
   },
 ];

@@ -4,7 +4,7 @@ import type { Law } from "../trial.ts";
 
 export const floodLaws: readonly Law[] = [
   {
-    name: "an author cannot push out an event of its own by writing more under one nonce",
+    name: "an author cannot evict its own event by writing more events with the same nonce",
     run: async (trial) => {
       const events = Array.from({ length: 12 }, (_, value) =>
         stepBy("alice", { payload: { value } }),

@@ -21,26 +21,26 @@ const withFrank = adopted({ add: [deviceMember("frank")] });
 
 export const memberLaws: readonly Law[] = [
   {
-    name: "an event of an author that nobody knows yet waits, and comes in after its author",
+    name: "an event of an unknown author stays pending, and is admitted when its author joins",
     run: async (trial) => {
       const ledger = await trial.ledger();
       const early = stepBy("frank", { epoch: 2 });
       const first = ledger.append(early.bytes);
       trial.same("append(step of frank) before frank", first, refused("UnknownAuthor"));
-      trial.same("get(…) of what waits", ledger.get(early.hash), undefined);
+      trial.same("get(…) of the pending event", ledger.get(early.hash), undefined);
       const heard: string[] = [];
       ledger.subscribe(({ type }) => heard.push(type));
       for (const vote of withFrank.votes) {
         trial.same("append(a vote)", ledger.append(vote.bytes).status, "admitted");
       }
       const expected = ["AdoptConstitution", "AdoptConstitution", early.type];
-      trial.same("types heard of, in order", heard, expected);
-      trial.same("get(…) of it", ledger.get(early.hash)?.bytes, early.bytes);
+      trial.same("types delivered to a subscriber, in order", heard, expected);
+      trial.same("get(…) of the admitted event", ledger.get(early.hash)?.bytes, early.bytes);
       trial.same("append(it) again", ledger.append(early.bytes).status, "known");
     },
   },
   {
-    name: "a constitution holds once a quorum voted for it, and not before",
+    name: "a constitution takes effect once a quorum has voted for it, and not before",
     run: async (trial) => {
       const [first, second] = withFrank.votes;
       const ledger = await trial.ledger(first === undefined ? [] : [first, first]);
@@ -52,18 +52,18 @@ export const memberLaws: readonly Law[] = [
     },
   },
   {
-    name: "a vote under a constitution that nobody knows yet waits, and what rests on it too",
+    name: "a vote under an unknown constitution stays pending, as do the events that depend on it",
     run: async (trial) => {
       const withGran = adopted({ add: [guardianMember("gran")] }, withFrank.next);
       const chain = [...withFrank.votes, ...withGran.votes, stepBy("frank")];
       const ledger = await trial.ledger(chain.toReversed());
-      trial.sameView("last first", viewOf(ledger), viewOf(await trial.ledger(chain)));
+      trial.sameView("in reverse order", viewOf(ledger), viewOf(await trial.ledger(chain)));
       trial.same("state.constitution", ledger.state.constitution, withGran.next);
       trial.same("authors", authorsOf(ledger.events({ session: SESSION })), ["frank"]);
     },
   },
   {
-    name: "of somebody who has left counts what was seen last, with all before it, and nothing else",
+    name: "only a removed member's last acknowledged event and its predecessors count",
     run: async (trial) => {
       const first = stepBy("frank");
       const last = stepBy("frank", { nonce: 1, previous: first.hash, parents: [first.hash] });
@@ -76,8 +76,8 @@ export const memberLaws: readonly Law[] = [
       ledger.onRetract(({ hash }) => gone.push(hash));
       const { votes } = adopted({ remove: ["frank"] }, withFrank.next, { frank: last.hash });
       for (const { bytes } of votes) ledger.append(bytes);
-      trial.same("hashes heard of by onRetract(…)", gone, [after.hash]);
-      trial.same("get(…) of what was taken back", ledger.get(after.hash), undefined);
+      trial.same("hashes delivered to onRetract(…)", gone, [after.hash]);
+      trial.same("get(…) of the retracted event", ledger.get(after.hash), undefined);
       trial.same("heads(…)", ledger.heads(SESSION), [last.hash]);
       trial.same("nextNonce(…)", ledger.nextNonce("frank", SESSION), 2);
       trial.same("append(it) again", ledger.append(after.bytes), refused("NotAMember"));
@@ -89,7 +89,7 @@ export const memberLaws: readonly Law[] = [
     },
   },
   {
-    name: "who is about to leave makes nobody forget what it said, by one event more that follows nothing",
+    name: "a member cannot retract its events by writing one without a predecessor before its removal",
     run: async (trial) => {
       const first = stepBy("frank");
       const second = stepBy("frank", { nonce: 1, previous: first.hash });
@@ -110,7 +110,7 @@ export const memberLaws: readonly Law[] = [
     },
   },
   {
-    name: "thousands of events of somebody who has left come in, in whatever order",
+    name: "thousands of events of a removed member are admitted in any order",
     run: async (trial) => {
       const events = [stepBy("frank")];
       for (let nonce = 1; nonce < 5000; nonce += 1) {
@@ -131,7 +131,7 @@ export const memberLaws: readonly Law[] = [
     },
   },
   {
-    name: "of somebody who has left without a word that counts, nothing does",
+    name: "no event of a removed member counts if its removal acknowledges none",
     run: async (trial) => {
       const { votes } = adopted({ remove: ["frank"] }, withFrank.next);
       const ledger = await trial.ledger([...withFrank.votes, stepBy("frank"), ...votes]);
@@ -139,7 +139,7 @@ export const memberLaws: readonly Law[] = [
     },
   },
   {
-    name: "a vote counts under its own constitution only, and for what can come after that",
+    name: "a vote counts only under its own constitution, and only for a valid successor",
     run: async (trial) => {
       const ledger = await trial.ledger(withFrank.votes);
       const { next } = adopted({ remove: ["carol"] });
@@ -149,7 +149,7 @@ export const memberLaws: readonly Law[] = [
         { on: withFrank.next },
       );
       trial.same(
-        "append(a vote for another's successor)",
+        "append(a vote for another constitution's successor)",
         ledger.append(late.bytes),
         refused("BadPayload"),
       );

@@ -34,7 +34,7 @@ export const orderLaws: readonly Law[] = [
     },
   },
   {
-    name: "split over replicas that then exchange all, events give the same state hash",
+    name: "replicas that start with different events have the same state hash after they merge",
     run: async (trial) => {
       await trial.runs(RUNS, async (random, size) => {
         const history = accountHistory(random, size.of(MOST_EVENTS));
@@ -52,18 +52,18 @@ export const orderLaws: readonly Law[] = [
     },
   },
   {
-    name: "a replica that starts again from what it holds is where it was",
+    name: "a replica that restarts from its own events has the same state",
     run: async (trial) => {
       await trial.runs(RUNS, async (random, size) => {
         const ledger = await trial.ledger(accountHistory(random, size.of(MOST_EVENTS)));
         const held = SESSIONS.flatMap((session) => ledger.events({ session }));
         const again = await trial.ledger(random.shuffled(held));
-        trial.sameView("started again", viewOf(again), viewOf(ledger));
+        trial.sameView("after a restart", viewOf(again), viewOf(ledger));
       });
     },
   },
   {
-    name: "events come in causal order, and heads are the events that nothing follows",
+    name: "events come in causal order, and heads are the events without successors",
     run: async (trial) => {
       await trial.runs(RUNS, async (random, size) => {
         const history = causalHistory(random, size.of(24));
@@ -97,7 +97,7 @@ export const orderLaws: readonly Law[] = [
     },
   },
   {
-    name: "ordered(…) puts a part of a session's events in the order of all",
+    name: "ordered(…) sorts a subset of a session's events in the session's order",
     run: async (trial) => {
       await trial.runs(RUNS, async (random, size) => {
         const ledger = await trial.ledger(causalHistory(random, size.of(24)));
@@ -110,7 +110,7 @@ export const orderLaws: readonly Law[] = [
     },
   },
   {
-    name: "an event whose parent is missing is admitted, and ordered when the parent comes",
+    name: "an event whose parent is missing is admitted, and ordered when the parent arrives",
     run: async (trial) => {
       const parent = stepBy("alice");
       const child = stepBy("bob", { parents: [parent.hash] });

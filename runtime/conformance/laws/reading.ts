@@ -13,7 +13,7 @@ const inSlot = { session: SESSION, step: "Commit", iteration: 0, author: "alice"
 
 export const readingLaws: readonly Law[] = [
   {
-    name: "an empty one has no events, no heads, epoch 0 and first nonces",
+    name: "an empty ledger has no events, no heads, epoch 0 and first nonces",
     run: async (trial) => {
       const ledger = await trial.ledger();
       trial.same("account", ledger.account, ROSTER.account);
@@ -25,7 +25,7 @@ export const readingLaws: readonly Law[] = [
       trial.same("quarantined()", ledger.quarantined(), []);
       trial.same("ends(…)", ledger.ends("alice"), []);
       trial.same("state.constitution", ledger.state.constitution, ROSTER.constitution);
-      trial.sameView("two empty ones", viewOf(await trial.ledger()), viewOf(ledger));
+      trial.sameView("two empty ledgers", viewOf(await trial.ledger()), viewOf(ledger));
     },
   },
   {
@@ -72,8 +72,8 @@ export const readingLaws: readonly Law[] = [
       const other = stepBy("alice", { nonce: 9, session: OTHER_SESSION });
       const ledger = await trial.ledger([four, two, other].flatMap((event) => event ?? []));
       trial.same("nextNonce after 4 and 2", ledger.nextNonce("alice", SESSION), 5);
-      trial.same("nextNonce elsewhere", ledger.nextNonce("alice", OTHER_SESSION), 10);
-      trial.same("nextNonce of another", ledger.nextNonce("bob", SESSION), 0);
+      trial.same("nextNonce in another session", ledger.nextNonce("alice", OTHER_SESSION), 10);
+      trial.same("nextNonce of another author", ledger.nextNonce("bob", SESSION), 0);
     },
   },
   {
@@ -87,7 +87,7 @@ export const readingLaws: readonly Law[] = [
     },
   },
   {
-    name: "two contents in one slot are evidence, in whatever order many arrive",
+    name: "conflicting events in one slot are evidence, in any order of arrival",
     run: async (trial) => {
       const events = [1, 2, 3, 4].map((nonce) => stepBy("alice", { nonce, payload: nonce % 2 }));
       const sorted = events.toSorted((a, b) => (a.hash < b.hash ? -1 : 1));
@@ -101,14 +101,14 @@ export const readingLaws: readonly Law[] = [
     },
   },
   {
-    name: "one content signed twice in a slot is no equivocation",
+    name: "the same content signed twice in a slot is not equivocation",
     run: async (trial) => {
       const ledger = await trial.ledger([0, 1].map((nonce) => stepBy("alice", { nonce })));
       trial.same("equivocation(slot)", ledger.equivocation(inSlot), []);
     },
   },
   {
-    name: "the epoch is the highest of the admitted events, the account's that of a quorum",
+    name: "the ledger's epoch is the highest admitted, and the account's is the highest that a quorum has reached",
     run: async (trial) => {
       const epochs = [9, 3, 7, 4, 5];
       const ledger = await trial.ledger();
@@ -121,7 +121,7 @@ export const readingLaws: readonly Law[] = [
     },
   },
   {
-    name: "what a reader does to an answer, or a writer to its bytes, changes no other answer",
+    name: "mutating a returned value or appended bytes does not change the ledger",
     run: async (trial) => {
       await trial.runs(6, async (random, size) => {
         const steps = causalHistory(random, size.of(20)).map(({ bytes }) => bytes);
@@ -138,12 +138,12 @@ export const readingLaws: readonly Law[] = [
         const refusals = ledger.quarantined().length;
         vandalise(ledger.quarantined());
         trial.same("number of quarantined()", ledger.quarantined().length, refusals);
-        trial.sameView("after a reader changed what it got", viewOf(ledger), before);
+        trial.sameView("after a reader mutated the returned values", viewOf(ledger), before);
       });
     },
   },
   {
-    name: "the state hash tells two states apart",
+    name: "different states have different state hashes",
     run: async (trial) => {
       const hashes = new Set<string>();
       for (const epoch of [1, 2]) {

@@ -6,7 +6,7 @@ import type { Law } from "../trial.ts";
 
 export const subscriptionLaws: readonly Law[] = [
   {
-    name: "a subscriber hears of each event once, and of nothing that was refused",
+    name: "a subscriber receives each admitted event once, and no refused event",
     run: async (trial) => {
       const ledger = await trial.ledger();
       const heard: number[] = [];
@@ -16,11 +16,11 @@ export const subscriptionLaws: readonly Law[] = [
       const none = new Uint8Array();
       trial.same("append(…).status at first", offer(first ?? none), "admitted");
       trial.same("append(…).status again", offer(first ?? none), "known");
-      trial.same("append(…).status of no event", offer(Uint8Array.of(0xf6)), "quarantined");
+      trial.same("append(…).status of invalid bytes", offer(Uint8Array.of(0xf6)), "quarantined");
       offer(second ?? none);
       stop();
       offer(third ?? none);
-      trial.same("nonces heard of, until it stopped after 1", heard, [0, 1]);
+      trial.same("nonces delivered before unsubscribing after 1", heard, [0, 1]);
     },
   },
   {
@@ -35,7 +35,7 @@ export const subscriptionLaws: readonly Law[] = [
       ledger.append(stepBy("alice").bytes);
       ledger.append(stepBy("bob", { step: "Reveal" }).bytes);
       ledger.append(stepBy("carol", { session: OTHER_SESSION }).bytes);
-      trial.same("scopes and authors heard of, narrowest first", heard, [
+      trial.same("scopes and authors delivered, narrowest first", heard, [
         ...["session alice", "all alice"],
         ...["step bob", "session bob", "all bob"],
         "all carol",
@@ -52,11 +52,11 @@ export const subscriptionLaws: readonly Law[] = [
       });
       ledger.subscribe(({ author }) => heard.push(author));
       ledger.append(stepBy("alice").bytes);
-      trial.same("authors heard of", heard, ["alice", "bob"]);
+      trial.same("authors delivered", heard, ["alice", "bob"]);
     },
   },
   {
-    name: "a subscriber that throws does not keep the event from the others",
+    name: "a subscriber that throws does not prevent delivery to the others",
     run: async (trial) => {
       const ledger = await trial.ledger();
       const heard: string[] = [];
@@ -72,11 +72,11 @@ export const subscriptionLaws: readonly Law[] = [
           true,
         );
       }
-      trial.same("authors that the other heard of", heard, ["alice", "bob"]);
+      trial.same("authors delivered to the other subscriber", heard, ["alice", "bob"]);
     },
   },
   {
-    name: "whoever asks is told of what is taken back, once and in its scope, until it stops",
+    name: "onRetract reports each retraction in its scope once, until it is unsubscribed",
     run: async (trial) => {
       const here = adopted({ add: [deviceMember("frank"), deviceMember("heidi")] });
       const ledger = await trial.ledger(here.votes);
