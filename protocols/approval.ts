@@ -34,7 +34,7 @@ export function requireApproval(verdict: Verdict, device: string, what: string):
   throw new ProtocolError({
     code: "Rejected",
     reason: "Declined",
-    what: `this device does not approve of ${what} (${verdict.reason ?? "it says no"})`,
+    what: `this device does not approve of ${what} (${verdict.reason ?? "its policy refused"})`,
     todo: "Retry with other devices, or with a request that its policy accepts",
     where: { device },
   });

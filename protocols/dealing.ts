@@ -89,7 +89,7 @@ export function makesKeysFor(
 ): Verdict {
   return keys.length === dealers.length
     ? accepted
-    : rejected("BadKeys", "its author has not made a key for each dealer");
+    : rejected("BadKeys", "it does not contain one key for each dealer");
 }
 
 /** Each member's published encryption keys, in the dealers' order. */
@@ -231,7 +231,8 @@ export async function verifyComplaints(
     const place = { session, dealer, member };
     const isShare =
       dealing === undefined || (await openShare(dealing, number, key, place)) !== undefined;
-    if (!isIts || isShare) return rejected("FalseComplaint", `${dealer} has dealt it a share`);
+    if (!isIts || isShare)
+      return rejected("FalseComplaint", `the share that ${dealer} dealt to its author is valid`);
   }
   return accepted;
 }
@@ -256,7 +257,7 @@ export function requireNoComplaint(
   if (blamed.length === 0) return;
   throw new ProtocolError({
     code: "Rejected",
-    what: `${blamed.map(({ device }) => device).join(", ")} dealt what is no share`,
+    what: `${blamed.map(({ device }) => device).join(", ")} dealt an invalid share`,
     todo: "Start a new session without the blamed devices",
     blamed,
   });

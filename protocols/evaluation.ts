@@ -77,7 +77,7 @@ export function combine(
     return times(joined, scalars.div(scalars.ONE, scalars.mul(blind, scale)));
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `${values.length} values do not join under a threshold of ${threshold}`,
+    what: `${values.length} evaluations cannot be combined with a threshold of ${threshold}`,
     todo: "Pass verified evaluations from a threshold of distinct shares",
   });
 }

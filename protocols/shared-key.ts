@@ -133,7 +133,7 @@ export function heldKey({ self, params, device }: Holding): KeyShare {
   }
   throw new ProtocolError({
     code: "InvalidInput",
-    what: "the session is about another key, threshold or members than this device holds",
+    what: "the session's key, threshold or members do not match this device's share",
     todo: "Let this device sync, or start a session with the account's current key",
     where: { device: self },
   });

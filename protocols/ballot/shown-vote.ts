@@ -56,7 +56,7 @@ export function countsFor(
   // The vote may belong to a constitution that this device has not seen yet, so nobody is blamed.
   if (admission.status === "quarantined") return uncounted;
   const { event } = admission;
-  if (event.author !== author) return rejected("NotItsVote", "it shows another device's vote");
+  if (event.author !== author) return rejected("NotItsVote", "it contains another device's vote");
   return show(event.payload) === show(wanted) ? accepted : uncounted;
 }
 
@@ -135,5 +135,5 @@ export function decides(
   // A quarantined vote may belong to a constitution that this device has not seen yet, so nobody is
   // blamed.
   if (known.length < votes.length) return uncounted;
-  return rejected("NotVotedFor", "too few have voted for its author");
+  return rejected("NotVotedFor", "its author has too few votes");
 }

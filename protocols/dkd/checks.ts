@@ -18,7 +18,9 @@ import { checkValueOf } from "./prf.ts";
 export function describesInput(about: DescribeDkdSession, context: Initiated): Verdict {
   const { Initiate, participants } = context;
   const isSame = isSessionInput(context, about, participants.coordinator, Initiate);
-  return isSame ? accepted : rejected("BadBlind", "the coordinator has blinded another input");
+  return isSame
+    ? accepted
+    : rejected("BadBlind", "the coordinator blinded a different input than the requested one");
 }
 
 /**
@@ -55,5 +57,5 @@ export function agreesOnKey(
   const isSame = equalBytes(checkValue, checkValueOf(Aggregate.secretKey, session));
   return isSame
     ? accepted
-    : rejected("DkdDispute", "it names another key than this device derived");
+    : rejected("DkdDispute", "its check value does not match the key that this device derived");
 }

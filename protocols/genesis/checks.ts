@@ -28,13 +28,13 @@ export function provesSecret(deal: DealGenesis, context: Committed & Authored): 
   const commit = Commit.find((each) => each.author === author);
   const commitment = commitmentTo(session, author, deal);
   if (commit === undefined || !equalBytes(commit.payload.commitment, commitment)) {
-    return rejected("DealMismatch", "it is not what its author committed to");
+    return rejected("DealMismatch", "it does not match its author's commitment");
   }
   if (!dealsTo(participants.member, params.threshold, deal)) {
-    return rejected("BadPolynomial", "it is no sharing for the session's threshold");
+    return rejected("BadPolynomial", "it is not a valid sharing for the session's threshold");
   }
   const holds = provesFactor(secretStatement(session, author, coefficients), proof);
-  return holds ? accepted : rejected("BadProof", "its author does not prove to know the secret");
+  return holds ? accepted : rejected("BadProof", "its proof of knowledge of the secret is invalid");
 }
 
 /**
@@ -47,7 +47,7 @@ export function agreesOrComplains(
 ): Awaitable<Verdict> {
   const { session, author, participants, Commit, Deal, Share } = context;
   if (!equalBytes(hash, packageHash(Share.publicPackage))) {
-    return rejected("PackageMismatch", "it arrived at another public package");
+    return rejected("PackageMismatch", "its author computed a different public package");
   }
   const { member: members } = participants;
   const known = { session, dealers: members, members, made: Commit, dealt: Deal };

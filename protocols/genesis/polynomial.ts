@@ -24,7 +24,7 @@ export function ownPolynomial({ params, participants, entropy }: GenesisContext)
   if (size > maxMembers || threshold < Math.min(2, size) || threshold > size) {
     throw new ProtocolError({
       code: "InvalidInput",
-      what: `a key cannot be made for ${threshold} of ${size} members`,
+      what: `a key cannot be generated for ${threshold} of ${size} members`,
       todo: `Choose up to ${maxMembers} members, and a threshold from 2 to all of them`,
     });
   }

@@ -26,7 +26,7 @@ export function describesPeer(about: DescribeLink, context: Asked): Verdict {
   if (fault !== undefined) return rejected("BadOffer", fault);
   return isBlinded(Ask, offer.linkKey, mask, { session, author: participants.coordinator })
     ? accepted
-    : rejected("BadBlind", "the coordinator has blinded another key than that of the offer");
+    : rejected("BadBlind", "the coordinator blinded a different key than the offer's");
 }
 
 /**
@@ -38,14 +38,15 @@ export function offerFault(
   groupKey: Uint8Array,
   own: Pick<PublicPackage, "account">,
 ): string | undefined {
-  if (offer.account === own.account) return "the offer is this account's own";
-  if (![offer.linkKey, offer.ephemeral].every(isElement)) return "a key of the offer is none";
+  if (offer.account === own.account) return "the offer comes from this account";
+  if (![offer.linkKey, offer.ephemeral].every(isElement))
+    return "the offer contains an invalid key";
   const isSigned = signatures.verify(
     groupKey,
     statementBytes(linkStatement(offer)),
     offer.signature,
   );
-  return isSigned ? undefined : "the offer is not signed by the group that it is said to be of";
+  return isSigned ? undefined : "the offer is not signed by its account's group key";
 }
 
 /** Verifies that the author evaluated with its share of the link key. */

@@ -82,7 +82,7 @@ export function linkKey(context: Pick<LinkContext, "self" | "params" | "device">
   if (keyset === "link") return key;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `the key set '${keyset}' is not there for links`,
+    what: `the key set '${keyset}' cannot be used for links`,
     todo: "Generate a key with makeKey('link', …), and use it only for links",
     where: { device: context.self },
   });

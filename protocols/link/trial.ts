@@ -23,7 +23,8 @@ export const trial = trialOf({
     const { offer, groupKey, secretWith } = peerOf(random);
     const expected = secretWith(sideOf(key.publicPackage, ephemeral));
     const save = ({ secret }: { readonly secret: Uint8Array }): void => {
-      if (!equalBytes(secret, expected)) throw new Error("the two accounts have two secrets");
+      if (!equalBytes(secret, expected))
+        throw new Error("the two accounts computed different secrets");
     };
     return {
       participants: { ...participantsOf(linkScripts, setting), participant: members },

@@ -31,7 +31,7 @@ export function recoveringRoster(
   devices: readonly Pick<DeviceMember, "id" | "signingKey">[],
 ): AccountRoster {
   const known = devices.find(({ id }) => ledger.state.member(id) !== undefined);
-  if (known !== undefined) throw rosterError(`${known.id} belongs to the account already`);
+  if (known !== undefined) throw rosterError(`${known.id} is already a member of the account`);
   const add = devices.map(({ id, signingKey }) => ({ id, kind: "device" as const, signingKey }));
   return changedByHand(ledger, { add });
 }
@@ -52,7 +52,7 @@ export function recoveredRoster(ledger: Ledger, recovery: AccountRecovery): Acco
   const add = recovery.add.map(({ device: id, signingKey, votingKey }) => {
     const known = ledger.state.member(id);
     if (known !== undefined && !equalBytes(known.signingKey, signingKey))
-      throw rosterError(`${id} has other keys`);
+      throw rosterError(`${id} has different keys`);
     return { id, kind: "device" as const, signingKey, votingKey };
   });
   const last = new Map(recovery.remove.map((one) => [one.device, one.last]));

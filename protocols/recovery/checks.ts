@@ -16,5 +16,7 @@ export function hasSameKey(
   { Reshare }: Pick<Reshared, "Reshare">,
 ): Verdict {
   const isSame = equalBytes(packageHash, Reshare.packageHash);
-  return isSame ? accepted : rejected("PackageMismatch", "it has a share of another key");
+  return isSame
+    ? accepted
+    : rejected("PackageMismatch", "its author has a share of a different key");
 }

@@ -25,7 +25,7 @@ export const trial = trialOf({
         type === DistributeSubShare.name &&
         epoch < (epochOf(GuardianApproval.name, author) ?? Infinity) + cooldown,
     );
-    return hasty && `${hasty.author} dealt its share in the cooldown, or has not approved`;
+    return hasty && `${hasty.author} dealt its share during the cooldown, or without approving`;
   },
   begin: ({ devices, roster: { account }, threshold, random }) => {
     const ids = devices.map(({ id }) => id);

@@ -26,7 +26,9 @@ export function describesKey(
   const isWell = key.commitments.length === params.threshold && key.commitments.every(isElement);
   const isIt =
     isWell && equalBytes(packageHash(publicPackageOf(key, key.commitments)), params.packageHash);
-  return isIt ? accepted : rejected("BadProposal", "it describes another key than the session's");
+  return isIt
+    ? accepted
+    : rejected("BadProposal", "it describes a different key than the session's");
 }
 
 /**
@@ -41,9 +43,11 @@ export function proposalFault({
   const { dealer: dealers, member: members } = participants;
   const { nextThreshold } = params;
   const stranger = dealers.find((id) => memberNumber(Propose, id) === 0);
-  if (stranger !== undefined) return `${stranger} has no share of it`;
+  if (stranger !== undefined) return `${stranger} has no share of the key`;
   const isWell = nextThreshold >= Math.min(2, members.length) && nextThreshold <= members.length;
-  return isWell ? undefined : `it cannot be for ${nextThreshold} of ${members.length} members`;
+  return isWell
+    ? undefined
+    : `a threshold of ${nextThreshold} is invalid for ${members.length} members`;
 }
 
 /** Checks that the author published one encryption key per dealer. */
@@ -65,13 +69,13 @@ export function continuesShare(
   const { author, params, participants, Propose } = context;
   const [first] = dealing.coefficients;
   if (!dealsTo(participants.member, params.nextThreshold, dealing)) {
-    return rejected("BadPolynomial", "it is no sharing for the new members");
+    return rejected("BadPolynomial", "it is not a valid sharing for the new members");
   }
   const own = verifyingShareAt(Propose.commitments, memberNumber(Propose, author));
   const isOwn = first !== undefined && equalBytes(first, own);
   return isOwn
     ? accepted
-    : rejected("WrongShare", "its author does not share its share of the key");
+    : rejected("WrongShare", "the dealt secret is not its author's share of the key");
 }
 
 /** Verifies a member's proof of possession of its new share, or its complaints if it has any. */
@@ -87,7 +91,7 @@ export async function hasShareOrProvesWhyNot(
     return verifyComplaints(complaints, author, known);
   }
   const holds = provesFactor(shareStatement(session, author, Package), proof);
-  return holds ? accepted : rejected("BadProof", "its author does not prove to know its share");
+  return holds ? accepted : rejected("BadProof", "its proof of knowledge of the share is invalid");
 }
 
 /** Checks that the proposer computed the same new package as this device. */
@@ -96,7 +100,9 @@ export function agreesOnPackage(
   { Package }: Pick<Packaged, "Package">,
 ): Verdict {
   const isSame = equalBytes(hash, packageHash(Package));
-  return isSame ? accepted : rejected("PackageMismatch", "it arrived at another public package");
+  return isSame
+    ? accepted
+    : rejected("PackageMismatch", "its author computed a different public package");
 }
 
 /**

@@ -11,5 +11,5 @@ import { nameOfKey } from "./member-keys.ts";
 export function isNamed({ present }: HandKeys, { Name }: { readonly Name: NameKey }): Verdict {
   return equalBytes(nameOfKey(present), Name.name)
     ? accepted
-    : rejected("OtherKey", "the keeper hands out another key than it has named");
+    : rejected("OtherKey", "the keeper sent a different key than it announced");
 }

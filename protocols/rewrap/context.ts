@@ -41,8 +41,8 @@ export function requireCurrentDevice({ account, params, self }: RewrapContext, t
   if (account.constitution !== params.constitution) {
     throw new ProtocolError({
       code: "Outdated",
-      what: "the session is for other members than the account has, as far as this device has heard",
-      todo: "Start a new session with the current constitution",
+      what: "the session's members differ from the account's members as this device knows them",
+      todo: "Start a new session with the current membership",
       where: { device: self },
     });
   }
@@ -50,7 +50,7 @@ export function requireCurrentDevice({ account, params, self }: RewrapContext, t
   if (isDevice) return;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `${to} is no device of the account`,
+    what: `${to} is not a device of the account`,
     todo: "List only devices as members: guardians do not receive these keys",
     where: { device: self },
   });

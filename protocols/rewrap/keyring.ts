@@ -77,7 +77,7 @@ export class Keyring {
     random: RandomBytes,
   ): Promise<Uint8Array> {
     const keys = await this.keys();
-    if (keys?.constitution !== constitution) throw lacking("a key for the present members");
+    if (keys?.constitution !== constitution) throw lacking("a key for the current members");
     const sealed = sealAtRest(secret, keys.present, aadOf(name), random);
     return concatBytes(nameOfKey(keys.present), sealed);
   }
@@ -92,7 +92,7 @@ export class Keyring {
     const key =
       keyNamed(await this.keys(), id) ??
       (await this.#overflow()).find((old) => equalBytes(nameOfKey(old), id));
-    if (key === undefined) throw lacking("the key that this secret is under");
+    if (key === undefined) throw lacking("the key that encrypts this secret");
     return openAtRest(wrapped.subarray(NAME_BYTES), key, aadOf(name));
   }
 

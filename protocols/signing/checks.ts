@@ -32,7 +32,7 @@ export function commitsWell({ commitment }: CommitNonces, context: Attempting & 
     return rejected("NoShare", "its author has no share of the key");
   }
   if (excludedSigners(context).includes(author)) {
-    return rejected("LeftOut", "its author did not do its part in an attempt before");
+    return rejected("LeftOut", "its author was excluded after an earlier attempt");
   }
   if (isFrostCommitment(commitment, memo)) return accepted;
   return rejected("BadCommitment", "it is not two points of prime order");
@@ -50,14 +50,14 @@ export function pinsCommitters({ signers }: PinSigners, context: Attempting): Ve
   if (numbers.length !== context.params.threshold || !isOrdered) {
     return rejected(
       "BadAttempt",
-      "it does not pin as many signers of the key as it takes, in order",
+      "it does not pin exactly a threshold of the key's signers, in order",
     );
   }
   if (signers.some(({ device }) => excludedSigners(context).includes(device))) {
-    return rejected("BadAttempt", "it pins a signer that is left out");
+    return rejected("BadAttempt", "it pins an excluded signer");
   }
   const isWell = signers.every(({ commitment }) => isFrostCommitment(commitment, memo));
-  return isWell ? accepted : rejected("BadAttempt", "it pins what is no commitment");
+  return isWell ? accepted : rejected("BadAttempt", "it pins an invalid commitment");
 }
 
 /**
@@ -67,13 +67,13 @@ export function verifiesShare({ share }: ShareSignature, context: Pinned & Autho
   if (share.length === 0) return accepted;
   const { author, Attempt } = context;
   if (!Attempt.signers.some(({ device }) => device === author)) {
-    return rejected("NotPinned", "its author does not sign in this attempt");
+    return rejected("NotPinned", "its author is not a signer in this attempt");
   }
   const signing = signingOf(context);
   const { frostKey, message, numberOf, memo } = signing;
   const own = { identifier: numberOf(author), share: maskShare(context, author, share) };
   const holds = verifyFrostShare(frostKey, commitmentsOf(context, signing), message, own, memo);
-  return holds ? accepted : rejected("BadShare", "it is not its author's share of the signature");
+  return holds ? accepted : rejected("BadShare", "it is not a valid signature share of its author");
 }
 
 /**
@@ -83,7 +83,7 @@ export function verifiesShare({ share }: ShareSignature, context: Pinned & Autho
 export function holdsForKey({ signature }: FinalizeSignature, context: SigningContext): Verdict {
   const { frostKey, message } = signingOf(context);
   const holds = signatures.verify(frostKey.groupKey, message, maskSignature(context, signature));
-  return holds ? accepted : rejected("BadSignature", "it does not hold for the group's key");
+  return holds ? accepted : rejected("BadSignature", "it does not verify under the group's key");
 }
 
 /**
@@ -98,5 +98,10 @@ export function leavesOutSigners({ without }: RetrySigning, context: Pinned): Ve
     without.length > before.length &&
     before.every((device) => without.includes(device)) &&
     without.every((device) => before.includes(device) || pinned.has(device));
-  return fits ? accepted : rejected("BadRetry", "it leaves out others than those who were to sign");
+  return fits
+    ? accepted
+    : rejected(
+        "BadRetry",
+        "it must keep the earlier exclusions and add only signers of this attempt",
+      );
 }

@@ -134,8 +134,8 @@ class Countersigner implements Group {
     const players = new Set(Object.values(session.participants).flat());
     const signers = shared.members.filter((member) => players.has(member));
     if (signers.length < shared.threshold) {
-      const few = `${signers.length} of its session, and the key takes ${shared.threshold}`;
-      throw refused(`those who have a share are ${few}`, event);
+      const few = `${signers.length} of the ${shared.threshold} required share holders`;
+      throw refused(`the session has only ${few}`, event);
     }
     const { time, ledger, device } = this.#agent;
     if (shared.threshold === 1) {
@@ -226,7 +226,7 @@ class Countersigner implements Group {
     return {
       key,
       nonces: this.#options.nonces,
-      approve: () => rejected("NoStatements", "this device is asked about events here"),
+      approve: () => rejected("NoStatements", "this session signs events, not statements"),
       approveEvent: (event, signal) => this.#approve(event, signing(), signal, judge),
     };
   }
@@ -286,7 +286,7 @@ class Countersigner implements Group {
     const [oldest] = this.#agreed.keys();
     if (oldest !== undefined && this.#agreed.size > MAX_AGREED_SLOTS) this.#agreed.delete(oldest);
     if (agreed === content) return accepted;
-    return rejected("SignedAnother", "this device has signed something else in its place");
+    return rejected("SignedAnother", "this device has signed different content for this slot");
   }
 }
 

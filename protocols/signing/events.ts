@@ -40,7 +40,7 @@ export const ShareSignature = event(
   "ShareSignature",
   record<ShareSignature>({
     share: pure(
-      where(bytes(), ({ length }) => length === 32 || length === 0, "neither 32 bytes nor none"),
+      where(bytes(), ({ length }) => length === 32 || length === 0, "neither 32 bytes nor empty"),
     ),
   }),
   "device",

@@ -104,7 +104,7 @@ export async function signThreshold(
   }
   throw new ProtocolError({
     code: "InvalidInput",
-    what: "this device has no part in the session",
+    what: "this device plays no role in the session",
     todo: "Name it among the signers, or as the coordinator",
     where: { device: agent.device.id },
   });

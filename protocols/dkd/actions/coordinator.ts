@@ -19,7 +19,7 @@ export function describe({ device, entropy, self }: DkdContext): DescribeDkdSess
   if (request !== undefined) return { ...request, mask: entropy("mask")(32) };
   throw new ProtocolError({
     code: "InvalidInput",
-    what: "the coordinator does not say what the key is for",
+    what: "the coordinator has no derivation request",
     todo: "Pass request: { application, context } in its inputs",
     where: { device: self },
   });

@@ -59,7 +59,7 @@ export function show({ Join }: { readonly Join: Link }): ShowLink {
 function requestOf(context: LinkContext): LinkRequest {
   const { request } = context.device;
   if (request !== undefined) return request;
-  throw unusable(context, "the coordinator does not say with whom to link");
+  throw unusable(context, "the coordinator has no link request");
 }
 
 function unusable({ self }: LinkContext, what: string): ProtocolError {

@@ -18,7 +18,7 @@ async function judge(context: Described): Promise<Verdict> {
   const { Describe, device, participants, session, epoch } = context;
   const { offer, groupKey } = Describe;
   const { coordinator } = participants;
-  if (device.now() >= offer.until) return rejected("Expired", "the offer has run out");
+  if (device.now() >= offer.until) return rejected("Expired", "the offer has expired");
   return device.approve(
     { peer: offer.account, groupKey, coordinator, session, epoch },
     askingIn(context),

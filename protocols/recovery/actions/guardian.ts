@@ -37,10 +37,13 @@ function refusalReason({ self, session, device, params, participants }: Recovery
   );
   const voters = constitution.voters.map(({ id }) => id);
   const added = params.add.map((one) => one.device);
-  if (isElsewhere) return "guardians have approved of another recovery, which is not over";
-  if (show(participants.owner.toSorted()) !== show(voters)) return "not all who can veto are asked";
-  if (show(participants.seeker) !== show(added)) return "it names other new devices than it admits";
-  if (params.vetoes > terms.vetoes) return `${terms.vetoes} of the owner's devices can veto it`;
+  if (isElsewhere) return "guardians have approved another recovery that is still open";
+  if (show(participants.owner.toSorted()) !== show(voters))
+    return "the session omits a device that can veto";
+  if (show(participants.seeker) !== show(added))
+    return "the session's new devices differ from those that it adds";
+  if (params.vetoes > terms.vetoes)
+    return `it requires more vetoes than this guardian's limit of ${terms.vetoes}`;
   if (params.cooldown >= terms.cooldown) return undefined;
   return `the sponsor's cooldown is ${params.cooldown} epochs and this guardian's is ${terms.cooldown} epochs, so the sponsor should start again with the longer one`;
 }
@@ -48,13 +51,13 @@ function refusalReason({ self, session, device, params, participants }: Recovery
 /** Takes this guardian out of the session unless its approval was counted in time. */
 export function stay({ self, CollectGuardianApproval }: Approved): true {
   if (CollectGuardianApproval.some(({ author }) => author === self)) return true;
-  throw refused(self, "it has not approved");
+  throw refused(self, "its approval was not counted");
 }
 
 function refused(device: string, why: string): ProtocolError {
   return new ProtocolError({
     code: "Rejected",
-    what: `this guardian takes no part in the recovery: ${why}`,
+    what: `this guardian does not take part in the recovery: ${why}`,
     todo: "Contact the other guardians, and call recover again if this attempt fails",
     where: { device },
   });

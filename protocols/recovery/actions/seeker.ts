@@ -13,7 +13,7 @@ export function claim({ self, device, params }: RecoveryContext): true {
   if (own !== undefined && show(own.votingKey) === show(device.publicVotingKey)) return true;
   throw new ProtocolError({
     code: "Rejected",
-    what: "this device's vote is to go to another voting key than it has",
+    what: "the recovery does not list this device's voting key",
     todo: "Start another recovery, and give the sponsor this device's voting key",
     where: { device: self },
   });

@@ -17,7 +17,7 @@ export async function approve(context: Proposed): Promise<true> {
   const { proposer, member: members } = participants;
   const threshold = params.nextThreshold;
   const verdict = await device.approve({ keyset, members, threshold, proposer }, askingIn(context));
-  requireApproval(verdict, context.self, "sharing the key so");
+  requireApproval(verdict, context.self, "the resharing");
   return true;
 }
 

@@ -16,7 +16,7 @@ export async function join(context: Proposed): Promise<JoinResharing> {
     return { keys: await keysFor(participants.dealer, context) };
   throw new ProtocolError({
     code: "InvalidInput",
-    what: "the session is about a key of another account",
+    what: "the session's key belongs to another account",
     todo: "Reshare one of this account's keys",
     where: { device: self },
   });

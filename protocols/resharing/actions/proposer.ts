@@ -20,7 +20,7 @@ export function propose(context: ResharingContext): ProposeResharing {
   if (fault === undefined) return Propose;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `the key cannot be shared so: ${fault}`,
+    what: `the key cannot be reshared: ${fault}`,
     todo: "Choose dealers who hold the key, and a new threshold from 2 to all members",
   });
 }
@@ -41,7 +41,7 @@ export async function complete(context: Reshared): Promise<CompleteResharing> {
   if (device.adopt === undefined) {
     throw new ProtocolError({
       code: "InvalidInput",
-      what: "this device cannot have the account go by the new package",
+      what: "this device cannot make the account adopt the new public package",
       todo: "Pass adopt: (key) => keeper.change({ keys: [key] })",
       where: { device: context.self },
     });

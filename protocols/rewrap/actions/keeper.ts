@@ -31,8 +31,8 @@ export async function hand(context: Named & Addressee): Promise<HandKeys> {
   if (keys === undefined || present === undefined) {
     throw new ProtocolError({
       code: "Storage",
-      what: "this device does not have the key any more that it has named",
-      todo: "Let another device hand out the keys",
+      what: "this device no longer has the key that it announced",
+      todo: "Let another device distribute the keys",
       where: { device: self },
     });
   }

@@ -56,7 +56,7 @@ export function finalize({ Aggregate }: Ended): FinalizeSignature {
   if ("signature" in Aggregate) return { signature: Aggregate.signature };
   throw new ProtocolError({
     code: "InvalidState",
-    what: "this device ended the attempt with a signature, and does not have its shares any more",
+    what: "this device completed the attempt, but no longer has its signature shares",
     todo: "Sign again, in a new session",
   });
 }

@@ -16,7 +16,7 @@ import { maskShare } from "../sealed-statement.ts";
  * and the others continue.
  */
 export async function approve(context: SigningContext): Promise<true> {
-  requireApproval(await verdictOf(context), context.self, "what is to be signed");
+  requireApproval(await verdictOf(context), context.self, "the signing request");
   return true;
 }
 
@@ -24,7 +24,7 @@ function verdictOf(context: SigningContext): Awaitable<Verdict> {
   const { device, participants } = context;
   const asked = subjectOf(context, heldKey(context).publicPackage.account);
   if ("event" in asked) {
-    const never = rejected("NoEvents", "this device signs no events");
+    const never = rejected("NoEvents", "this device does not sign events");
     return device.approveEvent?.(asked.event, context.signal) ?? never;
   }
   const { purpose, message, until, account } = asked.statement;

@@ -46,7 +46,7 @@ it("one device that is behind leaves with what to do, and the others derive", as
   expect([alice, bob].map(keyOf)).toEqual([referenceKey(shares), referenceKey(shares)]);
   expect(errorOf(carol)).toMatchObject({
     code: "InvalidInput",
-    what: "the session is about another key, threshold or members than this device holds",
+    what: "the session's key, threshold or members do not match this device's share",
     blamed: [],
   });
 });

@@ -118,7 +118,7 @@ describe("a threshold that cannot be", () => {
     for (const ending of endings) {
       const error = errorOf(ending);
       expect(error).toMatchObject({ code: "InvalidInput", where: { step: "Commit" } });
-      expect(error.what).toBe(`a key cannot be made for ${threshold} of 3 members`);
+      expect(error.what).toBe(`a key cannot be generated for ${threshold} of 3 members`);
       expect(error.todo).toBe("Choose up to 64 members, and a threshold from 2 to all of them");
     }
     expect(new Set(events.map(({ type }) => type))).toEqual(new Set(["AbortGenesis"]));

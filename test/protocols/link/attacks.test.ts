@@ -137,7 +137,7 @@ describe("a coordinator that wants the shares used", () => {
 it("an honest coordinator does not even ask with an offer that does not hold", async () => {
   const changed = { ...peer.offer, until: peer.offer.until + 1 };
   const { asking, users } = await run({ request: { offer: changed } });
-  const what = "the offer is not signed by the group that it is said to be of";
+  const what = "the offer is not signed by its account's group key";
   expect(errorOf(asking)).toMatchObject({ code: "InvalidInput", what, blamed: [] });
   expect(users).toEqual([]);
 });
@@ -205,7 +205,7 @@ it("a key that is there for something else is not used", async () => {
   const publicPackage = { ...key.publicPackage, keyset: "dkd" };
   const shareOf = (id: string) => ({ ...key.shareOf(id), publicPackage });
   const { asking, users } = await run({ side: { ...own, key: { publicPackage, shareOf } } });
-  expect(errorOf(asking).what).toBe("the key set 'dkd' is not there for links");
+  expect(errorOf(asking).what).toBe("the key set 'dkd' cannot be used for links");
   expect(users).toEqual([]);
 });
 

@@ -108,7 +108,7 @@ describe("guardians", () => {
     const { endings } = begin(scene, { inputs: { carol: no }, off: ["alice", "dave"] });
     await untilOver(scene.stage);
     const { "guardian of carol": refusing, ...others } = await endings;
-    expect(errorOf(refusing).what).toMatch(/it has not approved/);
+    expect(errorOf(refusing).what).toMatch(/its approval was not counted/);
     for (const ending of Object.values(others)) expect(outcomeOf(ending).blamed).toEqual([]);
     expect(dealers(scene)).toEqual(["bob", "erin"]);
   });
@@ -147,7 +147,7 @@ it("nobody gets anything where a new device finds that its vote is to be another
   const scene = sceneOf(2, 3, { seekers: 2 });
   const publicVotingKey = votingKeyOf(votesOf("erin", 1));
   const endings = await failed(scene, { inputs: { erin: { publicVotingKey } } });
-  expect(errorOf(endings["seeker of erin"]).what).toMatch(/to another voting key than it has/);
+  expect(errorOf(endings["seeker of erin"]).what).toMatch(/does not list this device's voting key/);
   for (const ending of Object.values(endings)) expect(errorOf(ending).blamed).toEqual([]);
 });
 
@@ -159,7 +159,9 @@ it("new devices belong to the account before they are asked for, and have no vot
   expect(constitution.devices.map(({ id }) => id)).toEqual(["alice", "grace"]);
   expect(constitution.voters.map(({ id }) => id)).toEqual(["alice"]);
   const alice = { ...grace, id: "alice" };
-  expect(() => recoveringRoster(ledger, [alice])).toThrow(/alice belongs to the account already/);
+  expect(() => recoveringRoster(ledger, [alice])).toThrow(
+    /alice is already a member of the account/,
+  );
 });
 
 describe("a guardian takes no part, whatever its holder would say, where", () => {
@@ -171,16 +173,20 @@ describe("a guardian takes no part, whatever its holder would say, where", () =>
       { params: { cooldown: 47 } },
       /is 47 epochs and this guardian's is 48 epochs/,
     ],
-    ["many vetoes are needed", { params: { vetoes: 2 } }, /1 of the owner's devices can veto it/],
+    [
+      "many vetoes are needed",
+      { params: { vetoes: 2 } },
+      /more vetoes than this guardian's limit of 1/,
+    ],
     [
       "a device is not asked that could veto",
       { participants: { owner: ["alice"] } },
-      /not all who can veto are asked/,
+      /the session omits a device that can veto/,
     ],
     [
       "one device is to get the key, and another one the vote",
       { params: { add: [{ device: "grace", signingKey: graceKey, votingKey: other }] } },
-      /other new devices than it admits/,
+      /new devices differ from those that it adds/,
     ],
   ])("%s", async (_, changes, why) => {
     const scene = sceneOf(2, 3, { owners: 2, seekers: 2 });

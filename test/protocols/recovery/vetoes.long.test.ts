@@ -156,7 +156,7 @@ it("there is one recovery at a time", async () => {
   await pass(scene.stage, 10);
   const second = begin(scene, { nonce: 1, sponsor: "carol" });
   await scene.stage.settle();
-  const why = /approved of another recovery, which is not over/;
+  const why = /approved another recovery that is still open/;
   expect(errorOf((await second.endings)["guardian of dave"]).what).toMatch(why);
   await untilOver(scene.stage);
   for (const ending of Object.values(await first.endings)) outcomeOf(ending);

@@ -213,7 +213,7 @@ it.each<[string, Script, readonly string[]]>([
 it("a session that names a lower threshold than the key has gets nothing from honest dealers", async () => {
   const { endings, events: written } = await reshare(plan, { params: { threshold: 1 } });
   expect(errorOf(endings["proposer of alice"]).what).toMatch(
-    /about another key, threshold or members/,
+    /key, threshold or members do not match/,
   );
   expect(written.filter(({ type }) => type === "DistributeSubShare")).toEqual([]);
 });

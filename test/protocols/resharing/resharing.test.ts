@@ -105,16 +105,20 @@ it("makes the old shares useless to those who go by the account", async () => {
     [...after, found(shares[2])],
     ["alice", "carol"],
   );
-  expect(errorOf(carol).what).toMatch(/about another key/);
+  expect(errorOf(carol).what).toMatch(/key, threshold or members do not match/);
   expect(errorOf(alice).blamed).toEqual([]);
 });
 
 describe("what cannot be is said before the first step", () => {
   it.each<[string, Partial<Plan>, RegExp]>([
     ["too few dealers", { dealers: names(0) }, /atLeast is 2 \(from the parameter 'threshold'\)/],
-    ["a dealer without a share", { dealers: names(0, 3) }, /dave has no share of it/],
-    ["a threshold above all members", { threshold: 4 }, /cannot be for 4 of 3 members/],
-    ["one of several", { threshold: 1 }, /cannot be for 1 of 3 members/],
+    ["a dealer without a share", { dealers: names(0, 3) }, /dave has no share of the key/],
+    [
+      "a threshold above all members",
+      { threshold: 4 },
+      /a threshold of 4 is invalid for 3 members/,
+    ],
+    ["one of several", { threshold: 1 }, /a threshold of 1 is invalid for 3 members/],
   ])("%s", async (_, change, what) => {
     const plan = { shares: dealShares(2, 3), dealers: first(2), members: first(3), threshold: 2 };
     const { endings, events, kept } = await reshare({ ...plan, ...change });

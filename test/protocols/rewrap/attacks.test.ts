@@ -96,7 +96,7 @@ it("a guardian gets none", async () => {
   changeMembers(stage.ledger("alice"), { add: [gran] });
   const constitution = stage.ledger("alice").state.constitution.hash;
   const { alice, handed } = await ask(stage, { constitution, members: ["gran", "bob", "carol"] });
-  expect(errorOf(alice).what).toBe("gran is no device of the account");
+  expect(errorOf(alice).what).toBe("gran is not a device of the account");
   expect(handed).toEqual([]);
 });
 
@@ -128,7 +128,8 @@ it("nobody takes the key of a guardian, who could read what is wrapped under it"
   ];
   await untilOver(stage);
   const [, ...devices] = await Promise.all(running);
-  for (const each of devices) expect(errorOf(each).what).toBe("carol is no device of the account");
+  for (const each of devices)
+    expect(errorOf(each).what).toBe("carol is not a device of the account");
   expect(await Promise.all(rings.map((ring) => ring.keys()))).toEqual([undefined, undefined]);
 });
 

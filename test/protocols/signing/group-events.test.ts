@@ -92,7 +92,7 @@ describe("an event of the group", () => {
       .start(payment, { participants, params: order, inputs });
     await expect(company.until(result)).rejects.toMatchObject({
       code: "InvalidState",
-      what: "the group cannot be asked to sign: those who have a share are 1 of its session, and the key takes 2",
+      what: "the group cannot be asked to sign: the session has only 1 of the 2 required share holders",
     });
   });
 });
