@@ -4,6 +4,7 @@
  */
 import type { AddCommand } from "../../codegen/command.ts";
 import type { AttackOptions, AttackReport } from "../../runtime/simulator/index.ts";
+import { ABORTED_OUTCOME } from "../../runtime/simulator/attack/judge.ts";
 import { expectCurrent } from "../loading/stale-scripts.ts";
 import { deviceCount } from "../flags/parsers.ts";
 import { runAttacks } from "../jobs/attacks.ts";
@@ -60,7 +61,8 @@ function linesOf(reports: readonly AttackReport[]): readonly string[] {
   const rows = reports.map(({ name, harm, noticed, blamed, outcome, failure }) => {
     const own = failure === undefined ? [] : [`itself: ${failure}`];
     const seen = [...noticed, ...own].join("; ");
-    return [marks[harm], name, seen === "" ? "nobody" : seen, blamed.join(", "), outcome];
+    const ended = outcome.replace(ABORTED_OUTCOME, "aborted");
+    return [marks[harm], name, seen === "" ? "nobody" : seen, blamed.join(", "), ended];
   });
   const count = (harm: AttackReport["harm"]) => reports.filter((each) => each.harm === harm).length;
   return [

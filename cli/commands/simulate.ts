@@ -168,7 +168,7 @@ function summary(
     ...never.map((end) => `${"never".padStart(8)}  ${end}`),
     ...[...hasty].map(
       ([end, count]) =>
-        `${end}: ${count} of them though no device had a fault. Is its within too short?`,
+        `${end}: ${count} of these occurred without any fault. The step's within may be too short.`,
     ),
   ];
 }
@@ -213,6 +213,6 @@ function faultsNamed(text: string): readonly FaultKind[] {
   const strange = names.find((name) => !faultKinds.some((kind) => kind === name));
   if (strange === undefined) return faultKinds.filter((kind) => names.includes(kind));
   throw new InvalidArgumentError(
-    `There is no '${strange}'. Name some of ${faultKinds.join(", ")}; or none.`,
+    `Unknown fault '${strange}'. Choose from ${faultKinds.join(", ")}, or pass none.`,
   );
 }

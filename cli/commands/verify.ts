@@ -10,7 +10,7 @@ import { existing, noChoreography } from "../../codegen/generate.ts";
 import { onDisk } from "../../codegen/files/text-file.ts";
 import { errorOf, withFiles } from "../../codegen/problem.ts";
 import { promelaOf } from "../../runtime/verify/promela.ts";
-import { verifierOf } from "../../runtime/verify/verify.ts";
+import { SUCCESSFUL_RUN, verifierOf } from "../../runtime/verify/verify.ts";
 import type { Verification, VerifyOptions } from "../../runtime/verify/verify.ts";
 import { ModelSetting, modelInputError } from "../../runtime/verify/world.ts";
 import type { Timeouts } from "../../runtime/verify/world.ts";
@@ -233,7 +233,10 @@ function verdictOf({
   unreached,
 }: CheckedModel): string {
   const broken = counterexamples.map((each) => `violated: ${each.broken}`);
-  const never = unreached.map((each) => `unreachable: ${each}`);
+  const never = unreached.map(
+    (each) =>
+      `unreachable: ${each === SUCCESSFUL_RUN ? "a run in which every device returns" : each}`,
+  );
   const partly = isExhaustive ? [] : [`not exhaustive: stopped after ${states} states`];
   return [...(holds && isExhaustive ? ["holds"] : []), ...broken, ...never, ...partly].join("; ");
 }

@@ -46,7 +46,7 @@ export class Questions {
     const isDoubtful = isYes && this.#time.epoch() < this.#doubtfulUntil;
     this.#doubtfulUntil = -Infinity;
     if (this.#open.length === 0) this.#say("No question is pending.");
-    else if (isDoubtful) this.#say("The question has changed just now. Read it, and answer again.");
+    else if (isDoubtful) this.#say("The question has just changed. Read it, and answer again.");
     else this.#open.shift()?.answer(isYes);
     this.#show();
   }

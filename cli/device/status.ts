@@ -21,7 +21,11 @@ export function statusCommands({ home, print }: CommandContext): Commands {
       run: () => {
         for (const { id, kind } of home.constitution.members) {
           const state =
-            id === home.id ? "this one" : home.network.connected.includes(id) ? "there" : "away";
+            id === home.id
+              ? "this device"
+              : home.network.connected.includes(id)
+                ? "online"
+                : "offline";
           print(`  ${id.padEnd(15)} ${state}${kind === "guardian" ? ", a guardian" : ""}`);
         }
       },

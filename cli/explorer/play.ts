@@ -54,7 +54,7 @@ function quorumIn(waits: ShownRun["waits"]): readonly string[] {
   const wait = waits.find(
     ({ step, need, have, missing }) => step !== "" && need < have + missing.length,
   );
-  return wait === undefined ? [] : [`${wait.step} needs ${wait.need} of them`];
+  return wait === undefined ? [] : [`${wait.step} needs a quorum of ${wait.need}`];
 }
 
 function changed({ scripts }: Trial, change: (script: Script) => Script): Trial["scripts"] {

@@ -167,7 +167,7 @@ export class SymbolicScripts {
  * by the step that produced it.
  */
 function notRun(): never {
-  throw new TypeError("an action ran in a script that is only looked at");
+  throw new TypeError("an action ran in a script that was loaded only for analysis");
 }
 
 /**

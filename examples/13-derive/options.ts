@@ -50,7 +50,10 @@ function checkRanges(devices: number, threshold: number, account: string): void 
     throw bad(`--threshold is ${threshold} with ${devices} devices`, `Give 2 to ${devices}`);
   }
   if (!/^[a-z0-9][a-z0-9-]{0,31}$/.test(account)) {
-    throw bad(`--account '${account}' is no name`, "Use lower case letters, digits and hyphens");
+    throw bad(
+      `--account '${account}' is not a valid name`,
+      "Use lower case letters, digits and hyphens",
+    );
   }
 }
 

@@ -42,7 +42,7 @@ function describe(notice: Notice): string | undefined {
     case "waiting":
       return `waits for ${notice.from.join(", ")} (${notice.have} of ${notice.need})`;
     case "received":
-      return `has heard ${notice.from.join(", ")}`;
+      return `received from ${notice.from.join(", ")}`;
     case "slept":
       return `slept ${notice.epochs} epochs`;
     case "blamed":
@@ -50,6 +50,6 @@ function describe(notice: Notice): string | undefined {
     case "returned":
       return "done";
     case "aborted":
-      return `gives up: ${notice.reason}`;
+      return `aborts: ${notice.reason}`;
   }
 }

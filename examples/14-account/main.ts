@@ -33,9 +33,7 @@ function printNotice({ protocol, device, kind, step }: Notice): void {
 
 async function tellApart(): Promise<void> {
   const [before, after] = await liveApart(console.log);
-  console.log(
-    before === after ? "\nIt is the same key." : "\nIt is another key: that is a mistake.",
-  );
+  console.log(before === after ? "\nIt is the same key." : "\nError: the keys differ.");
   if (before !== after) process.exitCode = 1;
 }
 

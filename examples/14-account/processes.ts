@@ -38,7 +38,7 @@ export async function liveApart(print: Print): Promise<readonly string[]> {
     laptop.type("derive mail ada@example.org");
     const before = await laptop.says(/: ([0-9a-f]{64})$/);
 
-    print("\nThe phone's power goes, in the midst of it all, and comes back.\n");
+    print("\nThe phone loses power and restarts.\n");
     await phone?.kill();
     const again = device("phone", "open");
     await again.says(/is running/);

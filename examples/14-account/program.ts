@@ -51,7 +51,7 @@ export class Program {
         if (match !== null) return match[1] ?? match[0];
       }
       if (this.#hasEnded)
-        throw new Error(`${this.#name} has ended, and did not say ${String(pattern)}`);
+        throw new Error(`${this.#name} exited without printing ${String(pattern)}`);
       await new Promise<void>((resolve) => this.#listeners.add(resolve));
     }
   }
@@ -69,7 +69,7 @@ export class Program {
     const ended = once(this.#process, "exit");
     this.#process.kill("SIGTERM");
     await ended;
-    if (this.#process.exitCode !== 0) throw new Error(`${this.#name} does not end as it should`);
+    if (this.#process.exitCode !== 0) throw new Error(`${this.#name} did not exit cleanly`);
   }
 
   get #hasEnded(): boolean {

@@ -24,7 +24,7 @@ export function invalid(what: string, todo: string, cause?: unknown): ProtocolEr
 export function finalError(error: unknown, mayHaveActed: boolean): ProtocolError {
   if (!(error instanceof ProtocolError))
     return invalid(
-      "connect met an exception from an argument or from the platform",
+      "connect failed because an argument or the platform threw an exception",
       "See this error's cause",
       error,
     );
@@ -127,7 +127,7 @@ export function undelivered(): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
     reason: "Disconnected",
-    what: "this client has ended the stream, but the server has not heard of it and goes on",
+    what: "this client has ended the stream, but the server has not received that and is still running it",
     todo: "Check the connection",
   });
 }

@@ -55,7 +55,7 @@ export function shareAt(polynomial: Polynomial, number: number): Uint8Array {
     throw new ProtocolError({
       code: "InvalidInput",
       what: "only a member of the key has a share",
-      todo: "Deal the key to all who take part",
+      todo: "Deal the key to every participant",
     });
   }
   const x = BigInt(number);

@@ -215,7 +215,7 @@ function enterBranch(
     state.frames = enter(state.frames, body);
     return runToInstruction(state);
   }
-  const what = `the decision of '${label}' is none of its branches: ${Object.keys(branches).join(", ")}`;
+  const what = `the decision of '${label}' is not one of its branches: ${Object.keys(branches).join(", ")}`;
   const todo = "Let 'decide' return the first label of a branch";
   return pend(state, failed(state, { code: "ActionFailed", what, todo }));
 }

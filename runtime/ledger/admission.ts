@@ -66,7 +66,7 @@ function accountFact(
   // The only account event that a guardian may write is the offer of its sealing key.
   const isOffer = type === "OfferSealingKey" && authorization.kind === "guardian";
   if (authorization.kind !== wanted && !isOffer) {
-    const how = wanted === "vote" ? "is voted on" : `is for a ${wanted} to author`;
+    const how = wanted === "vote" ? "needs a vote" : `must be written by a ${wanted}`;
     return { reason: "NotAuthorized", detail: `${type} ${how}` };
   }
   const fact = readFact(type, payload);

@@ -127,7 +127,7 @@ export class EventIndex {
     const reading = waiting === undefined ? readEvent(bytes, EVENT_LIMITS, hash) : undefined;
     if (reading?.ok === false) return this.#refuse(bytes, reading.fault, reading.detail);
     const event = reading?.event ?? waiting;
-    if (event === undefined) throw new TypeError("an event that waits was not read");
+    if (event === undefined) throw new TypeError("a pending event was not decoded");
     if (this.#has(hash)) return { status: "known", event };
     return this.#admitDecoded(event);
   }

@@ -64,7 +64,7 @@ const shape: v.GenericSchema<unknown, Evidence> = v.variant("kind", [
   v.strictObject({
     version,
     kind: v.literal("order"),
-    code: v.custom<Rule>(isRule, "no rule"),
+    code: v.custom<Rule>(isRule, "not a rule"),
     origin: v.strictObject({
       kind: v.picklist(["opened", "called"]),
       bytes: anyBytes,

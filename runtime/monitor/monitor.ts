@@ -348,7 +348,7 @@ export class SessionMonitor {
     if (this.#types.rolesOf(author).length === 0)
       return { code: "NotItsStep", what: `${author} plays no role in the session` };
     if (type === SessionComputed.name && isComputedPayload(payload)) return undefined;
-    return { code: "MalformedPayload", what: "it is no commitment to computed values" };
+    return { code: "MalformedPayload", what: "it is not a commitment to computed values" };
   }
 
   /**
@@ -421,7 +421,7 @@ export class SessionMonitor {
     if (!this.#types.rolesOf(author).includes(role)) {
       return {
         code: "NotItsStep",
-        what: `${author} does not play the role that this record is of`,
+        what: `${author} does not play the role that this record names`,
       };
     }
     const script = this.#types.of(author).find((type) => type.role === role)?.script;
@@ -491,7 +491,7 @@ export class SessionMonitor {
         : membersOf(participants, toEach).some((to) => event.step === addressedStep(label, to)),
     );
     if (meant.length === 0) {
-      const what = "it is not for a device that the step is sent to";
+      const what = "it is not addressed to a receiver of the step";
       return { code: "WrongReceiver", what };
     }
     const validity = meant.map((node) => {
@@ -515,7 +515,7 @@ function misplacement({ point, forked }: Mark, nonce: number): Breach | undefine
   const next = point === undefined ? 0 : point.nonce + 1;
   if (nonce === next) return undefined;
   if (nonce < next) return { code: "Forked", what: "it reuses a sequence number" };
-  return { code: "OutOfOrder", what: "its author's event before it is not in its past" };
+  return { code: "OutOfOrder", what: "its author's previous event is not in its causal past" };
 }
 
 function afterEnd(ended: string): Breach {
@@ -535,5 +535,5 @@ function isWriteOf(write: WriteInstruction, { step, iteration, type }: SignedEve
  */
 function openingFault(event: SignedEvent): Breach | undefined {
   if (readRecord(event).kind === "opened") return undefined;
-  return { code: "MalformedPayload", what: "it describes another session than the one it is in" };
+  return { code: "MalformedPayload", what: "it describes a different session than its own" };
 }

@@ -42,7 +42,7 @@ export function pinBreach(
     if (!isPart) return breach(`it names an event outside this '${collect.label}'`, hash);
     if (authors.has(author)) return breach(`it names two events of ${author}`, hash);
     if (judge(event).status !== "conforms") {
-      return breach(`it names an event by which ${author} broke a rule`, hash);
+      return breach(`it names an event of ${author} that breaks a rule`, hash);
     }
     authors.add(author);
   }

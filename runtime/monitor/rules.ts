@@ -4,22 +4,21 @@ import type { SignedEvent } from "../event/envelope.ts";
 
 /** Every rule's description, by name. */
 export const rules = Object.freeze({
-  NotItsStep: "a device writes the steps of the roles that it plays",
-  WrongEvent: "a step is an event of the step's own type",
-  MalformedPayload: "the payload fits the schema of its event",
-  NotSigned: "an event of the group has the signature of the key that its session names",
-  WrongReceiver: "an event for one device is for a member of the family that it is sent to",
-  OutOfOrder: "each event of a device follows the one before it",
-  Forked: "a device counts its events, and uses no number twice",
-  Twice: "a device fills a slot once",
-  AfterEnd: "nothing follows the record that a role has ended",
-  Skipped: "a role writes its steps in their order, and leaves none out",
-  TooSoon: "a step follows what its role waits for before it",
-  BeforeDeadline: "a role that goes on without an event has waited for it until the deadline",
+  NotItsStep: "a device writes only the steps of its own roles",
+  WrongEvent: "an event has the type that its step declares",
+  MalformedPayload: "a payload matches its event's schema",
+  NotSigned: "a group event is signed with its session's group key",
+  WrongReceiver: "an event for one device is addressed to a member of the receiving family",
+  OutOfOrder: "each event of a device follows that device's previous event",
+  Forked: "a device never reuses a sequence number",
+  Twice: "a device writes at most one event in a slot",
+  AfterEnd: "a role writes no event after its end record",
+  Skipped: "a role writes its steps in order, and skips none",
+  TooSoon: "a step follows the events that its role must receive first",
+  BeforeDeadline: "a role continues without an event only after the deadline",
   WrongBranch: "a step belongs to the branch that was taken",
-  NotToPin:
-    "a pin names a quorum of its collect: as many events as that needs, which its author had seen",
-  TooManyTurns: "a loop takes no more turns than it may",
+  NotToPin: "a pin names a quorum of its collect's events, all of which its author had seen",
+  TooManyTurns: "a loop does not exceed its iteration limit",
 } as const);
 
 /** @tier advanced */

@@ -84,7 +84,7 @@ function verifyPair({ kind, events }: Pair, { roster }: Judging): EvidenceVerdic
     if (ledger.equivocation(first).length === 0) {
       return refused("NoFault", "the events are not conflicting versions of one slot");
     }
-    return proved(device, "Equivocation", "a device fills a slot with one content");
+    return proved(device, "Equivocation", "a device never signs conflicting events for one slot");
   }
   // Two signatures of the same body are not a fork.
   if (
@@ -126,7 +126,7 @@ function verifyOrder(order: Order, { roster, scripts = {} }: Judging): EvidenceV
   const verdict = monitor.judge(event);
   if (verdict.status !== "violates") return refused("NoFault", "the event breaks no rule");
   const { code, device, rule } = verdict.violation;
-  if (code !== order.code) return refused("NoFault", `the rule that is broken is ${code}`);
+  if (code !== order.code) return refused("NoFault", `the event breaks a different rule: ${code}`);
   return proved(device, code, rule);
 }
 

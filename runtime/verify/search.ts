@@ -236,7 +236,7 @@ export class StateSearch {
         names = from.map((source) => step.names[source] ?? "");
         return step;
       }
-      throw new RangeError("a state has no way to it");
+      throw new RangeError("no transition leads to a state of the trace");
     });
   }
 }

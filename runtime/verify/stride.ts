@@ -123,7 +123,10 @@ export class Stride {
       for (;;) {
         const { instruction } = step;
         if (instruction?.kind !== "WriteToLedger") {
-          throw modelInputError("a write was left in its middle", "Report this");
+          throw modelInputError(
+            "the model checker stopped in the middle of a write",
+            "Report this",
+          );
         }
         const { label, to } = instruction;
         const slot = eventSlot(session, instruction);

@@ -16,6 +16,9 @@ import { UndoSearch } from "./undo-search.ts";
 import { ModelSetting, withCalled } from "./world.ts";
 import type { ModelOptions } from "./world.ts";
 
+/** The entry of `unreached` if there is no run in which every device returns. Programs compare it. */
+export const SUCCESSFUL_RUN = "an end at which all are done";
+
 export interface VerifyOptions extends ModelOptions {
   /** The maximum number of devices that crash, each at any moment. */
   readonly faults: number;
@@ -119,7 +122,7 @@ function check(
   const isEndless = withCalled(Object.values(scripts)).some((each) => endlessLoops(each).size > 0);
   const unreached = [
     ...expected.filter((branch) => !search.branches.has(branch)),
-    ...(isEndless || [...search.outcomes].some(isGood) ? [] : ["an end at which all are done"]),
+    ...(isEndless || [...search.outcomes].some(isGood) ? [] : [SUCCESSFUL_RUN]),
   ];
   return {
     holds: counterexamples.length === 0 && (unreached.length === 0 || !isExhaustive),

@@ -27,6 +27,11 @@ describe("aura attack", () => {
     expect(await aura(...args)).toMatchObject({ out });
   });
 
+  it("prints the outcome of an aborted session as aborted", async () => {
+    const { out } = await aura(lottery, "--only", "server:omit:Commit");
+    expect(out[1]).toMatch(/ aborted$/);
+  });
+
   const bench = workbench();
   afterAll(() => bench.close());
   bench.write(

@@ -236,7 +236,7 @@ it("a laptop invites a phone, and the two derive a key when both say yes", async
   await world.run(world.join("phone", await laptop.answers("invite", /aura device join/)));
   const phone = await sitAt("phone", false);
   await laptop.hears(/^phone has joined the account/);
-  await laptop.answers("devices", /phone +there/);
+  await laptop.answers("devices", /phone +online/);
   laptop.type("share 2");
   await phone.hears(/laptop wants any 2 of laptop, phone to use the dkd key. Type yes or no/);
   phone.type("yes");

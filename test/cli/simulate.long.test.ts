@@ -114,7 +114,7 @@ it("says which wait is too short where no device has a fault", async () => {
   bench.write("long.ts", poll(""));
   bench.write("short.ts", poll(", within: 1"));
   const options = ["--runs", "40", "--devices", "3"];
-  const hint = /^Timeout at Vote: \d+ of them though no device had a fault/m;
+  const hint = /^Timeout at Vote: \d+ of these occurred without any fault/m;
   expect((await simulate("short.ts", ...options)).out.join("\n")).toMatch(hint);
   expect((await simulate("long.ts", ...options)).out.join("\n")).not.toMatch(hint);
 });
@@ -206,7 +206,7 @@ describe("a scenario in a file", () => {
 });
 
 it.each([
-  [["--faults", "flood"], "There is no 'flood'. Name some of crash, pause, "],
+  [["--faults", "flood"], "Unknown fault 'flood'. Choose from crash, pause, "],
   [["--runs", "many"], "Give a whole number"],
   [["--devices", "2", "--threshold", "3"], "the threshold is 3"],
   [["--replay", "nonsense"], "--replay: the replay code is invalid"],

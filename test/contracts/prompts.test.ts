@@ -200,7 +200,7 @@ describe("a prompt", () => {
     expect(await Promise.allSettled(answers)).toMatchObject([
       { reason: { code: "InvalidInput" } },
       { status: "fulfilled" },
-      { reason: { code: "InvalidState", what: "the prompt is answered already" } },
+      { reason: { code: "InvalidState", what: "the prompt has already been answered" } },
     ]);
     await pass();
     await answer("Secret", "");

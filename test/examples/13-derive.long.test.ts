@@ -75,7 +75,7 @@ describe("bad input gets one message and exit code 2", () => {
     [["stray"], "error: too many arguments. Expected 0 arguments but got 1.\n"],
     [
       ["--account", "../x"],
-      "--account '../x' is no name. Use lower case letters, digits and hyphens.\n",
+      "--account '../x' is not a valid name. Use lower case letters, digits and hyphens.\n",
     ],
   ])("%s", async (args, message) => {
     const { code, out, error } = await derive(args);

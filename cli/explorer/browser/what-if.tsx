@@ -110,5 +110,7 @@ function faultText({ kind, devices, at, step, aim }: DeviceFault): string {
   if (aim !== undefined) return `${who}: ${kind} at step ${aim.step}`;
   if (kind === "crash") return `${who} lost power after ${durationText(at)}`;
   if (step === undefined) return `${who}: ${kind} after ${durationText(at)}`;
-  return kind === "corrupt" ? `${who} lied in ${step}` : `${who} went silent from ${step} on`;
+  return kind === "corrupt"
+    ? `${who} sent a corrupt ${step}`
+    : `${who} went silent from ${step} on`;
 }

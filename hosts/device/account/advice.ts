@@ -13,5 +13,5 @@ export function ifDeviceIsLost(ledger: Ledger): string {
     ...(guardiansOf(ledger).length > 0 ? ["have a guardian call recover"] : []),
     ledger.state.constitution.voters.length > 2 ? "remove it with Home.lost" : OVERRIDE,
   ];
-  return `If a device is lost for good, ${ways.join(", or ")}`;
+  return `If a device is permanently lost, ${ways.join(", or ")}`;
 }

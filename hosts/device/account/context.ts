@@ -101,7 +101,7 @@ export function declineIfImpersonated<Params, Who extends Participants, Inputs, 
   proposer: string,
 ): boolean {
   const isImpersonated = proposer === device.id && invitation.from !== device.id;
-  if (isImpersonated) agent.decline(invitation, "this device has not proposed that");
+  if (isImpersonated) agent.decline(invitation, "this device did not propose the change");
   return isImpersonated;
 }
 

@@ -35,7 +35,7 @@ export function devicesAhead(open: OpenDevice): readonly string[] {
 export function leftBehindError(open: OpenDevice, ahead: readonly string[]): ProtocolError {
   return open.error(
     "InvalidState",
-    `${ahead.join(", ") || "the account"} continued from a change of members that this device cannot verify, such as a manual override`,
+    `${ahead.join(", ") || "the account"} adopted a membership change that this device cannot verify, such as a manual override`,
     `If the owner confirms it, ${ADOPT}`,
     ahead,
   );
@@ -125,7 +125,7 @@ function errorOf(open: OpenDevice): ProtocolError | undefined {
   if (!members.delete(device.id))
     return open.error(
       "InvalidState",
-      `${what}, and the latest announcement no longer lists this device`,
+      `${what}, and the latest key-rotation announcement no longer lists this device`,
       `If it was removed, join again from a new folder under a new name. If it is still a member, ${ADOPT}`,
     );
   const helpers = [...members].filter((id) => !guardiansOf(ledger).includes(id));

@@ -76,7 +76,7 @@ class RelayMove {
     await this.#wait(
       () => this.#hasRead(),
       "the current relay is unreachable, so the other devices cannot be told",
-      "If it is gone for good, pass the new URL as `relay` to Home.open (aura device open --relay) on each device, and then on each guardian",
+      "If it is permanently unavailable, pass the new URL as `relay` to Home.open (aura device open --relay) on each device, and then on each guardian",
     );
     const isRotated = (): boolean =>
       this.#relay.place().left >= this.#open.ledger.state.constitution.former.length;

@@ -453,7 +453,7 @@ function read<Value>(encoded: Uint8Array | undefined, schema: Schema<Value>): Va
   const reading = encoded && readCbor(encoded, LIMITS);
   if (reading?.ok === true && fits(schema, reading.value)) return reading.value;
   refuseNewerMessage("the other device's message", encoded);
-  throw refused("the two devices do not understand each other: one may need an update");
+  throw refused("the other device sent an unreadable message: one of the two may need an update");
 }
 
 function closed(state: string): ProtocolError {

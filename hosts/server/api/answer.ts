@@ -62,7 +62,7 @@ interface Attempt {
   readonly stored: Promise<boolean>;
 }
 
-const SHOW_PROMPTS = "Show the user what service.prompts has now";
+const SHOW_PROMPTS = "Show the user the current prompts from service.prompts";
 const OBJECTIONS = {
   reassigned: {
     code: "NotAdmitted",
@@ -70,17 +70,17 @@ const OBJECTIONS = {
     todo: SHOW_PROMPTS,
   },
   ended: {
-    what: "the session takes no more answers",
+    what: "the session no longer accepts answers",
     todo: "See service.result for how it has ended",
   },
   left: { what: "this member has left the session", todo: SHOW_PROMPTS },
   closed: {
-    what: "the prompt is not open: it is answered, over, or still to come",
+    what: "the prompt is not open: it was answered, has closed, or has not opened yet",
     todo: `${SHOW_PROMPTS}. Only for a webhook that may come early, pass key without promptId, and turn in a loop: it then answers the next such prompt`,
   },
   late: {
     reason: "TooLate",
-    what: "the answer comes too late: its prompt is answered or over, or the session has ended",
+    what: "the answer is too late: its prompt was answered or has closed, or the session has ended",
     todo: "Do not send it again. If its step is once, the answer goes to the step's undo or to onOrphan",
   },
   unnamed: {
@@ -282,10 +282,10 @@ function slotsFor(
   throw new ProtocolError({
     code: "NotAdmitted",
     what: hasUser
-      ? `only the role's user may answer, and this is ${(owner ?? "") === "" ? "no user that the server can compare" : "another user"}`
+      ? `only the role's user may answer, and this is ${(owner ?? "") === "" ? "a user without a comparable id" : "another user"}`
       : "the role has no user in this session, so no user may answer for it",
     todo: hasUser
-      ? "Pass as user the one whom service.start or service.reassign has named for the role"
+      ? "Pass the user that service.start or service.reassign assigned to the role"
       : "Name one in service.start. Or check the caller yourself, as for a webhook, and leave the option user out",
     where: { protocol: protocol.name, step, role: first.role },
   });

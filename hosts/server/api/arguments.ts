@@ -56,7 +56,8 @@ export function fieldsOf(
   names: readonly string[],
 ): Readonly<Record<string, unknown>> {
   const todo = `Pass an object with some of these fields: ${names.join(", ")}`;
-  if (!isPlainObject(given)) throw invalidArgument(`the options of ${method} are no object`, todo);
+  if (!isPlainObject(given))
+    throw invalidArgument(`the options of ${method} are not an object`, todo);
   const stray = Object.keys(given).find((name) => !names.includes(name));
   if (stray !== undefined) throw invalidArgument(`${method} has no option ${quoted(stray)}`, todo);
   return given;

@@ -10,7 +10,7 @@ const REFUSALS: Readonly<
   open: { state: "is still open", todo: "Let it end, or end it with service.cancel" },
   stalled: {
     state: "is stalled",
-    todo: "Correct the cause that service.list shows and call service.retry, or give up with service.cancel",
+    todo: "Correct the cause that service.list shows and call service.retry, or end it with service.cancel",
   },
   client: {
     state: "waits for a client to fetch the outcome",

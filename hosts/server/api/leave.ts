@@ -42,7 +42,7 @@ export async function leaveSession(
     throw new ProtocolError({
       code: "InvalidState",
       what: "it is too late to leave: the member's part or the session has ended",
-      todo: "See service.list({ id }) for how the session stands",
+      todo: "See service.list({ id }) for the session's state",
     });
 }
 
@@ -54,8 +54,8 @@ function partiesOf({ start }: Manifest, user: unknown): readonly string[] {
   if (own.length === 0)
     throw new ProtocolError({
       code: "NotAdmitted",
-      what: "the user is no member of a family that the server plays in this session",
-      todo: "Pass as user a member whom service.start has named. To end the whole session, call service.cancel",
+      what: "the user is not a member of a family that the server plays in this session",
+      todo: "Pass a user that service.start listed as a member. To end the whole session, call service.cancel",
     });
   if (members.some(({ party }) => party === SERVER))
     throw new ProtocolError({

@@ -41,8 +41,8 @@ export async function listPrompts(
   if (role !== undefined) requireRole(served, role);
   if (!/^(?:[\da-f]{14,}-[\da-f]{12})?$/.test(after))
     throw invalidArgument(
-      "the option after is no promptId",
-      "Pass that of the last page's last prompt",
+      "the option after is not a promptId",
+      "Pass the promptId of the previous page's last prompt",
     );
   const promptsOf = (
     { id: rowId, manifest }: ManifestRow,

@@ -18,7 +18,7 @@ import type { ReassignRefusal } from "../state/reassignments.ts";
 const REFUSALS: Readonly<Record<ReassignRefusal, ProtocolErrorInit>> = {
   stranger: {
     code: "NotAdmitted",
-    what: "the user in from has no such role that the server plays in this session",
+    what: 'the "from" user does not have that role on the server in this session',
     todo: "Pass one of the users in service.list({ id }). A role that a client plays cannot be reassigned",
   },
   ended: {
@@ -28,19 +28,19 @@ const REFUSALS: Readonly<Record<ReassignRefusal, ProtocolErrorInit>> = {
   },
   left: {
     code: "InvalidState",
-    what: "the user in from has left the session, and nobody can resume that member's part",
-    todo: "Let the other members go on, or call service.cancel. Next time, reassign in place of leaving",
+    what: 'the "from" user has left the session, and nobody can resume that member\'s part',
+    todo: "Let the other members continue, or call service.cancel. Next time, call service.reassign instead of service.leave",
   },
   member: {
     code: "InvalidInput",
-    what: "the user in to is or was another member of the same family, and would count twice",
-    todo: "Pass a user who has not been in that family, or call service.leave for the user in from",
+    what: 'the "to" user is or was another member of the same family, and would count twice',
+    todo: 'Pass a user who has not been in that family, or call service.leave for the "from" user',
   },
   full: {
     code: "InvalidState",
     reason: "LimitExceeded",
     what: `a session's roles can be reassigned at most ${MAX_REASSIGNMENTS} times`,
-    todo: "Start a new session. If a role changes hands this often, name a team as its user",
+    todo: "Start a new session. If a role is reassigned this often, name a team as its user",
   },
 };
 
@@ -52,8 +52,8 @@ export async function reassignRoles(
 ): Promise<void> {
   const fields = fieldsOf("reassign", options, ["from", "to", "role"]);
   const id = requireText("session's id", givenId);
-  const from = requireOwner("the user in from", fields["from"]);
-  const name = "the user in to";
+  const from = requireOwner('the "from" user', fields["from"]);
+  const name = 'the "to" user';
   const to = { owner: requireOwner(name, fields["to"]), user: storedUser(fields["to"], name) };
   // Reject a `role` that is present but empty, so that a blank form field cannot move every role.
   const role = "role" in fields ? requireRole(served, fields["role"]) : undefined;

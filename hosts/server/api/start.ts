@@ -133,7 +133,7 @@ function assigneesOf({ served, roles }: ServiceContext, given: unknown): readonl
     if (!Object.hasOwn(users, role) && (kind === "one" || !roles.includes(role))) return [];
     const list: readonly unknown[] = Array.isArray(named) ? named : [named];
     if (kind === "one" && Array.isArray(named))
-      throw invalidArgument(`${name} is a list, but the role is no family`, "Pass one user");
+      throw invalidArgument(`${name} is a list, but the role is not a family`, "Pass one user");
     if (kind === "many" && (list !== named || list.length === 0 || list.length >= MAX_PARTIES))
       throw invalidArgument(
         `${name} is not a list of 1 to ${MAX_PARTIES - 1} users`,

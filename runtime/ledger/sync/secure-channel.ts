@@ -105,7 +105,7 @@ async function handshake(
   // Refuse this device's own id: an attacker could connect the device to itself, and a stolen copy
   // has its keys.
   if (theirs.id === device.id)
-    throw handshakeError("is this very device, or a copy of it", "DuplicateDevice");
+    throw handshakeError("is this device itself, or a copy of it", "DuplicateDevice");
   const key = ledger.state.member(theirs.id)?.signingKey;
   const heard = transcriptOf(account, other, own, theirs);
   if (key === undefined || !signatures.verify(key, heard, theirs.signature))

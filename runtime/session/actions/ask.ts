@@ -251,7 +251,7 @@ class OpenPrompt {
       what:
         this.#kept === undefined
           ? "the prompt has closed: its step or its session is over, or the device was closed"
-          : "the prompt is answered already",
+          : "the prompt has already been answered",
       todo: "Remove a prompt from view when its signal fires",
       where: placeOf(env, step.label),
     });

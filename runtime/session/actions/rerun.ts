@@ -153,7 +153,7 @@ function repeats({ env, replay, label, use }: Rerun, attempt: number, hold: Hold
     code: "InvalidState",
     reason: "Stalled",
     what: `session ${env.session.id} is stalled after attempt ${attempt}: ${cause}`,
-    todo: "Correct the function, which is called again. If later steps need no state on device, write rerun: false in the choreography's head",
+    todo: "Correct the function, which is called again. If later steps need no state on device, write rerun: false in the choreography's header",
     where: placeOf(env, label),
   });
   tellError(error, env.effects.device.options);

@@ -17,7 +17,7 @@ const STATELESS = "stateless ";
 
 const REPEAT_CAUSES = {
   device:
-    "it reads device. Mark the step once: true, or write rerun: false in the choreography's head",
+    "it reads device. Mark the step once: true, or write rerun: false in the choreography's header",
   opaque: "its answer is not plain data. Return no functions or class instances",
 };
 

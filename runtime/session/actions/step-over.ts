@@ -70,7 +70,7 @@ export function isCallOver(env: RoleEnv): boolean {
 }
 
 export function callOver(where: ErrorPlace): ProtocolError {
-  const what = "the other roles have gone on without this call";
+  const what = "the other roles have continued without this call";
   return new ProtocolError({ code: "Timeout", what, todo: checkBeforeRepeat, where });
 }
 

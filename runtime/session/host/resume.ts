@@ -65,8 +65,8 @@ export async function retryStalled(
   const count = new CrashCount(device.erasable, id);
   const { crashes, retryAt } = await count.read();
   if (retryAt > time.epoch()) {
-    const why = `${crashes} starts in a row have ended while they resumed it`;
-    const todo = "Correct the action that ends the process. The session is tried again by itself";
+    const why = `the process has stopped ${crashes} times in a row while resuming it`;
+    const todo = "Correct the action that ends the process. The session is retried automatically";
     onError(stalledError({ protocol, session: id, attempts: crashes, why, todo }));
     await sleepUntil(Math.min(retryAt, after(host, MAX_CRASH_PAUSE_SECONDS)));
     if (!isWaiting()) return;

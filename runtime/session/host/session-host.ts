@@ -330,7 +330,7 @@ export class SessionHost {
     if (this.playing.has(session)) {
       throw new ProtocolError({
         code: "InvalidState",
-        what: `${id} takes part in the session already`,
+        what: `${id} is already taking part in the session`,
         todo: "Use the run that start or join returned",
         where: { protocol, device: id },
       });

@@ -89,7 +89,7 @@ function refusal(
 ): ProtocolError {
   return new ProtocolError({
     code: "Rejected",
-    what: `the pin names what ${author} wrote, and this device's check of '${collect.label}' refuses that`,
+    what: `the pin includes an event of ${author} that this device's check of '${collect.label}' rejects`,
     todo: reason === undefined ? checkBeforeRepeat : repeatWithoutBlamed,
     where,
     blamed: reason === undefined ? [] : [{ device: author, reason, evidence: [hash] }],

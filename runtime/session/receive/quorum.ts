@@ -140,7 +140,7 @@ function tooFew(wait: QuorumWait, tally: Tally): ProtocolError {
   const note = explanation === undefined ? "" : ` (${explanation})`;
   // Put a sealed step's explanation into the advice, because the abort record quotes `what`.
   const [why, local] = isSealed ? ["", note] : [note, ""];
-  const declined = `what ${[...uncounted].sort().join(", ")} wrote does not count${why}`;
+  const declined = `the contribution of ${[...uncounted].sort().join(", ")} does not count${why}`;
   const refused = authors.length === 1 ? `the event of ${authors.join("")} was refused` : few;
   const what =
     uncounted.size === 0 ? refused : authors.length === 1 ? declined : `${few}: ${declined}`;

@@ -31,7 +31,7 @@ function requireSameChoreography(scripts: readonly Script[], session: Planned): 
   if (other === undefined) return;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `the session is of another choreography, or another version of it: ${session.protocol}`,
+    what: `the session belongs to another choreography, or another version of it: ${session.protocol}`,
     todo: "Pass openSession a script of the same generated protocol",
     where: { protocol: other.protocol, role: other.role },
   });

@@ -199,6 +199,6 @@ function pacingRoles(env: RoleEnv, { roles }: Stream): readonly string[] {
 }
 
 function timeout(missing: readonly string[], where: ErrorPlace): ProtocolError {
-  const what = `the stream has waited in vain for ${missing.join(", ")} to catch up`;
+  const what = `the stream timed out waiting for ${missing.join(", ")} to catch up`;
   return new ProtocolError({ code: "Timeout", what, todo: checkBeforeRepeat, where, missing });
 }

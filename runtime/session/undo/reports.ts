@@ -19,9 +19,9 @@ export function inDoubt(doubt: Doubt, subject: Question): ProtocolError {
     what: {
       session: `session ${session.id} failed here, but ${missing.join(", ")} may have completed it, so ${labelsOf(steps)} cannot be undone yet`,
       commit: `session ${session.id} has failed, but ${missing.join(", ")} may have sent a commit point that makes ${labelsOf(steps)} final`,
-      count: `no record of ${missing.join(", ")} shows yet whether session ${session.id} counts ${labelsOf(steps)}, which must otherwise be undone`,
+      count: `no record from ${missing.join(", ")} shows yet whether session ${session.id} used ${labelsOf(steps)}, which must otherwise be undone`,
     }[subject],
-    todo: "Keep this device open until they are back online; if one is gone for good, call doubtOf(error).settle",
+    todo: "Keep this device open until they are back online; if one is permanently lost, call doubtOf(error).settle",
     where: { protocol: session.protocol, role },
     missing,
   });

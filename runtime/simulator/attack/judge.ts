@@ -10,6 +10,9 @@ import { differing } from "../runs/properties.ts";
 import type { End, Trial } from "../trial.ts";
 import { isStreamCut } from "../world/streams.ts";
 
+/** The `outcome` of an attack after which every honest role aborted. Programs compare it. */
+export const ABORTED_OUTCOME = "given up";
+
 /** The observations from one simulated session. */
 export interface SessionReport {
   /** The outcomes of the honest devices' roles that have ended. */
@@ -142,7 +145,8 @@ function possibleHarmIn(
 function outcomeIn({ course: { ends }, honest }: AttackCase): string {
   const returned = ends.filter(({ error }) => error === undefined);
   const [first] = returned;
-  if (first === undefined) return ends.some(isCut) ? "the simulator ended the stream" : "given up";
+  if (first === undefined)
+    return ends.some(isCut) ? "the simulator ended the stream" : ABORTED_OUTCOME;
   const [before] = honest;
   const isSame = before !== undefined && resultOf(first) === resultOf(before);
   const result =

@@ -109,7 +109,7 @@ const branch: Mutation = (script) =>
 
 const quit: Mutation = (script, overheard) =>
   reachedMessages(allNodes(script.steps), script, overheard).map((node) => {
-    const abort = { instruction: "Abort", label: "abort", reason: "it has enough" } as const;
+    const abort = { instruction: "Abort", label: "abort", reason: "the attacker quits" } as const;
     const kind = isEventWrite(node) ? "write" : "wait";
     const does = `aborts before ${describe(node)}`;
     return scriptAttack(`quit:${kind}-${node.label ?? ""}`, does, replaced(script, node, [abort]));

@@ -48,7 +48,7 @@ describe("an internal choice", () => {
 
   it.each([["Maybe"], ["toString"], [undefined], [1]])("of %s ends the script", (wrong) => {
     const { instruction } = after(begin(choice), value(wrong));
-    const what = "the decision of 'Yes | No' is none of its branches: Yes, No";
+    const what = "the decision of 'Yes | No' is not one of its branches: Yes, No";
     const error = { code: "ActionFailed", what, where: { step: "Yes | No" } };
     expect(instruction).toMatchObject({ kind: "Abort", error });
   });

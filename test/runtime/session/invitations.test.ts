@@ -51,7 +51,7 @@ it("do not come to who takes part: it started the session, or has joined it", as
   const joined = agentOf("bob").join(invitation, { inputs: brings });
   expect(agentOf("bob").invitations(auction).now()).toEqual([]);
   expect(() => agentOf("bob").join(invitation, { inputs: brings })).toThrow(
-    "bob takes part in the session already",
+    "bob is already taking part in the session",
   );
   expect(await joined.result).toEqual(await run.result);
 });

@@ -247,7 +247,7 @@ it("is given up where a device's own check refuses what it names, and its author
     for (const end of others) {
       const { what, blamed } = errorOf(end);
       expect(what).toBe(
-        "the pin names what bob wrote, and this device's check of 'Vote' refuses that",
+        "the pin includes an event of bob that this device's check of 'Vote' rejects",
       );
       expect(blamed).toMatchObject(reason === "none" ? [] : [{ device: "bob", reason }]);
     }

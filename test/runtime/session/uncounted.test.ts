@@ -60,7 +60,7 @@ describe("a no", () => {
     expect(error).toMatchObject({ code: "Aborted", blamed: [], where: { step: "Votes" } });
     expect(error.message).toBe(
       "protocol test, step Votes, role leader, device alice: only 1 of 3 devices can still contribute, " +
-        "and 2 are needed: what bob, dave wrote does not count. Check what the session has already done before you repeat it.",
+        "and 2 are needed: the contribution of bob, dave does not count. Check what the session has already done before you repeat it.",
     );
     expect(stage.clock.epoch()).toBe(0);
     const [record] = stage.ledger("alice").events({ session: session.id, type: GaveUp.name });
@@ -75,7 +75,7 @@ describe("a no", () => {
   });
 
   it("of the one device that is waited for is an answer, too", async () => {
-    const answer = { code: "Aborted", blamed: [], what: "what bob wrote does not count" };
+    const answer = { code: "Aborted", blamed: [], what: "the contribution of bob does not count" };
     session = sessionOf(stage.roster, { leader: "alice", clerk: "bob" });
     say("bob", "no", "Word");
     expect(errorOf(await play(hear("Word", "clerk", isYes)))).toMatchObject(answer);

@@ -85,7 +85,7 @@ export async function keysToReshareWithout(
       if (next.threshold < Math.min(threshold, lowest))
         throw new ProtocolError({
           code: "InvalidInput",
-          what: `the ${keyset} key takes ${threshold} devices, and only ${next.members.join(", ")} would hold it`,
+          what: `the ${keyset} key needs ${threshold} devices, and only ${next.members.join(", ")} would hold it`,
           todo: `Add another device first, or accept a lower threshold by passing { threshold: ${next.threshold} }`,
         });
       planned.push(plannedKey(context, keyset, next));
@@ -93,7 +93,7 @@ export async function keysToReshareWithout(
       ableHolders(context, keyset).members.filter((id) => staying.includes(id)).length < threshold
     ) {
       throw keys.refused(
-        `the ${keyset} key would be lost with ${remove.join(", ")}, and this device holds none of it`,
+        `the ${keyset} key would be lost with ${remove.join(", ")}, and this device has no share of it`,
         `Call this on ${members.join(" or ")}. If they are lost, recover the key through the guardians or replace it with replaceKey`,
       );
     }

@@ -117,7 +117,7 @@ export class PlanRunner {
     for (const { duty, devices: group, count } of quorums) {
       const missing = group.filter((id) => !available.includes(id));
       if (duty === "receives" || group.length - missing.length >= count) continue;
-      const what = `it takes ${count} devices with a ${duty === "votes" ? "vote" : "share"}, and ${missing.length === 0 ? `the account has ${group.length}` : `${group.length - missing.length} are online`}`;
+      const what = `the change needs ${count} ${duty === "votes" ? "voting devices" : "share holders"}, and ${missing.length === 0 ? `the account has ${group.length}` : `${group.length - missing.length} are online`}`;
       throw this.#unavailable("InvalidState", what, missing);
     }
     const staying = available.filter((id) => id === device.id || !draft.remove.includes(id));
@@ -286,7 +286,7 @@ export class PlanRunner {
       code: "Aborted",
       reason: "NoQuorum",
       what: `${describePlan(params)} needs the consent of ${leavers.join(", ")}`,
-      todo: "Nothing: the change is proposed again",
+      todo: "No action is needed: the change is proposed again automatically",
     });
   }
 

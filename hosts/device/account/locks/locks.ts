@@ -46,7 +46,7 @@ export class Locks {
     const { agent, keeper, device, signal, onError } = context;
     respondTo(context, takeLockProtocol, async (invitation) => {
       const isOwn = invitation.session.participants.holder === device.id;
-      if (isOwn) agent.decline(invitation, "the caller is gone");
+      if (isOwn) agent.decline(invitation, "the call that started this session has ended");
       else agent.join(invitation, { inputs: { keeper } });
     });
     new AbandonedLocks(keeper, device.id).watch(signal, onError);
@@ -88,7 +88,7 @@ export class Locks {
     const missing = all.filter((id) => !voters.includes(id));
     throw new ProtocolError({
       code: "InvalidState",
-      what: `it takes ${needed} devices with a vote, and has ${voters.length} without ${missing.join(", ")}`,
+      what: `the lock needs ${needed} voting devices, and has ${voters.length} without ${missing.join(", ")}`,
       todo: `Bring more devices online and list them in \`devices\`, this one too. ${ifDeviceIsLost(this.#context.ledger)}`,
       where: { device: this.#context.device.id },
       missing,

@@ -51,7 +51,8 @@ export class Counters {
     respondTo(context, countProtocol, async (invitation) => {
       const { params, participants } = invitation.session;
       if (!params.relationship.startsWith(PREFIX)) return;
-      if (participants.counter === device.id) agent.decline(invitation, "the caller is gone");
+      if (participants.counter === device.id)
+        agent.decline(invitation, "the call that started this session has ended");
       else agent.join(invitation, { inputs: { keeper } });
     });
   }

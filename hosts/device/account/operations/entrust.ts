@@ -244,7 +244,7 @@ export class Entrusting {
         }
         playing.cancel(
           isHeldUp
-            ? "the key goes first to the guardians that have answered"
+            ? "the key is dealt first to the guardians that have responded"
             : "the dealing has stalled",
         );
         await Promise.allSettled([playing.result]);

@@ -61,7 +61,7 @@ export class KeyGeneration {
     const existing = ledger.state.constitution.keys.map((key) => key.keyset);
     if (existing.includes(keyset))
       throw keys.refused(
-        `the account has a ${keyset} key already`,
+        `the account already has a ${keyset} key`,
         "Use that one, change its holders with reshare, or replace it with replaceKey",
       );
     if (existing.length >= MAX_KEYS)

@@ -90,7 +90,8 @@ export class Links {
       } = invitation.session;
       // Sessions without `managed` were started by the application, which must also answer them.
       if (!("managed" in params)) return;
-      if (coordinator === device.id) return agent.decline(invitation, "the caller is gone");
+      if (coordinator === device.id)
+        return agent.decline(invitation, "the call that started this session has ended");
       if (!voterIds(context).includes(coordinator))
         return agent.decline(invitation, "only the account's devices can link it");
       const key = await keys.shareOf(params);

@@ -133,7 +133,7 @@ export class Recoveries {
         cancelRun(
           run,
           "Vetoed",
-          `the user of ${abortedBy(ledger, attempt, "owner").join(", ")} does not want it${because(abortReasons(ledger, attempt, "owner")[0])}`,
+          `the user of ${abortedBy(ledger, attempt, "owner").join(", ")} rejected the recovery${because(abortReasons(ledger, attempt, "owner")[0])}`,
         );
       else if (refusers.length > 0)
         cancelRun(
@@ -182,7 +182,8 @@ export class Recoveries {
     const attempt = recoveries.sessions.get(session.id);
     // The log omits sessions that their sponsor did not open. Decline those: from an owner's
     // device, that counts as a veto.
-    if (attempt === undefined) return agent.decline(invitation, "its sponsor has not asked for it");
+    if (attempt === undefined)
+      return agent.decline(invitation, "its sponsor did not start this recovery");
     if (recoveries.isCommitted(attempt)) {
       const steps = ["DistributeSubShare", "Acknowledge", "Finalize"];
       if (!steps.some((step) => this.#resharings.hasWritten(session.id, step))) return;
@@ -208,7 +209,9 @@ export class Recoveries {
       roles.includes("owner") && session.params.remove.every((one) => one.device !== device.id);
     const isWanted = await this.#ask(invitation, attempt, isSurvivor);
     if (isWanted === false && ledger.state.member(device.id) !== undefined)
-      run.cancel(`the user of ${device.id} does not want it${recoveryPolicyNote(this.#context)}`);
+      run.cancel(
+        `the user of ${device.id} rejected the recovery${recoveryPolicyNote(this.#context)}`,
+      );
   }
 
   /**
@@ -253,7 +256,7 @@ export class Recoveries {
     await reconciler.until(isCurrent, { deadline: time.epoch() + 2 * CATCH_UP });
     if (isRecovering(ledger, params)) return true;
     if (await this.outcomes.isAdmittedForOther(attempt)) {
-      agent.decline(invitation, "this guardian takes part in another recovery");
+      agent.decline(invitation, "this guardian is taking part in another recovery");
       return false;
     }
     const isWanted = await this.#ask(invitation, attempt, false);
@@ -289,6 +292,8 @@ export class Recoveries {
     if (![sponsor, ...guardian].every((id) => guardians.includes(id)))
       return "it names a guardian that the account does not have";
     const added = [...seeker, ...params.add.map(({ device }) => device)];
-    return added.some((id) => old.has(id)) ? "it names a new device that is not new" : undefined;
+    return added.some((id) => old.has(id))
+      ? "it lists an existing member as a new device"
+      : undefined;
   }
 }

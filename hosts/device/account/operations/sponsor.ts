@@ -59,7 +59,7 @@ export class Sponsor {
           : packages.holdersOf(recorded);
       const { threshold } = share.publicPackage;
       if (holders.length >= threshold) return share;
-      what = `the ${keyset} key takes ${threshold} guardians, and is now held only by ${holders.join(", ")}`;
+      what = `the ${keyset} key needs ${threshold} guardians, and is now held only by ${holders.join(", ")}`;
     }
     throw keys.refused(
       what,

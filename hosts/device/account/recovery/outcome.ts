@@ -24,7 +24,8 @@ import { confirmRecovery } from "./release.ts";
 const WIND_DOWN = 3;
 
 const REJOIN = "join again from a new folder under a new name";
-const DIVERGED = "this device cannot follow, because the account has changed here meanwhile";
+const DIVERGED =
+  "this device cannot adopt the recovery, because its membership has changed since the recovery began";
 /**
  * For each reason why a member does not follow a recovery, the error's consequence and remedy. A
  * device that is still a voter blocks invitations, so it must be removed before it can rejoin.
@@ -307,7 +308,7 @@ export class RecoveryOutcomes {
       new ProtocolError({
         code: "NotAdmitted",
         what: `the guardians ${recoveries.dealersOf(attempt).join(", ")} have recovered the account to ${add.join(", ")}, and ${consequence}`,
-        todo: `If you asked for that, ${remedy}. If not, contact the guardians: the entrusted keys are in other hands`,
+        todo: `If you asked for that, ${remedy}. If not, contact the guardians: someone else now holds the entrusted keys`,
         where: { device: device.id },
       }),
     );

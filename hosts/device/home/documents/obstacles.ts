@@ -17,11 +17,11 @@ const OBSTACLES = {
     "Its copies stay readable. Save them and any unsent changes with documents(home).export(), and import the file on another device. To sync again, join the account as a new device",
   ],
   leftBehind: [
-    "the account has continued from a change of members that this device cannot verify, such as a manual override",
+    "the account has adopted a membership change that this device cannot verify, such as a manual override",
     "If this device is still a member and the owner confirms the change, adopt the roster of a current member. Otherwise save its documents with documents(home).export()",
   ],
   diverged: [
-    "this device cannot follow a recovery, and the device that it has removed could read them",
+    "this device cannot adopt a recovery, so a device that the recovery removed could read them",
     "Save them with documents(home).export(), and import the file on the recovery's new device",
   ],
   guardian: ["a guardian has no keys for them", "Use documents on the account's devices"],

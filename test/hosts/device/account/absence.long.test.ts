@@ -174,7 +174,7 @@ it("tells a guardian that was restored from before a manual override how to rejo
   const bob = await w.open("bob");
   await w.pass(60);
   expect(w.device("bob").errors.splice(0).map(String)).toEqual([
-    expect.stringMatching(/laptop continued from .* manual override.*adopt/s),
+    expect.stringMatching(/laptop adopted a membership change .* manual override.*adopt/s),
   ]);
   await expect(w.run(bob.recover(["phone"]))).rejects.toThrow(/manual override/);
   await w.run(bob.adopt(laptop.account.agent.ledger.state.roster));

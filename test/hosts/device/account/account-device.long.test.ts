@@ -158,7 +158,7 @@ it("no device proposes in another's name how a key is shared: a policy may trust
       save: () => undefined,
     },
   });
-  await expect(until(run.result)).rejects.toThrow(/has not proposed that/);
+  await expect(until(run.result)).rejects.toThrow(/did not propose the change/);
   expect(asked).toEqual([]);
 });
 
@@ -207,7 +207,7 @@ it("what cannot be is said before anybody does anything", async () => {
   await expect(account.reshare("dkd", sharing, names)).rejects.toThrow(none);
   await until(account.makeKey("sig", sharing));
   await expect(account.reshare("dkd", sharing, names)).rejects.toThrow(/it has these keys: sig/);
-  await expect(account.makeKey("sig", sharing)).rejects.toThrow(/has a sig key already. Use that/);
+  await expect(account.makeKey("sig", sharing)).rejects.toThrow(/already has a sig key. Use that/);
   await until(account.makeKey("dkd", sharing));
   await expect(account.derive(request, [...names, "bab"])).rejects.toThrow(/has no device 'bab'/);
   const few = /alice cannot use the key: alice, bob, mallory have shares, and 2 are needed/;
@@ -229,7 +229,7 @@ it("a new device can derive a key from the moment that it has a share of it", as
   const before = await until(bob.derive(request, ["alice", "bob"]));
   const wider = { members: names, threshold: 3 };
   const tooFew = alice.reshare("dkd", wider, ["alice", "bob"]);
-  await expect(tooFew).rejects.toThrow("it takes 3 devices with a vote, and 2 are on");
+  await expect(tooFew).rejects.toThrow("the change needs 3 voting devices, and 2 are on");
   const sharing = alice.reshare("dkd", wider);
   const hasShare = async (): Promise<void> => {
     while ((await mallory.shares.latest("dkd")) === undefined) await new Promise(setImmediate);

@@ -64,7 +64,7 @@ it("guardians take no device's account where whoever has the device says no", as
   owner.isWanted = (request) => asked.push(request) === 0;
 
   const plan = { add: { next: votingKey }, remove: ["phone"], threshold: 1 };
-  await expect(sponsor.account.recover(plan)).rejects.toThrow(/phone does not want it/);
+  await expect(sponsor.account.recover(plan)).rejects.toThrow(/phone rejected the recovery/);
   expect(asked).toMatchObject([{ sponsor: "bea", add: ["next"], remove: ["phone"] }]);
   expect(await next.account.shares.latest("dkd")).toBeUndefined();
   // The guardians' devices are back where the account is.

@@ -122,7 +122,7 @@ it("keeps the guardians' shares current", async () => {
   await w.run(phone.removeDevice("cy"));
   await expectGuardians(false, "bob");
   await expect(w.run(w.home("bob").recover())).rejects.toThrow(
-    /takes 2 guardians, and is now held only by bob/,
+    /needs 2 guardians, and is now held only by bob/,
   );
 
   w.takeQuestions("phone");

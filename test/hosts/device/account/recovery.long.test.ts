@@ -78,7 +78,7 @@ it("can be retried on the same device after a veto, and keeps the threshold with
   await w.close("phone");
   w.device("laptop").policy = { recovery: () => false };
   const vetoed = w.run((await w.recover("bob", "new", ["phone"])).recovered);
-  await expect(vetoed).rejects.toThrow(/laptop does not want it/);
+  await expect(vetoed).rejects.toThrow(/laptop rejected the recovery/);
   await expect(vetoed).rejects.toMatchObject({ reason: "Vetoed" });
   await w.settle();
   expect(await w.on("new").shares.all()).toEqual([]);

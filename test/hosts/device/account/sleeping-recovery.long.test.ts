@@ -179,7 +179,7 @@ it("sends no edit from a survivor that cannot follow, and recovers without it as
   await w.run(laptop.adopt(changedByHand(laptop.account.agent.ledger, { add })));
   w.online("laptop");
   await w.pass(60);
-  await expect(appOn(w, "laptop").create({})).rejects.toThrow("cannot follow a recovery");
+  await expect(appOn(w, "laptop").create({})).rejects.toThrow("cannot adopt a recovery");
   expect(String(w.device("laptop").errors.splice(0))).toContain("call recover with it as lost");
   await w.close("laptop");
   await w.open("bob");

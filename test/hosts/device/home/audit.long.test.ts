@@ -93,7 +93,7 @@ const histories: Readonly<Record<string, History>> = {
       const w = await withKey(["laptop"], ["bob"]);
       w.device("laptop").policy = { recovery: () => false };
       const { recovered } = await w.recover("bob", "new");
-      await expect(w.run(recovered, DAY)).rejects.toThrow(/laptop does not want it/);
+      await expect(w.run(recovered, DAY)).rejects.toThrow(/laptop rejected the recovery/);
       await w.settle();
       await w.close("new");
       return w;
