@@ -195,7 +195,7 @@ export const orderMutations: Readonly<Record<string, Mutation>> = Object.freeze(
   late,
   branch,
   quit,
-  mute: withholding("mute", "nobody", ({ others }) => others),
+  mute: withholding("mute", "everyone", ({ others }) => others),
   withhold: withholding("withhold", "one device", ({ peers }) => peers.slice(0, 1)),
   twin,
   usurp,

@@ -62,6 +62,15 @@ it.each([
   expect(reports.get(name)?.noticed).toEqual(noticed);
 });
 
+it.each([
+  ["mute", "everyone"],
+  ["withhold", "one device"],
+])("%s reports that it withholds its events from %s", (name, whom) => {
+  expect(reports.get(`lottery server:${name}:Reveal`)?.does).toContain(
+    `withholds its events from ${whom} starting at Reveal`,
+  );
+});
+
 it("a vote in two versions keeps no honest device from the end, where votes may be missing", async () => {
   expect(await attack(twoPhaseCommit, { only: "double:Vote" })).toMatchObject([
     { noticed: ["all: Equivocation", "evidence: Forked"], blamed: ["bob"], outcome: "returned" },
