@@ -37,6 +37,7 @@ import { scriptFile } from "./files/script-names.ts";
 import { printScript } from "./write/script.ts";
 import { printValues } from "./write/values.ts";
 
+/** @tier advanced */
 export interface GenerateOptions {
   /**
    * The source files with choreographies. By default, those that {@link searchChoreographies}
@@ -54,13 +55,14 @@ export interface GenerateOptions {
 /** A progress callback, called before each source is compiled. */
 export type OnFile = (done: number, all: number) => void;
 
-/** The status of one generated file after a run. */
+/** The status of one generated file after a run. @tier advanced */
 export interface GenerateOutcome {
   /** The file's path, relative to `cwd`. */
   readonly path: string;
   readonly status: "current" | "written" | "removed" | "outdated" | "stray";
 }
 
+/** @tier advanced */
 export interface GenerateReport {
   readonly outcomes: readonly GenerateOutcome[];
   /** The errors, each with its position: code that cannot be read statically, and broken rules. */
@@ -75,6 +77,7 @@ export interface GenerateReport {
  * Nothing is written for a file that has an error.
  * @throws ProtocolError `InvalidInput` for a file that does not exist, holds no choreography, or
  * cannot be read or written
+ * @tier advanced
  */
 export function generate(options: GenerateOptions): GenerateReport {
   const { files = [], cwd, check = false, onFile } = options;

@@ -29,7 +29,7 @@ export interface SigningSession extends Session {
   readonly params: SigningParams;
 }
 
-/** @deprecated Only format 0 ledgers have this event. The session's parameters say what is signed. */
+/** @deprecated Only format 0 ledgers have this event. The session's parameters say what is signed. @tier internal */
 export interface ProposeSignature {
   readonly groupKey: Uint8Array;
   readonly messageHash: Uint8Array;

@@ -6,7 +6,7 @@ import type { Project, RoleIn } from "./project-type.ts";
 import type { ScriptBody } from "./script.ts";
 import type { LocalScript } from "./script-type.ts";
 
-/** The type of the script of `Role` in choreography `G`. No script satisfies it if `G` has no such role. */
+/** The type of the script of `Role` in choreography `G`. No script satisfies it if `G` has no such role. @tier internal */
 export type ScriptOf<G, Role extends string> =
   Role extends RoleIn<G> ? LocalScript<Project<G, Role>> : NoSuchRole;
 
@@ -18,6 +18,7 @@ interface NoSuchRole {
 /**
  * Used by generated scripts: gives the functions in script `S` their parameter types, wherever their steps are. It
  * accepts any object, so that `ChangeIn` reports a stale script once instead of field by field.
+ * @tier internal
  */
 export type ActionsOf<S extends WithActions> =
   | {
@@ -33,10 +34,10 @@ interface WithActions {
   readonly dates?: unknown;
 }
 
-/** Used by generated scripts: fails to compile if `ChangeIn` has found a difference. */
+/** Used by generated scripts: fails to compile if `ChangeIn` has found a difference. @tier internal */
 export type Unchanged<Change extends never> = Change;
 
-/** Used by generated scripts: a message that says where script `S` differs from `Expected`, or `never` if it matches. */
+/** Used by generated scripts: a message that says where script `S` differs from `Expected`, or `never` if it matches. @tier internal */
 export type ChangeIn<S, Expected> = S extends Expected
   ? never
   : `this script no longer matches its choreography${SeenAt<Differences<S, Expected>>}: run aura generate`;

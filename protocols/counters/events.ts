@@ -8,7 +8,7 @@ import { shownVote, shownVotes } from "../ballot/shown-vote.ts";
 
 const count = integer({ min: 0, max: 2 ** 48 - 1 });
 
-/** The requester proposes to reserve counter values, starting at `first`. */
+/** The requester proposes to reserve counter values, starting at `first`. @tier advanced */
 export interface ProposeCount {
   readonly first: number;
   /** The first epoch in which a range may no longer be used. */

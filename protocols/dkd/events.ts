@@ -22,9 +22,10 @@ const blindedInput = record<BlindedInput>({
 
 /** Opens the session, with the coordinator's own input. @tier advanced */
 export const InitiateDkdSession = event("InitiateDkdSession", blindedInput, "device");
+/** @tier advanced */
 export type InitiateDkdSession = BlindedInput;
 
-/** The derivation request, which is encrypted to each participant. */
+/** The derivation request, which is encrypted to each participant. @tier advanced */
 export interface DescribeDkdSession {
   /** The application that the key is for, for example `mail`. */
   readonly application: string;
@@ -43,9 +44,10 @@ export const DescribeDkdSession = event(
 
 /** Commits a participant to the input that it wants to have evaluated. @tier advanced */
 export const RecordDkdCommitment = event("RecordDkdCommitment", blindedInput, "device");
+/** @tier advanced */
 export type RecordDkdCommitment = BlindedInput;
 
-/** A participant's evaluations of the blinded inputs with its key share. */
+/** A participant's evaluations of the blinded inputs with its key share. @tier advanced */
 export interface RevealDkdPoint {
   readonly evaluations: readonly {
     readonly name: Uint8Array;
@@ -71,6 +73,7 @@ export const RevealDkdPoint = event(
 /**
  * The coordinator's check value for the derived key. It serves only for comparison within this
  * session.
+ * @tier advanced
  */
 export interface FinalizeDkdSession {
   readonly checkValue: Uint8Array;

@@ -6,7 +6,7 @@ import { abortPayload, bytes, record } from "../../runtime/schema.ts";
 import { complaints, dealingKeys, elements, sealedShares } from "../dealing.ts";
 import type { Complaint, Dealing } from "../dealing.ts";
 
-/** Binds a member to its polynomial before any polynomial is revealed. */
+/** Binds a member to its polynomial before any polynomial is revealed. @tier advanced */
 export interface CommitGenesis {
   readonly commitment: Uint8Array;
   /**
@@ -23,7 +23,7 @@ export const CommitGenesis = event(
   "device",
 );
 
-/** A member's sharing of its own random secret. The key is the sum of all members' secrets. */
+/** A member's sharing of its own random secret. The key is the sum of all members' secrets. @tier advanced */
 export interface DealGenesis extends Dealing {
   /** Proof that the member knows its secret. */
   readonly proof: Uint8Array;
@@ -39,6 +39,7 @@ export const DealGenesis = event(
 /**
  * A member confirms the public package that it computed, and lists the dealers whose shares were
  * invalid.
+ * @tier advanced
  */
 export interface ConfirmGenesis {
   readonly packageHash: Uint8Array;

@@ -7,7 +7,7 @@ import { abortPayload, bytes, record } from "../../runtime/schema.ts";
 import { signedOffer } from "./offer.ts";
 import type { SignedOffer } from "./offer.ts";
 
-/** The other account's link key, blinded. */
+/** The other account's link key, blinded. @tier advanced */
 export interface AskForLink {
   readonly element: Uint8Array;
   /**
@@ -24,7 +24,7 @@ export const AskForLink = event(
   "device",
 );
 
-/** The peer's offer, which is encrypted to each participant. */
+/** The peer's offer, which is encrypted to each participant. @tier advanced */
 export interface DescribeLink {
   readonly offer: SignedOffer;
   /** The Ed25519 key of the other account's group. */
@@ -40,7 +40,7 @@ export const DescribeLink = event(
   "device",
 );
 
-/** The peer's blinded link key times a participant's share, with a proof. */
+/** The peer's blinded link key times a participant's share, with a proof. @tier advanced */
 export interface EvaluateLink {
   readonly element: Uint8Array;
   readonly proof: Uint8Array;
@@ -56,6 +56,7 @@ export const EvaluateLink = event(
 /**
  * The confirmation value that the application sends to the peer, to prove that this account has the
  * secret.
+ * @tier advanced
  */
 export interface ShowLink {
   readonly confirmation: Uint8Array;

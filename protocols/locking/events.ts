@@ -8,7 +8,7 @@ import { shownVote, shownVotes } from "../ballot/shown-vote.ts";
 
 const token = integer({ min: 1, max: 2 ** 48 - 1 });
 
-/** A request for the lock with fencing token `token` and a lease that starts at epoch `from`. */
+/** A request for the lock with fencing token `token` and a lease that starts at epoch `from`. @tier advanced */
 export interface RequestOperationLock {
   readonly token: number;
   readonly from: number;
@@ -32,7 +32,7 @@ export const HoldOperationLock = event("HoldOperationLock", shownVotes, "device"
 /** The holder was not granted the lock, and asks again. @tier advanced */
 export const RetryOperationLock = event("RetryOperationLock", nothing, "device");
 
-/** The holder announces that it has released the lock with this token. */
+/** The holder announces that it has released the lock with this token. @tier advanced */
 export interface ReturnOperationLock {
   readonly token: number;
 }

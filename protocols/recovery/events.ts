@@ -9,7 +9,7 @@ import { abortPayload, boolean, bytes, nothing, record } from "../../runtime/sch
  */
 export const InitiateRecovery = event("InitiateRecovery", nothing, "device");
 
-/** The answer of a guardian's user to a recovery request. */
+/** The answer of a guardian's user to a recovery request. @tier advanced */
 export interface GuardianApproval {
   readonly approves: boolean;
 }
@@ -22,6 +22,7 @@ export const GuardianApproval = event("GuardianApproval", approval, "device");
 
 /**
  * A new device confirms that it has its key share, so the guardians can adopt the new constitution.
+ * @tier advanced
  */
 export interface CompleteRecovery {
   readonly packageHash: Uint8Array;

@@ -12,7 +12,7 @@ import {
 import { complaints, dealingKeys, elements, sealedShares } from "../dealing.ts";
 import type { Complaint, Dealing } from "../dealing.ts";
 
-/** Describes the key's current package, which new members do not know yet. */
+/** Describes the key's current package, which new members do not know yet. @tier advanced */
 export interface ProposeResharing {
   readonly account: string;
   readonly keyset: string;
@@ -30,7 +30,7 @@ export const proposeResharing = record<ProposeResharing>({
 /** @tier advanced */
 export const ProposeResharing = event("ProposeResharing", proposeResharing, "device");
 
-/** A new member's public encryption keys for this session, one per dealer. */
+/** A new member's public encryption keys for this session, one per dealer. @tier advanced */
 export interface JoinResharing {
   readonly keys: readonly Uint8Array[];
 }
@@ -42,7 +42,7 @@ export const JoinResharing = event(
   "device",
 );
 
-/** A dealer's sharing of its own key share among the new members. */
+/** A dealer's sharing of its own key share among the new members. @tier advanced */
 export interface DistributeSubShare extends Dealing {}
 
 export const distributeSubShare = record<DistributeSubShare>({
@@ -55,6 +55,7 @@ export const DistributeSubShare = event("DistributeSubShare", distributeSubShare
 
 /**
  * A member proves that it has its new share, or lists the dealers whose sub-shares were invalid.
+ * @tier advanced
  */
 export interface AcknowledgeSubShares {
   /** Proof of possession of the new share: 64 bytes, or empty if there are complaints. */
@@ -73,6 +74,7 @@ export const AcknowledgeSubShares = event("AcknowledgeSubShares", acknowledgeSub
 /**
  * The proposer announces that all members have their shares, so the account can adopt the new
  * package.
+ * @tier advanced
  */
 export interface FinalizeResharing {
   readonly packageHash: Uint8Array;
@@ -85,7 +87,7 @@ export const FinalizeResharing = event(
   "device",
 );
 
-/** The proposer announces that it holds the account's `resharing` lock. */
+/** The proposer announces that it holds the account's `resharing` lock. @tier advanced */
 export interface BeginResharing {
   readonly token: number;
 }
@@ -96,7 +98,7 @@ export const beginResharing = record<BeginResharing>({ token: integer({ min: 1 }
 /** @tier advanced */
 export const BeginResharing = event("BeginResharing", beginResharing, "device");
 
-/** The proposer announces that the account has adopted the new package. */
+/** The proposer announces that the account has adopted the new package. @tier advanced */
 export interface CompleteResharing extends FinalizeResharing {
   /** The fencing token of the lock under which the package was made. */
   readonly token: number;

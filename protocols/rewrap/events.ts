@@ -3,7 +3,7 @@ import { event } from "../../dsl/index.ts";
 import { abortPayload, bytes, list, nothing, record } from "../../runtime/schema.ts";
 import { MAX_EARLIER } from "./member-keys.ts";
 
-/** Announces the id of the current constitution's data key. */
+/** Announces the id of the current constitution's data key. @tier advanced */
 export interface NameKey {
   readonly name: Uint8Array;
 }
@@ -11,7 +11,7 @@ export interface NameKey {
 /** @tier advanced */
 export const NameKey = event("NameKey", record<NameKey>({ name: bytes(16) }), "device");
 
-/** The current and earlier data keys, encrypted to one device. */
+/** The current and earlier data keys, encrypted to one device. @tier advanced */
 export interface HandKeys {
   readonly present: Uint8Array;
   readonly earlier: readonly Uint8Array[];

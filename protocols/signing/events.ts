@@ -4,7 +4,7 @@ import type { Schema } from "../../runtime/schema.ts";
 import { abortPayload, bytes, deviceId, list, record, where } from "../../runtime/schema.ts";
 import { pure } from "../../runtime/value/varying.ts";
 
-/** Commits a signer to two nonces. */
+/** Commits a signer to two nonces. @tier advanced */
 export interface CommitNonces {
   readonly commitment: Uint8Array;
 }
@@ -16,7 +16,7 @@ export const CommitNonces = event(
   "device",
 );
 
-/** The coordinator selects the signers of an attempt, with their nonce commitments. */
+/** The coordinator selects the signers of an attempt, with their nonce commitments. @tier advanced */
 export interface PinSigners {
   readonly signers: readonly { device: string; commitment: Uint8Array }[];
 }
@@ -30,7 +30,7 @@ export const PinSigners = event(
   "device",
 );
 
-/** A signer's signature share. Empty if the signer was not selected or has lost its nonces. */
+/** A signer's signature share. Empty if the signer was not selected or has lost its nonces. @tier advanced */
 export interface ShareSignature {
   readonly share: Uint8Array;
 }
@@ -46,7 +46,7 @@ export const ShareSignature = event(
   "device",
 );
 
-/** The coordinator publishes the aggregated signature. */
+/** The coordinator publishes the aggregated signature. @tier advanced */
 export interface FinalizeSignature {
   readonly signature: Uint8Array;
 }
@@ -59,7 +59,7 @@ export const finalizeSignature: Schema<FinalizeSignature> = record<FinalizeSigna
 /** @tier advanced */
 export const FinalizeSignature = event("FinalizeSignature", finalizeSignature, "device");
 
-/** The coordinator starts another attempt. `without` lists all signers excluded so far. */
+/** The coordinator starts another attempt. `without` lists all signers excluded so far. @tier advanced */
 export interface RetrySigning {
   readonly without: readonly string[];
 }

@@ -2,7 +2,7 @@
 import type { AccountRoster } from "../account/authority.ts";
 import type { Constitution } from "../account/constitution.ts";
 
-/** One change of an account's members or keys, as a receipt lists it. */
+/** One change of an account's members or keys, as a receipt lists it. @tier advanced */
 export interface AccountChange {
   readonly height: number;
   readonly says: string;

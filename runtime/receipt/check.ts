@@ -28,6 +28,7 @@ const shape = v.object({
  * @returns the receipt. If it is completed, `doubts` also names a family whose members all signed
  * nothing or aborted, and the completed calls that it lacks
  * @throws ProtocolError `NotAdmitted` for the first check that fails; `Outdated` for a newer format
+ * @tier advanced
  */
 export function checkReceipt(text: string): Receipt {
   return verified(text).receipt;

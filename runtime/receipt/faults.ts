@@ -8,6 +8,7 @@ import { printable } from "../event/show.ts";
 import type { SessionIndex } from "../ledger/session-index.ts";
 import type { Wording } from "./wording.ts";
 
+/** @tier advanced */
 export interface ReceiptFault {
   /** Id of the device that is at fault. */
   readonly device: string;

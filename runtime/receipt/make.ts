@@ -17,6 +17,7 @@ import { openedBy, treeOf } from "./sessions.ts";
  * @param session the session id, in hex
  * @throws ProtocolError `InvalidInput` if the ledger never had the session, or has deleted its
  * events
+ * @tier advanced
  */
 export function makeReceipt(ledger: Ledger, session: string): Receipt {
   const { participants, events } = recorded(ledger, session);

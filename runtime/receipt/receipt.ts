@@ -30,6 +30,7 @@ import { currentWording } from "./wording.ts";
 import type { Wording } from "./wording.ts";
 import { valueInWords, eventInWords } from "./words.ts";
 
+/** @tier advanced */
 export interface ReceiptEvent {
   /** Id of the device or guardian. */
   readonly author: string;
@@ -76,6 +77,7 @@ interface ReceiptCall extends Pick<
   readonly calledBy: string;
 }
 
+/** @tier everyday */
 export interface Receipt {
   /** The version of the format. Releases up to 0.3 made version 1, which has other wording and no `calls`. */
   readonly version: 1 | 2;
