@@ -13,6 +13,7 @@ import { checkBranchValues } from "./check/branch-values.ts";
 import { checkOperations } from "./check/operations.ts";
 import { checkSecrets } from "./check/secrets.ts";
 import { checkIterationReads } from "./check/iteration-counts.ts";
+import { checkUndeclaredLast } from "./check/undeclared-last.ts";
 import { checkChoreography, unreadable } from "./problem.ts";
 import type { SourceProblem } from "./problem.ts";
 import { readChoreographies } from "./read/choreography.ts";
@@ -76,6 +77,7 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
       ...checkActions(each, file),
       ...locals.flatMap(checkIterationReads),
       ...checkBranchValues(each, locals),
+      ...checkUndeclaredLast(each),
       ...checkFormat0Loops(each),
       ...checkOperations(each),
       ...checkSecrets(each),

@@ -117,7 +117,10 @@ export function errorOf(problem: SourceProblem): ProtocolError {
     ...present({ protocol, step, role: code === "AURA1802" ? role : undefined }),
     source: places[0],
   };
-  return new ProtocolError({ code: "NotProjectable", what, todo, where });
+  const error = new ProtocolError({ code: "NotProjectable", what, todo, where });
+  // The message ends in the rule's code, as the lines of `aura check` do.
+  error.message += ` (${code})`;
+  return error;
 }
 
 /**

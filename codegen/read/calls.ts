@@ -50,7 +50,23 @@ export function callsOfPart(part: Expression): readonly CallExpression[] {
     link = callee.getExpression();
   }
   if (Node.isIdentifier(link) && link.getText() === name.getText()) return calls.toReversed();
+  if (Node.isIdentifier(link) && isOuterBuilder(link.getText(), part)) {
+    const what = `this uses '${link.getText()}', the builder of an enclosing branch, block or loop`;
+    throw refuse(link, what, `Use '${name.getText()}', this function's own parameter`);
+  }
   throw refuse(link, `the steps are not a chain on '${name.getText()}'`, asPart);
+}
+
+/** Whether `name` is the parameter of an arrow function around `part`, and inside the choreography's chain. */
+function isOuterBuilder(name: string, part: Node): boolean {
+  return part
+    .getAncestors()
+    .some(
+      (each) =>
+        Node.isArrowFunction(each) &&
+        !Node.isVariableDeclaration(each.getParent()) &&
+        each.getParameters()[0]?.getName() === name,
+    );
 }
 
 /** The value of a function's body: the expression itself, or what its only statement returns. */

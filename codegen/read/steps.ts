@@ -8,6 +8,7 @@ import type { SourceLocation } from "../../dsl/errors/errors.ts";
 import type { Abort, AmountCode, Branch, GlobalStep, Parallel } from "../../dsl/model/global.ts";
 import { ProtocolError, everyone } from "../../dsl/index.ts";
 import { sharedUndo, sharedWithout } from "../../dsl/check/required-options.ts";
+import { nonVerbAdvice } from "../../dsl/check/non-verbs.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import { readCallee } from "./callee.ts";
@@ -93,6 +94,11 @@ export function readSteps(
 const verbs =
   "broadcast, send, collect, distribute, local, wait, check, choice, rec, again, parallel, call, acquire, release, abort or returns";
 
+function adviceFor(nonVerb: string): string {
+  const known = nonVerbAdvice(nonVerb);
+  return known === undefined ? `Use ${verbs}` : `Instead, ${known}`;
+}
+
 function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode> {
   const verb = verbOf(call);
   switch (verb) {
@@ -152,7 +158,7 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       throw refuse(verbNode(call), "returns is used inside a branch, loop or block", todo);
     }
     default:
-      throw refuse(verbNode(call), `'${verb}' is not a verb of the language`, `Use ${verbs}`);
+      throw refuse(verbNode(call), `'${verb}' is not a verb of the language`, adviceFor(verb));
   }
 }
 
@@ -432,6 +438,11 @@ function readNested(options: Options, { openings }: Reading) {
 
 /** Reads `abort("abort", options)`, whose label may be omitted. */
 function readAbort(call: CallExpression, reading: Reading): Abort<SourceCode> {
+  const [first, second] = call.getArguments();
+  if (second === undefined && (first === undefined || Node.isStringLiteral(first))) {
+    const todo = "Write .abort('abort', { by: ROLE, reason: '…' })";
+    throw refuse(first ?? verbNode(call), "abort takes a label and options", todo);
+  }
   const options = optionsOf(
     "abort",
     argument(call, call.getArguments().length > 1 ? 1 : 0),

@@ -311,7 +311,7 @@ type WithoutStepValues<Context> = Omit<Context, Capitalize<string> | "turn" | "l
  * Merges an action's contexts across versions. A value that only some versions have is optional.
  */
 type Known<All, Given> = KnownAtStep<
-  "the values that the role knows here in some version: the earlier steps that it sent, received or computed, and turn and last if it sees every iteration",
+  "the values that the role knows here in some version: the earlier steps that it sent, received or computed, turn if it sees every iteration, and last if the rec also declares it",
   { readonly [K in keyof All & string]: K extends keyof Given ? All[K] & Given[K] : All[K] } & {
     readonly [K in Exclude<KeysIn<All>, keyof All>]?: At<All, K>;
   }

@@ -130,7 +130,9 @@ function extend(open: OpenType, within: unknown): UntypedChain {
     call: calling("call"),
     acquire: calling("acquire"),
     release: calling("release"),
-    abort: simple("abort"),
+    // The generator also reads an `abort` without its label, so such a file must load.
+    abort: (label: string | StepOptions, options: StepOptions) =>
+      typeof label === "string" ? simple("abort")(label, options) : simple("abort")("abort", label),
     returns: (label: string) => finish(label === nothing ? open : { ...open, result: label }),
     steps: open.steps,
   });

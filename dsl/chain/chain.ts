@@ -36,7 +36,7 @@ import type {
   WaitStep,
 } from "../model/global-type.ts";
 import type { LackingOf, SharedWithout } from "../check/required-options.ts";
-import type { AnySchema } from "../model/hints.ts";
+import type { AnySchema, ExpectedSender } from "../model/hints.ts";
 import type { ChoreographyNotProtocol } from "../application/protocol.ts";
 import type { Everyone } from "../model/role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
@@ -65,7 +65,7 @@ import type {
   SenderFact,
   Unaddressed,
 } from "./facts.ts";
-import type { Halted } from "./halted.ts";
+import type { Halted, NonVerbs } from "./halted.ts";
 import type {
   AbortOptions,
   BroadcastOptions,
@@ -113,7 +113,7 @@ export interface Chain<
   in out Steps,
   in out Declared,
   in out Open extends string,
-> {
+> extends NonVerbs {
   readonly "~chain"?: ChainState<Rest, Facts, Views, Steps, Declared, Open>;
 
   /**
@@ -136,7 +136,7 @@ export interface Chain<
    * ```
    */
   broadcast<
-    const By extends H["writers"][Given] & Rest["by"],
+    const By extends H["writers"][Given] & ExpectedSender<Rest["by"], H["families"]>,
     const Given extends string,
     const Pins extends string,
     S extends AnySchema = AnySchema,
@@ -201,7 +201,7 @@ export interface Chain<
    * ```
    */
   send<
-    const By extends H["writers"][Given] & Rest["by"],
+    const By extends H["writers"][Given] & ExpectedSender<Rest["by"], H["families"]>,
     const To extends H["roles"] | AnyLabel,
     const Given extends string,
     S extends AnySchema = AnySchema,
@@ -604,6 +604,10 @@ export interface Chain<
   ): L extends Rest["abort"]
     ? Chain<H, Rest["next"], Facts, Views, Snoc<Steps, AbortStep<By>>, Declared, Open>
     : Halted;
+  /** Reports a call with one argument, for which the compiler would only count the arguments. */
+  abort(
+    hint: `abort takes a label and options: write .abort('abort', { by: ROLE, reason: '…' })${string}`,
+  ): Halted;
 
   /**
    * Ends the choreography.

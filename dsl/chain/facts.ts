@@ -5,6 +5,7 @@
 import type { Agreed, Collected, View } from "../model/action.ts";
 import type { AnyEvent, EventType, NoPayload, PayloadOf, PayloadSchema } from "../model/event.ts";
 import type { AnyFacts, DeclaredAround, Fact, HeadType, OfPin } from "../model/global-type.ts";
+import type { OuterBuilderHint } from "../model/hints.ts";
 import type { Everyone } from "../model/role.ts";
 import type { ResultLabel } from "../model/secret.ts";
 import type { Ended, SessionRest } from "../session/expect-type.ts";
@@ -251,7 +252,7 @@ export type LabelOfValue<Expected extends string, L, T> =
  * a generic fragment can compute a value of that type.
  */
 type ValueLabels<Expected extends string> = Readonly<Record<string, Expected>> & {
-  readonly nothing: `'${Expected}' computes nothing: return a value, or move a side effect from everyone to a role`;
+  readonly nothing: `'${Exclude<Expected, OuterBuilderHint>}' computes nothing: return a value, or move a side effect from everyone to a role`;
 };
 
 /**

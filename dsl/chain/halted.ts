@@ -1,4 +1,5 @@
 /** Error recovery for the chain's types, so that one mistake produces one compiler error. */
+import type { NotAVerb } from "../check/non-verbs.ts";
 import type { Choreography, HeadType, Nil } from "../model/global-type.ts";
 
 /** Permissive options for the steps that follow a type error. */
@@ -8,6 +9,10 @@ interface HaltedOptions {
   readonly action?: (context: never) => unknown;
   readonly accept?: (payload: never, context: never) => unknown;
   readonly decide?: (context: never) => unknown;
+  readonly only?: (context: never) => unknown;
+  readonly toOnly?: (context: never) => unknown;
+  readonly undo?: (context: never) => unknown;
+  readonly until?: string | ((context: never) => unknown);
   readonly params?: unknown;
   readonly branches?: HaltedParts;
 }
@@ -39,4 +44,31 @@ export interface Halted {
   release(label: string, options: HaltedOptions): Halted;
   abort(label: string, options: HaltedOptions): Halted;
   returns(label: string): Choreography<HeadType, unknown, Nil, unknown, never>;
+}
+
+/** Gives the callbacks of a mistaken call their parameter types, so that they report no further errors. */
+type HaltedArguments = readonly (HaltedOptions | HaltedParts | ((chain: Halted) => unknown))[];
+
+/**
+ * The likeliest wrong names for verbs. A call of one fails with advice, where an unknown property would only print the
+ * chain's type. They are marked as deprecated so that editors strike them out and list them last.
+ * @tier internal
+ */
+export interface NonVerbs {
+  /** @deprecated Not a verb. Use `parallel`. */
+  first(hint: NotAVerb<"first">, ...rest: HaltedArguments): Halted;
+  /** @deprecated Not a verb. Use `parallel`. */
+  race(hint: NotAVerb<"race">, ...rest: HaltedArguments): Halted;
+  /** @deprecated Not a verb. Use `rec`. */
+  loop(hint: NotAVerb<"loop">, ...rest: HaltedArguments): Halted;
+  /** @deprecated Not a verb. Use `rec`. */
+  repeat(hint: NotAVerb<"repeat">, ...rest: HaltedArguments): Halted;
+  /** @deprecated Not a verb. Use `again`. */
+  continue(hint: NotAVerb<"continue">, ...rest: HaltedArguments): Halted;
+  /** @deprecated Not a verb. Use `choice`. */
+  branch(hint: NotAVerb<"branch">, ...rest: HaltedArguments): Halted;
+  /** @deprecated Not a verb. Use `send`. */
+  receive(hint: NotAVerb<"receive">, ...rest: HaltedArguments): Halted;
+  /** @deprecated Not a verb. Use `wait`. */
+  sleep(hint: NotAVerb<"sleep">, ...rest: HaltedArguments): Halted;
 }

@@ -7,6 +7,7 @@ import type { DeclaredAround, HeadType, Snoc } from "../model/global-type.ts";
 import type { DeferredChoice } from "../projection/merge-type.ts";
 import type { ConflictOf } from "../projection/project-type.ts";
 import type { ItemsPart } from "../session/tree-type.ts";
+import type { WithRaceAbort } from "./race.ts";
 
 /** The entry in `Open` for a lock that is held. @tier internal */
 export type HeldLock<Lock extends string> = `lock ${Lock}`;
@@ -221,7 +222,7 @@ export type LastLabel<Steps, H extends HeadType, Open extends string, L> = [Open
       ? ConflictOf<Steps, H["roles"]> extends infer Conflict
         ? [Conflict] extends [never]
           ? L
-          : `in ${ChoiceOf<Open, Conflict>}, ${Conflict & string}`
+          : `in ${ChoiceOf<Open, Conflict>}, ${WithRaceAbort<Conflict, Steps> & string}`
         : never
       : `the lock ${Lock} is still held: release it before the end`
     : never;

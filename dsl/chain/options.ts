@@ -114,7 +114,11 @@ export interface BroadcastOptions<
   /** The role or family that sends the event. */
   readonly by: By;
   /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
-  readonly only?: (context: NamingContext<H, Facts, Views>) => string;
+  readonly only?: (
+    context: NamingContext<H, Facts, Views>,
+  ) => By extends H["ones"]
+    ? `only selects a member of a family, but '${By}' is a single device: name a family in by, or leave only out`
+    : string;
   /** The message type, declared with `event`. Omit it with `pins`. */
   readonly event?: E & ClearEvent;
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
@@ -225,7 +229,7 @@ type PinnableLabel<Shared, E, Pins> =
     ? Shared extends Readonly<Record<Pins & string, View<Collected<unknown>>>>
       ? Pins & string
       : `'${Pins & string}' is not an M-of-N collect that everyone knows here: name one that comes before the pin`
-    : "the event of a pin is the runtime's: leave event and payload out";
+    : "the runtime supplies a pin's event and payload: remove those options";
 
 /** The options that `send` has in addition to `EventOptions`. */
 export interface SendOptions<
@@ -413,10 +417,10 @@ export type CollectScriptOptions<Given> = Given & ("accept" | "onTimeout");
 export type BroadcastScriptOptions<Given> = Given &
   ("accept" | "onTimeout" | "only" | "pins" | "failover");
 
-type OnlyAtEveryone = "combines is for what everyone computes: leave it out, or write at: everyone";
+type OnlyAtEveryone = "combines is only for steps at everyone: remove it, or write at: everyone";
 
 type NoSharedUndo =
-  "what everyone computes has no side effect to undo: move the action to the role that owns the side effect";
+  "a step at everyone has no side effect to undo: move the action to the role that owns the side effect";
 
 /**
  * The key into `OrderHints`. Writing `undo` before `action` makes the compiler infer the answer as
@@ -441,7 +445,7 @@ type Undo<Label, Answer, Context> = (
   context: Context & Readonly<Record<Label & string, Answer>>,
 ) => unknown;
 
-type OnlyOfQuorum = "unblinds says how a quorum is combined: name the collect in combines";
+type OnlyOfQuorum = "unblinds requires combines: name the collect in combines";
 
 export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = never> {
   /** The role or family that runs the action, or `everyone`. */
@@ -486,7 +490,7 @@ export interface WaitOptions<At, Span, By, Count> {
   readonly atLeast?: [By] extends [never] ? CountOfNobody : Count;
 }
 
-type CountOfNobody = "atLeast counts vetoes, and nobody has one. Name their family in vetoedBy";
+type CountOfNobody = "atLeast counts vetoes, but no role can veto. Name a family in vetoedBy";
 
 /** The `until` option of `wait`. */
 export interface DateOptions<H extends HeadType, Facts extends AnyFacts, Given, Views = never> {

@@ -22,8 +22,10 @@ import type {
 } from "../model/global-type.ts";
 import type { Lacking, SharedWithout } from "../check/required-options.ts";
 import type { IsDeferred } from "../projection/merge-type.ts";
+import type { ExpectedSender } from "../model/hints.ts";
 import type { Everyone } from "../model/role.ts";
-import type { PartRest, SessionRest } from "../session/expect-type.ts";
+import type { SessionRest } from "../session/expect-type.ts";
+import type { PartStart } from "./part-start.ts";
 import type { Chain } from "./chain.ts";
 import type { AgreedContext } from "./facts.ts";
 import type { HasExit } from "../session/exits-type.ts";
@@ -57,6 +59,7 @@ import type {
   PartLabels,
   PartSteps,
   StepsIn,
+  TurnWithoutLast,
   ViewsIn,
 } from "./parts.ts";
 import type { BlockStart, RacedLabels, RaceLabel, RaceOptions } from "./race.ts";
@@ -93,7 +96,7 @@ type Parts<
   Mark = unknown,
 > = {
   readonly [K in keyof B]: K extends PartLabels<P>
-    ? (chain: PartChain<H, PartRest<P, K, By> & Mark, Facts, Views, Declared, Open>) => B[K]
+    ? (chain: PartChain<H, PartStart<P, K, By> & Mark, Facts, Views, Declared, Open>) => B[K]
     : (chain: Halted) => `the session has no branch '${K & string}' here`;
 };
 
@@ -107,7 +110,7 @@ type Named<Names extends string> = { readonly [K in Names]: unknown };
  * The session type of a loop's body. If the loop opens a branch, the body's first step must be by
  * that branch's decider.
  */
-type BodyRest<Rest extends SessionRest> = PartRest<
+type BodyRest<Rest extends SessionRest> = PartStart<
   Rest["parts"],
   FirstOf<Rest["parts"]>,
   Rest["by"]
@@ -243,7 +246,8 @@ export interface ChoiceVerb<
    * ```
    */
   <
-    const By extends Decider<"only" extends Given ? H["roles"] : H["writers"]["by"]> & Rest["by"],
+    const By extends Decider<"only" extends Given ? H["roles"] : H["writers"]["by"]> &
+      ExpectedSender<Rest["by"], H["families"]>,
     const Given extends string,
     const B,
     const L extends string = Rest["label"],
@@ -358,7 +362,7 @@ export interface RecVerb<
     options: OptionsOf<"rec", OptionNames["rec"], Given> & RecOptions<Most, Last>,
     body: (
       chain: PartChain<
-        HeadInTurn<H, LoopContext<Last>>,
+        HeadInTurn<H, unknown extends Last ? TurnWithoutLast : LastTurnContext<Last>>,
         BodyRest<Rest>,
         Facts,
         Views,

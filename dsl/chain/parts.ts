@@ -3,7 +3,7 @@
  * steps and declarations that they add, and their errors. `Parts` is the list of parts that the
  * session type expects, and `B` maps each part's label to the chain that its callback returned.
  */
-import type { Collected } from "../model/action.ts";
+import type { Collected, TurnContext } from "../model/action.ts";
 import type { AnyEvent, PayloadOf } from "../model/event.ts";
 import type {
   AbortStep,
@@ -335,3 +335,12 @@ type DifferentLabel<A, D, L extends string> = L extends keyof A & keyof D
       ? never
       : L
   : never;
+
+/**
+ * The extra context of an action in a loop that does not declare `last`. The compiler prints the hint if an action reads
+ * it.
+ * @tier internal
+ */
+export interface TurnWithoutLast<
+  _Hint = "to read last, declare it in rec: last: type<{ Label: T }>()",
+> extends TurnContext {}

@@ -4,7 +4,9 @@
  */
 import type { DeadlineFaultOr } from "../check/required-options.ts";
 import type { Nil, SimpleStep, Snoc } from "../model/global-type.ts";
-import type { ActsIn } from "../projection/project-type.ts";
+import type { ActsIn, Outside, ProjectSteps } from "../projection/project-type.ts";
+import type { FallThrough, Then } from "../projection/local-type.ts";
+import type { AbortOnlyRace, WaitsForRace } from "../projection/merge-type.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { BodiesOf, CommitLabels } from "./commits.ts";
 import type { UsedLock } from "./locks.ts";
@@ -137,3 +139,31 @@ type LockFault<Name> =
 
 type Committing<Steps> =
   `'${CommitLabels<Steps>}' commits in a block that can lose its race: move commits to a message before or after the race`;
+
+/** The merge error `Conflict`. If it is about a loop that an abort in a race draws the role into, it names that race. */
+export type WithRaceAbort<Conflict, Steps> =
+  Conflict extends `'${infer Role}' ${string}it repeats 'rec ${infer Loop}'${string}`
+    ? AbortOnlyRaces<LoopBody<Steps, Loop>, Role> extends infer Race extends string
+      ? [Race] extends [never]
+        ? Conflict
+        : `${Conflict}. In the loop, ${WaitsForRace<Race>}`
+      : never
+    : Conflict;
+
+/** The union of `Found` and all steps in `Steps` that have parts, at any depth. */
+type Composites<Steps, Found = never> =
+  Steps extends Snoc<infer Init, infer Step>
+    ? Composites<Init, Step extends SimpleStep ? Found : Found | Step | Composites<BodiesOf<Step>>>
+    : Found;
+
+type LoopBody<Steps, Loop> = BodiesOf<
+  Extract<Composites<Steps>, { readonly verb: "rec"; readonly label: Loop }>
+>;
+
+type AbortOnlyRaces<Steps, Role extends string> = AbortOnlyLabel<Composites<Steps>, Role>;
+
+type AbortOnlyLabel<Step, Role extends string> = Step extends { readonly first: string }
+  ? ProjectSteps<Snoc<Nil, Step>, Role, FallThrough, Outside> extends Then<infer Node, unknown>
+    ? AbortOnlyRace<Node>
+    : never
+  : never;

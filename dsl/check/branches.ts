@@ -13,6 +13,7 @@ import { everyone } from "../model/role.ts";
 import type { DiagnosticCode } from "./diagnostics.ts";
 import { problemAt } from "./problem.ts";
 import type { Fault, Problem } from "./problem.ts";
+import { abortThatInvolves } from "./races.ts";
 
 export const branchRules = Object.freeze({
   AURA1301: {
@@ -133,6 +134,8 @@ function checkMemberBroadcastsFirst<Code>(
   // Live functions cannot be compared, so they pass this test. The interpreter lets the decider
   // send this step in any case.
   if (isTold && amountText(first.only) === amountText(only)) return [];
+  // AURA1105 reports a family's broadcast that has no `only` at all.
+  if (isTold && first.only === undefined) return [];
   const fault: Fault<Code> = {
     code: "AURA1303",
     what: isTold
@@ -221,7 +224,13 @@ export function checkMerges<Code>(
     const locals = Object.fromEntries(
       branches.map((branch) => [branch.label, localIn(branch, role, global)]),
     );
-    return [problemAt(choice, { code: codes[reason], what, todo, role, also: branches, locals })];
+    const fault = { code: codes[reason], what, todo, role, also: branches, locals };
+    const cause = abortThatInvolves(projected.conflict, global.steps);
+    if (cause === undefined) return [problemAt(choice, fault)];
+    const why = `'${role}' takes part only because the race '${cause.race.label}' has an abort, which involves every role`;
+    return [
+      problemAt(choice, { ...fault, what: `${what}. ${why}`, also: [cause.abort, ...branches] }),
+    ];
   });
 }
 

@@ -2,6 +2,8 @@
 import { allSteps, calleesIn, goesOn, partsOf, roleKind } from "../model/global.ts";
 import type { GlobalStep, GlobalType, Parallel, Race, Steps } from "../model/global.ts";
 import { interruptsOf, isInterrupting, isRace, openingSteps, takesPart } from "../model/races.ts";
+import { everyone } from "../model/role.ts";
+import type { Conflict } from "../projection/conflict.ts";
 import { strideOf } from "../projection/race.ts";
 import { problemAt } from "./problem.ts";
 import type { Fault, Problem } from "./problem.ts";
@@ -237,4 +239,28 @@ function sourcesOf(step: GlobalStep<unknown>): readonly string[] {
   if (step.verb === "check") return [step.of];
   if (step.verb === "local") return [step.combines ?? ""];
   return step.verb === "broadcast" ? [step.pins ?? ""] : [];
+}
+
+/**
+ * Returns the abort in a race that causes `conflict`, if there is one. Every role takes part in such a race, and in the
+ * loops around it, even if it has no step there.
+ */
+export function abortThatInvolves<Code>(
+  { role, nodes }: Conflict<Code>,
+  steps: Steps<Code>,
+): { readonly race: Race<Code>; readonly abort: GlobalStep<Code> } | undefined {
+  const isOwn = (step: GlobalStep<Code>): boolean =>
+    step.verb === "choice"
+      ? step.by === everyone
+      : step.verb !== "abort" &&
+        partsOf(step).length === 0 &&
+        takesPart([step], role, [step.label]);
+  return allSteps(steps)
+    .filter((step) => step.verb === "rec" || isRace(step))
+    .filter((step) => nodes.some((node) => node?.label === step.label))
+    .filter((step) => !allSteps([step]).some(isOwn))
+    .flatMap((step) => allSteps([step]).filter(isRace))
+    .flatMap((race) =>
+      allSteps([race]).flatMap((abort) => (abort.verb === "abort" ? { race, abort } : [])),
+    )[0];
 }

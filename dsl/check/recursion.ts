@@ -55,7 +55,8 @@ export const recursionRules = Object.freeze({
     rule: "knowledge",
     title: "The last option names values produced in the recursion.",
     explanation:
-      "Only the values named in last carry over to the next iteration. Each name must be the " +
+      "Only the values named in last carry over to the next iteration, and an action can read " +
+      "last only in a rec that declares it. Each name must be the " +
       "label of a step in the recursion that produces a value.",
   },
   AURA1409: {

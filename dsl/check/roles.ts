@@ -107,6 +107,10 @@ function writerFault<Code>(
   global: RolesOf,
 ): readonly Fault<Code>[] {
   const faults = roleFault<Code>(by, only === undefined ? "one" : "many", global);
+  if (roleKind(by, global) === "one") {
+    const what = `only selects a member of a family, but '${by}' is a single device`;
+    return faults.map((fault) => ({ ...fault, what, todo: onlyOfEveryone.todo }));
+  }
   if (roleKind(by, global) !== "many") return faults;
   const todo = `Add only to select one member of '${by}', or name a single-device role`;
   return faults.map((fault) => ({ ...fault, todo }));

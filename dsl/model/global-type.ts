@@ -9,7 +9,7 @@ import type { GlobalType } from "./global.ts";
 import type { Everyone, Participants } from "./role.ts";
 import type { SenderType } from "./sendable.ts";
 import type { Duration } from "./duration.ts";
-import type { ADurationSuchAs, NotGenerated } from "./hints.ts";
+import type { ADurationSuchAs, NeedsOnly, NotGenerated } from "./hints.ts";
 
 /** A value that only carries the type `T`. `type<T>()` returns one. @tier internal */
 export interface TypeWitness<T> {
@@ -90,14 +90,6 @@ export interface HeadType {
   readonly common: unknown;
   readonly abort: AbortEvent;
 }
-
-/**
- * A hint that the compiler prints among the valid values of `by`. It is a pattern type so that
- * editors do not offer it as a completion.
- */
-type NeedsOnly<Families> = [Families] extends [never]
-  ? never
-  : `for a family, add the option 'only' to select one member${string}`;
 
 interface Writers<Ones, Families> {
   readonly [unknownOption: string]: Ones | Families | NeedsOnly<Families>;

@@ -82,3 +82,21 @@ interface Synonyms {
   readonly date: "until";
   readonly interrupt: "interrupts";
 }
+
+/**
+ * A hint that the compiler prints among the valid values of `by`. It is a pattern type so that
+ * editors do not offer it as a completion.
+ */
+export type NeedsOnly<Families> = [Families] extends [never]
+  ? never
+  : `for a family, add the option 'only' to select one member${string}`;
+
+/**
+ * The values of `by` that the session type allows, given its sender `Expected`. For a family it includes the hint, which
+ * is then all that remains if `only` is missing.
+ */
+export type ExpectedSender<Expected, Families> = Expected | NeedsOnly<Expected & Families>;
+
+/** A hint that the compiler prints beside the first label of a part that has nested parts. */
+export type OuterBuilderHint =
+  `inside a nested branch, block or loop, use that function's own parameter${string}`;

@@ -19,6 +19,7 @@ import type {
   LocalGather,
   LocalLoop,
   LocalOffer,
+  LocalRace,
   LocalSelect,
   Then,
 } from "./local-type.ts";
@@ -256,7 +257,20 @@ type DoingNode<Node> = Node extends {
           ? `it repeats 'rec ${X}'`
           : Node extends LocalAwaitAbort<infer From>
             ? `it waits for ${From} to abort`
-            : `it takes the step ${NameOf<Node>}`;
+            : [AbortOnlyRace<Node>] extends [never]
+              ? `it takes the step ${NameOf<Node>}`
+              : WaitsForRace<AbortOnlyRace<Node>>;
+
+/** The label of `Node`, if it is a race in which the role has no step, and takes part only because a block can abort. */
+export type AbortOnlyRace<Node> =
+  Node extends LocalRace<infer L, infer Blocks, string>
+    ? Blocks[keyof Blocks] extends OnlyAwaitsAbort
+      ? L
+      : never
+    : never;
+
+export type WaitsForRace<L extends string> =
+  `it waits for the race '${L}', whose abort involves every role`;
 
 type NameOf<Node> = Node extends { readonly step: { readonly label: infer L extends string } }
   ? `'${L}'`

@@ -104,7 +104,9 @@ type NextBranch<R extends string, Last, Seen extends string, F> =
         B,
         OpenBracket<"choice", N, Snoc<Done, Last>, Before, After | Seen, Up, B, U>
       >
-    : Wrong<"strayBar">;
+    : F extends { readonly kind: "parallel"; readonly name: infer Name }
+      ? Wrong<Name extends "first" ? "barInRace" : "barInParallel">
+      : Wrong<"strayBar">;
 
 type NextBlock<R extends string, Last, Seen extends string, F> =
   F extends OpenBracket<

@@ -13,12 +13,20 @@ const faults = {
     "AURA1013",
     "the session cannot read '%': write steps as 'A . B' and families as 'A*'",
   ],
+  keyword: [
+    "AURA1014",
+    "'%' is not a keyword, and labels start with a capital letter: write 'first ( A || B )', '( A || B )', '{ A | B }' or 'rec Loop { … }'",
+  ],
   small: ["AURA1014", "the session's step '%' must start with a capital letter"],
 
   // Errors in the order of steps and brackets.
   race: ["AURA1013", "the session expects '(' after 'first': write a race as 'first ( A || B )'"],
   noStep: ["AURA1011", "the session expects a step before '%': add one"],
   noDot: ["AURA1013", "the session expects '.' before '%'"],
+  noDotBeforeBlocks: [
+    "AURA1013",
+    "the session expects '.' before '(': write a step and then a parallel as 'A . ( B || C )', or a race as 'first ( B || C )'",
+  ],
   recursion: [
     "AURA1013",
     "the session cannot read '%': write a recursion as 'rec Loop { A . { B . Loop | C } }'",
@@ -26,6 +34,14 @@ const faults = {
   unclosed: ["AURA1016", "the session does not close '%': add the closing bracket"],
   unopened: ["AURA1016", "the session closes '%', which is not open: remove it"],
   strayBar: ["AURA1016", "the session cannot use '|' here: write a choice as '{ A | B }'"],
+  barInRace: [
+    "AURA1016",
+    "a race separates its blocks with '||', not '|': write it as 'first ( A || B )'",
+  ],
+  barInParallel: [
+    "AURA1016",
+    "the session cannot use '|' in '( )': write a parallel as '( A || B )', a race as 'first ( A || B )', or a choice as '{ A | B }'",
+  ],
   strayBars: ["AURA1016", "the session cannot use '||' here: write a parallel as '( A || B )'"],
   oneBranch: [
     "AURA1017",
@@ -73,6 +89,11 @@ const faults = {
 } as const;
 
 type Faults = typeof faults;
+
+/** Words that users try as keywords of the notation. */
+export const mistakenKeywords = ["race", "parallel", "par", "choice", "loop", "repeat"] as const;
+
+export type MistakenKeyword = (typeof mistakenKeywords)[number];
 
 /** A syntax error in a session type. `fault` selects the rule and the message. */
 export class NotationError extends ProtocolError {

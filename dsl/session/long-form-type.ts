@@ -63,7 +63,7 @@ export type LongEvent<
   F,
 > = R extends `${infer Event} ) ${infer Tail}`
   ? WithEvent<IsEvent<Event>, Event, Tail, Items, Seen, Bound, F>
-  : Wrong<"noDot", "(">;
+  : Wrong<"noDotBeforeBlocks">;
 
 /**
  * Adds `Event` to the last item. It is an error if the name is invalid or the item already has an
@@ -80,8 +80,8 @@ type WithEvent<
 > = [Is, Items] extends [true, Snoc<infer Init, StepItem<infer L, infer Fo, infer By, infer E>>]
   ? string extends E
     ? AfterItem<R, Snoc<Init, StepItem<L, Fo, By, Event>>, Seen, Bound, F>
-    : Wrong<"noDot", "(">
-  : Wrong<"noDot", "(">;
+    : Wrong<"noDotBeforeBlocks">
+  : Wrong<"noDotBeforeBlocks">;
 
 export type IsEvent<W extends string> = W extends
   | ""

@@ -20,7 +20,7 @@ import type {
   OpenBracket,
   PartEnd,
 } from "./brackets-type.ts";
-import type { Wrong } from "./faults.ts";
+import type { MistakenKeyword, Wrong } from "./faults.ts";
 import type { AfterMark, IsEvent, LongAbort, LongEvent, LongRole } from "./long-form-type.ts";
 import type {
   AnyLongForm,
@@ -164,7 +164,7 @@ type Label<
   : W extends Uncapitalize<W>
     ? W extends "first"
       ? ParseRace<R, Items, Seen, Bound, F>
-      : Wrong<"small", W>
+      : Wrong<W extends MistakenKeyword ? "keyword" : "small", W>
     : AfterItem<R, Snoc<Items, StepItem<W, "step", string, string>>, Seen | W, Guarded<Bound>, F>;
 
 type WithMark = `${string}*${string}` | `${string}?${string}`;

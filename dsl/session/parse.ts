@@ -3,7 +3,7 @@
  * `ParseSession` parses the same notation in the type system, and both report the same first error.
  */
 import { exitsOfItem } from "./exits.ts";
-import { NotationError } from "./faults.ts";
+import { NotationError, mistakenKeywords } from "./faults.ts";
 import { SeenLabels, checkFirstLabels, checkStep, nameRecursion, startsWith } from "./labels.ts";
 import type { LabelPath } from "./labels.ts";
 import type {
@@ -54,6 +54,7 @@ function take(input: Input): void {
 interface Frame extends LabelPath {
   readonly kind: "top" | "choice" | "parallel" | "rec";
   readonly depth: number;
+  readonly isRace?: boolean;
 }
 
 /** Parses items separated by dots. It does not consume the token that ends the sequence. */
@@ -68,7 +69,7 @@ function parseSequence(input: Input, frame: Frame): SessionTree {
       const isJump = item.kind === "again" || item.kind === "abort";
       throw new NotationError(isJump ? "unreached" : "dead", item.label);
     }
-    if (input.token.kind !== ".") throw new NotationError("noDot", input.token.text);
+    if (input.token.kind !== ".") throw noDotBefore(input.token.text);
     take(input);
   }
 }
@@ -77,10 +78,11 @@ function parseSequence(input: Input, frame: Frame): SessionTree {
  * Returns whether the next token ends the current sequence. Throws if the token does not match the
  * open bracket.
  */
-function endsSequence({ token }: Input, { kind }: Frame): boolean {
+function endsSequence({ token }: Input, frame: Frame): boolean {
+  const { kind } = frame;
   switch (token.kind) {
     case "|":
-      if (kind !== "choice") throw new NotationError("strayBar");
+      if (kind !== "choice") throw new NotationError(barFault(frame));
       return true;
     case "||":
       if (kind !== "parallel") throw new NotationError("strayBars");
@@ -97,6 +99,15 @@ function endsSequence({ token }: Input, { kind }: Frame): boolean {
     default:
       return false;
   }
+}
+
+function noDotBefore(text: string): Error {
+  return new NotationError(text === "(" ? "noDotBeforeBlocks" : "noDot", text);
+}
+
+function barFault({ kind, isRace }: Frame): "strayBar" | "barInRace" | "barInParallel" {
+  if (kind !== "parallel") return "strayBar";
+  return isRace === true ? "barInRace" : "barInParallel";
 }
 
 function unclosed(kind: "choice" | "parallel" | "rec"): Error {
@@ -134,6 +145,7 @@ function parseWord(word: string, input: Input, frame: Frame): SessionItem {
   if (word === "rec") return parseRec(input, frame);
   if (word === "abort") return parseAbort(input);
   if (word === "first") return parseRace(input, frame);
+  if (mistakenKeywords.some((each) => each === word)) throw new NotationError("keyword", word);
   const label = withoutMarks(word);
   checkStep(word, label, frame);
   const marks = word.slice(label.length);
@@ -181,7 +193,7 @@ function withRoles(step: SessionStep, input: Input, at: number): SessionStep {
 /** Parses the event of the long form `Label(Event)`. */
 function withEvent(step: SessionStep, input: Input, at: number): SessionStep {
   const found = step.event === undefined ? eventAt(input.notation, at) : undefined;
-  if (found === undefined) throw new NotationError("noDot", "(");
+  if (found === undefined) throw new NotationError("noDotBeforeBlocks");
   input.token = tokenAt(input.notation, found.after);
   return { ...step, event: found.name };
 }
@@ -233,15 +245,21 @@ function parseChoice(input: Input, frame: Frame): SessionItem {
 
 function parseRace(input: Input, frame: Frame): SessionItem {
   if (input.token.kind !== "(") throw new NotationError("race");
-  return Object.freeze({ ...parseParallel(input, frame), isRace: true });
+  return Object.freeze({ ...parseParallel(input, frame, true), isRace: true });
 }
 
-function parseParallel(input: Input, frame: Frame): Extract<SessionItem, { kind: "parallel" }> {
+function parseParallel(
+  input: Input,
+  frame: Frame,
+  isRace = false,
+): Extract<SessionItem, { kind: "parallel" }> {
   const blocks: SessionBranch[] = [];
   do {
     take(input);
     const bound = new Map([...frame.bound.keys()].map((label) => [label, "blocked" as const]));
-    blocks.push(branchOf(parseSequence(input, inside(frame, "parallel", { bound }))));
+    blocks.push(
+      branchOf(parseSequence(input, { ...inside(frame, "parallel", { bound }), isRace })),
+    );
   } while (input.token.kind === "||");
   const label = blocks.map((block) => block.label).join(" || ");
   if (blocks.length < 2) throw new NotationError("oneBlock", label);

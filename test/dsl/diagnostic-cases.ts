@@ -250,7 +250,7 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1105",
     name: "only where there is only one",
     global: s.poll("Ask", [s.broadcast("Ask", { only: "winner" })]),
-    says: "Ask, role chair: 'chair' is a single device, but the step needs a family. Name a role that is declared with many.",
+    says: "Ask, role chair: only selects a member of a family, but 'chair' is a single device. Name a family in by, or leave only out.",
   },
   {
     code: "AURA1106",

@@ -10,6 +10,7 @@ import type { Complaint, Version } from "./compilers.ts";
 import { mistakes, thirty } from "./mistakes.ts";
 import { dkdMutants, dkdSource } from "./mutants.ts";
 import { pollMutants, pollSource } from "./poll.ts";
+import { supportMistakes } from "./support-mistakes.ts";
 
 const folder = "test/messages";
 const right = dkdSource("protocols/dkd/choreography.ts");
@@ -34,7 +35,7 @@ async function compile(version: Version): Promise<readonly Complaint[]> {
     writeFileSync(`${cases}/tsconfig.json`, JSON.stringify(config));
     writeFileSync(`${cases}/right.ts`, right);
     writeFileSync(`${cases}/poll-right.ts`, pollSource);
-    for (const { name, text } of [...mutants, ...pollMutants(), ...mistakes])
+    for (const { name, text } of [...mutants, ...pollMutants(), ...mistakes, ...supportMistakes])
       writeFileSync(`${cases}/${name}.ts`, text);
     return await complaints(version, cases);
   } finally {
@@ -54,7 +55,7 @@ export function testMessages(version: Version): void {
   test("the right program is accepted", () => {
     expect(about("right")).toEqual([]);
     expect(about("poll-right")).toEqual([]);
-    expect([...about("choreography"), ...about("app")]).toEqual([]);
+    expect([...about("choreography"), ...about("app"), ...about("support")]).toEqual([]);
   });
 
   test("refuses a wrong poll first on the offending line", () => {
@@ -113,11 +114,14 @@ export function testMessages(version: Version): void {
 }
 
 function testMistakes(version: Version, about: (program: string) => readonly Complaint[]): void {
-  test.each(mistakes)("gives $name one error, whose first line has the cause", (mistake) => {
-    const errors = about(mistake.name);
-    expect(errors.map(({ line }) => line)).toEqual([mistake.line]);
-    expect(errors[0]?.text.split("\n")[0]).toContain(mistake.cause);
-  });
+  test.each([...mistakes, ...supportMistakes])(
+    "gives $name one error, whose first line has the cause",
+    (mistake) => {
+      const errors = about(mistake.name);
+      expect(errors.map(({ line }) => line)).toEqual([mistake.line]);
+      expect(errors[0]?.text.split("\n")[0]).toContain(mistake.cause);
+    },
+  );
 
   test("keeps the errors of thirty natural mistakes short", () => {
     const texts = thirty.map(({ name }) => about(name).map(({ text }) => text));

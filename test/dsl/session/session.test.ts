@@ -235,7 +235,10 @@ describe("parseSession refuses", () => {
     ["A,B", "the session expects '.' before ','"],
     ["A { B | C }", "the session expects '.' before '{'"],
     ["A{p ∈ f}{p ∈ f}", "the session expects '.' before '{'"],
-    ["A(E F)", "the session expects '.' before '('"],
+    [
+      "A(E F)",
+      "the session expects '.' before '(': write a step and then a parallel as 'A . ( B || C )', or a race as 'first ( B || C )'",
+    ],
     ["{ B | C } D", "the session expects '.' before 'D'"],
     ["A(E)B . C . D . F", "the session expects '.' before 'B'"],
     ["Z . { A | B", "the session does not close '{': add the closing bracket"],

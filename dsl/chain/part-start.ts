@@ -1,0 +1,58 @@
+/**
+ * The session type at the start of a branch, block or loop body. Only the builder of a part with nested parts can be
+ * used by mistake inside them, so its expected label comes with a hint.
+ */
+import type { Snoc } from "../model/global-type.ts";
+import type { OuterBuilderHint } from "../model/hints.ts";
+import type { PartRest, SessionRest } from "../session/expect-type.ts";
+import type { ItemsPart } from "../session/tree-type.ts";
+
+/** The start of the part `L` of `Parts`, whose first step is by `By`. */
+export type PartStart<Parts, L, By extends string> =
+  HasNestedParts<ItemsOf<Parts, L>> extends true
+    ? WithHint<PartRest<Parts, L, By>>
+    : PartRest<Parts, L, By>;
+
+type ItemsOf<Parts, L> =
+  Parts extends Snoc<infer Init, ItemsPart<infer Name, infer Items>>
+    ? L extends Name
+      ? Items
+      : ItemsOf<Init, L>
+    : never;
+
+type HasNestedParts<Items> =
+  Items extends Snoc<infer Init, infer Item>
+    ? Item extends { readonly parts: unknown }
+      ? true
+      : HasNestedParts<Init>
+    : false;
+
+/** `Rest`, with the hint beside the label of each verb that can begin a part. The label of `rec` also names its loop. */
+interface WithHint<in out Rest extends SessionRest> {
+  readonly told: Rest["told"] | OuterBuilderHint;
+  readonly sent: Rest["sent"] | OuterBuilderHint;
+  readonly step: Rest["step"] | OuterBuilderHint;
+  readonly called: Rest["called"] | OuterBuilderHint;
+  readonly star: Rest["star"] | OuterBuilderHint;
+  readonly dealt: Rest["dealt"] | OuterBuilderHint;
+  readonly choice: Rest["choice"] | OuterBuilderHint;
+  readonly parallel: Rest["parallel"] | OuterBuilderHint;
+  readonly label: Rest["label"];
+  readonly form: Rest["form"];
+  readonly rec: Rest["rec"];
+  readonly again: Rest["again"];
+  readonly abort: Rest["abort"];
+  readonly late: Rest["late"];
+  readonly missing: Rest["missing"];
+  readonly option: Rest["option"];
+  readonly absence: Rest["absence"];
+  readonly needs: Rest["needs"];
+  readonly counted: Rest["counted"];
+  readonly orAbort: Rest["orAbort"];
+  readonly next: Rest["next"];
+  readonly by: Rest["by"];
+  readonly to: Rest["to"];
+  readonly roles: Rest["roles"];
+  readonly event: Rest["event"];
+  readonly parts: Rest["parts"];
+}
