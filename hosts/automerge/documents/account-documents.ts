@@ -85,6 +85,10 @@ export class AccountDocuments {
     await sync.persist();
   }
 
+  /**
+   * Resolves once the relay has every change that the `Repo`s have made so far. Rejects if an error
+   * prevents the upload, or on cancellation.
+   */
   async flush(signal: AbortSignal | undefined): Promise<void> {
     const { open, sync } = this;
     open.requireOpen();
@@ -107,6 +111,10 @@ export class AccountDocuments {
     );
   }
 
+  /**
+   * Runs after each step of the sync loop: passes new changes to the `Repo`s, answers their
+   * requests for documents, and updates `status`.
+   */
   #afterStep(): void {
     const { library, logs, keys, obstacles, alarm, hasRead, isClosed } = this.sync;
     if (isClosed) return;
@@ -117,6 +125,7 @@ export class AccountDocuments {
     this.#publish();
   }
 
+  /** Moves ephemeral broadcasts to the current data key's log, after that key has changed. */
   #followPresence(): void {
     const log = this.sync.logs.current;
     if (this.#presence?.log === log) return;

@@ -1,7 +1,8 @@
 /**
- * The sync peer that one `Repo` talks to. It answers from the device's library of document parts,
- * and never opens a document itself. Each of its messages claims the library's heads, so the `Repo`
- * answers with exactly the changes that the library lacks.
+ * The sync peer that one `Repo` talks to. It answers from the device's library, which stores each
+ * document as *parts* (opaque chunks of Automerge changes with their heads), and never opens a
+ * document itself. Each of its messages claims the library's heads, so the `Repo` answers with
+ * exactly the changes that the library lacks.
  */
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
@@ -23,6 +24,7 @@ interface Session {
   delivered: WeakSet<Part>;
   /** The latest heads reported by the `Repo` that the library also has. */
   heads: readonly string[];
+  /** The heads in the last message sent to the `Repo`, joined by commas. */
   claimed: string | undefined;
   /**
    * Hashes of the changes that the `Repo` was asked about, because they may be inside a snapshot.
@@ -41,13 +43,13 @@ interface Session {
 }
 
 /**
- * The stall counts at which to resend all parts, to suspect a damaged part, and to stop answering.
- * A few stalls are normal because messages cross. More mean that the `Repo` has dropped the
- * document.
+ * The numbers of consecutive out-of-sync messages at which to resend all parts, to suspect a
+ * damaged part, and to stop answering. A few such messages are normal because messages cross. More
+ * mean that the `Repo` has dropped the document.
  */
 const RESEND_AT = 3;
-const DOUBT_AT = 6;
-const SILENT_AT = 9;
+const SUSPECT_DAMAGE_AT = 6;
+const STOP_ANSWERING_AT = 9;
 
 export class RepoPeer {
   readonly port: PacedPort;
@@ -77,6 +79,10 @@ export class RepoPeer {
     return [...this.#requests];
   }
 
+  /**
+   * Handles a sync message from the `Repo`: stores its changes, and sends the parts that it lacks.
+   * A message without heads is a request for the document, which waits for `answer`.
+   */
   receive(id: string, message: SyncMessage, epoch: number): void {
     const session = this.#session(id);
     if (message.heads.length === 0) {
@@ -91,15 +97,15 @@ export class RepoPeer {
       session.heads = message.heads;
       history.noteAncestors(session.asked.filter((hash) => message.shared.includes(hash)));
     }
-    if (history !== undefined && isInStep(history, session, message)) {
+    if (history !== undefined && isInSync(history, session, message)) {
       this.#follow(id, history, session, message);
       return;
     }
     for (const part of partsUpTo(history?.parts ?? [], message.heads)) session.delivered.add(part);
     session.stalls += 1;
     if (session.stalls === RESEND_AT) session.delivered = new WeakSet();
-    session.isDoubtful ||= session.stalls === DOUBT_AT;
-    if (session.stalls < SILENT_AT) this.#send(id, session);
+    session.isDoubtful ||= session.stalls === SUSPECT_DAMAGE_AT;
+    if (session.stalls < STOP_ANSWERING_AT) this.#send(id, session);
   }
 
   /** Answers a request by sending the document, or by reporting it as unavailable. */
@@ -110,7 +116,7 @@ export class RepoPeer {
     session.heads = [];
     session.delivered = new WeakSet();
     session.stalls += 1;
-    if (history?.isHeld === true && session.stalls < SILENT_AT) this.#send(id, session);
+    if (history?.isHeld === true && session.stalls < STOP_ANSWERING_AT) this.#send(id, session);
     else this.port.unavailable(id);
   }
 
@@ -120,7 +126,7 @@ export class RepoPeer {
     const history = this.#library.documents.get(id);
     if (history === undefined || history.isRemoved || this.#requests.has(id)) return;
     for (const part of partsUpTo(history.parts, session.heads)) session.delivered.add(part);
-    if (undelivered(history, session).length === 0) return;
+    if (undeliveredParts(history, session).length === 0) return;
     session.stalls = 0;
     this.#send(id, session);
   }
@@ -143,6 +149,7 @@ export class RepoPeer {
     }
   }
 
+  /** Adds the changes in a sync message to the library, as one part. */
   #store(id: string, session: Session, { heads, shared, chunks }: SyncMessage): void {
     const history = this.#library.documents.get(id);
     const isKnown = history?.knows(heads) === true;
@@ -172,7 +179,7 @@ export class RepoPeer {
   #follow(id: string, history: PartHistory, session: Session, message: SyncMessage): void {
     session.stalls = 0;
     if (!session.isDoubtful) for (const part of history.parts) session.delivered.add(part);
-    const isClaimed = session.claimed === claimOf(history, session).join();
+    const isClaimed = session.claimed === headsToClaim(history, session).join();
     const { needsSnapshot } = history;
     if (message.chunks.length > 0 || !isClaimed || needsSnapshot) this.#send(id, session);
     if (!needsSnapshot) return;
@@ -183,9 +190,9 @@ export class RepoPeer {
 
   #send(id: string, session: Session, asked: readonly string[] = []): void {
     const history = this.#library.documents.get(id);
-    const parts = history === undefined ? [] : undelivered(history, session);
+    const parts = history === undefined ? [] : undeliveredParts(history, session);
     const claim =
-      history === undefined ? [] : [...new Set([...claimOf(history, session), ...asked])];
+      history === undefined ? [] : [...new Set([...headsToClaim(history, session), ...asked])];
     for (const part of parts) session.delivered.add(part);
     session.claimed = claim.join();
     const chunks = parts.map(({ data }) => data).filter(({ length }) => length > 0);
@@ -204,15 +211,15 @@ export class RepoPeer {
   }
 }
 
-function undelivered({ parts, detached }: PartHistory, session: Session): readonly Part[] {
+function undeliveredParts({ parts, detached }: PartHistory, session: Session): readonly Part[] {
   return [...parts, ...detached].filter((part) => !session.delivered.has(part));
 }
 
-function claimOf(history: PartHistory, session: Session): readonly string[] {
+function headsToClaim(history: PartHistory, session: Session): readonly string[] {
   return session.isDoubtful ? session.heads : history.heads;
 }
 
-function isInStep(history: PartHistory, session: Session, message: SyncMessage): boolean {
+function isInSync(history: PartHistory, session: Session, message: SyncMessage): boolean {
   const held = new Set([...message.heads, ...message.shared]);
   return history.knows(message.heads) && (session.isDoubtful || includesAll(held, history.heads));
 }

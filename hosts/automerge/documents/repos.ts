@@ -15,7 +15,7 @@ import type { EphemeralMessage, RepoPort } from "./paced-port.ts";
  * Epochs that `find` waits for the relay: if the device has a copy, if it is offline without one,
  * and if only part of the document has arrived. A `Repo` times out after a minute.
  */
-const PATIENCE = { copy: 2, offline: 5, part: 45 };
+const FIND_WAIT_EPOCHS = { copy: 2, offline: 5, part: 45 };
 /** Epochs that `find` waits for the next piece of an upload, and for an upload to begin after a change that may link to it. */
 const NEXT_PIECE = 30;
 const NEXT_UPLOAD = 3;
@@ -84,7 +84,7 @@ export class Repos {
    * @param maxPolled a `Repo` with more open documents is not asked, but given time to send its changes
    */
   async collect(signal?: AbortSignal, maxPolled: number = MAX_POLLED): Promise<void> {
-    const epoch = signal === undefined ? this.#after(CONNECT_WAIT_MS) : Infinity;
+    const epoch = signal === undefined ? this.#epochAfterMs(CONNECT_WAIT_MS) : Infinity;
     const deadline = { time: this.#open.clock, epoch };
     await waitUntil(() => this.areConnected, { watch: this.#arrivals.watch, deadline, signal });
     await this.#collectFrom([...this.#peers], maxPolled);
@@ -125,7 +125,7 @@ export class Repos {
     for (const peer of this.#peers)
       for (const [id, since] of peer.requests()) {
         const isConnected = relay?.isConnected() === true;
-        const isDue = isFinal || now >= since + this.#patience(id, isConnected);
+        const isDue = isFinal || now >= since + this.#epochsToWaitFor(id, isConnected);
         const mayArrive = isConnected && !this.#isHeld(id) && now < expectedUntil(log, id, since);
         if (isDue && !mayArrive) peer.answer(id);
         else next = now + 1;
@@ -143,11 +143,11 @@ export class Repos {
     this.#peers.clear();
   }
 
-  #patience(id: string, isConnected: boolean): number {
+  #epochsToWaitFor(id: string, isConnected: boolean): number {
     const isHeld = this.#isHeld(id);
-    if (isHeld && (this.#wasCurrent || this.#copies.has(id))) return PATIENCE.copy;
-    if (!isConnected) return PATIENCE.offline;
-    return isHeld ? PATIENCE.part : Infinity;
+    if (isHeld && (this.#wasCurrent || this.#copies.has(id))) return FIND_WAIT_EPOCHS.copy;
+    if (!isConnected) return FIND_WAIT_EPOCHS.offline;
+    return isHeld ? FIND_WAIT_EPOCHS.part : Infinity;
   }
 
   #isHeld(id: string): boolean {
@@ -157,12 +157,12 @@ export class Repos {
   async #collectFrom(peers: readonly RepoPeer[], maxPolled: number): Promise<void> {
     const few = peers.filter(({ documentCount }) => documentCount <= maxPolled);
     for (const peer of few) peer.poll();
-    const end = this.#after(few.length < peers.length ? CHANGE_WAIT_MS : POLICY_WAIT_MS);
+    const end = this.#epochAfterMs(few.length < peers.length ? CHANGE_WAIT_MS : POLICY_WAIT_MS);
     await new Promise<void>((resolve) => this.#open.clock.at(end, resolve, "deadline"));
     for (const { port } of peers) await port.drained();
   }
 
-  #after(ms: number): number {
+  #epochAfterMs(ms: number): number {
     const { clock } = this.#open;
     return clock.epoch() + Math.floor(ms / (clock.epochMs ?? 1000));
   }

@@ -169,6 +169,10 @@ class DocumentReplicator {
     return this.#stops.length > 0 && this.#handle.isReady();
   }
 
+  /**
+   * Exchanges new entries between the ledger and the document, and schedules any repairs and
+   * retries, at most once per epoch.
+   */
   #step(): void {
     if (!this.#isOpen()) return;
     if (this.#history === undefined) {
@@ -176,15 +180,15 @@ class DocumentReplicator {
       this.#rewind();
     }
     this.#exchange();
-    if (!this.#isOpen() || !this.#needsRound() || this.#cancelTimer !== undefined) return;
-    if (nowOf(this.#time) >= this.#nextRound) return this.#round();
+    if (!this.#isOpen() || !this.#hasRateLimitedWork() || this.#cancelTimer !== undefined) return;
+    if (nowOf(this.#time) >= this.#nextRound) return this.#runRateLimitedWork();
     this.#cancelTimer = this.#time.at(this.#nextRound, () => {
       this.#cancelTimer = undefined;
-      if (this.#isOpen()) this.#round();
+      if (this.#isOpen()) this.#runRateLimitedWork();
     });
   }
 
-  #needsRound(): boolean {
+  #hasRateLimitedWork(): boolean {
     this.#mayAdmitRefused &&= this.#hasRefused;
     return this.#damaged.size > 0 || this.#isDiskFull || this.#mayAdmitRefused;
   }
@@ -193,7 +197,7 @@ class DocumentReplicator {
    * Runs the rate-limited work, which a hostile peer or a full disk could trigger repeatedly:
    * repairs, retries and rereading the document.
    */
-  #round(): void {
+  #runRateLimitedWork(): void {
     this.#nextRound = nowOf(this.#time) + 1;
     this.#isDiskFull = false;
     if (this.#mayAdmitRefused && this.#history !== undefined) this.#rewind();
@@ -217,9 +221,15 @@ class DocumentReplicator {
     this.#mayHaveClosed = false;
     // A subscriber of the ledger may have closed this replicator, or unloaded the document.
     if (!this.#isOpen()) return;
-    this.#write([...drain(this.#outgoing), ...lists].flatMap((key) => this.#missing(key) ?? []));
+    this.#write(
+      [...drain(this.#outgoing), ...lists].flatMap((key) => this.#entryIfNotShown(key) ?? []),
+    );
   }
 
+  /**
+   * Queues the document's entries that the ledger lacks, and notes the entries that were deleted or
+   * overwritten.
+   */
   #read(): void {
     const document = this.#handle.doc();
     const isWanted = (key: string): boolean => !this.#incoming.has(key) && this.#ledger.lacks(key);
@@ -232,6 +242,10 @@ class DocumentReplicator {
       if (isWanted(entry.key)) this.#incoming.set(entry.key, entry);
   }
 
+  /**
+   * Offers the queued entries to the ledger. On a full disk it stops, and leaves the rest queued
+   * for a retry.
+   */
   #admit(): void {
     if (this.#isDiskFull) return;
     // Offer events, whose keys are shorter, before closed-session lists. A list is checked against
@@ -262,7 +276,7 @@ class DocumentReplicator {
     let count = 0;
     let bytes = 0;
     for (const key of this.#damaged) {
-      const entry = this.#missing(key);
+      const entry = this.#entryIfNotShown(key);
       count = count + 1;
       bytes = bytes + (entry?.bytes.length ?? 0);
       if (count > MAX_ENTRIES || (bytes > MAX_BYTES && entries.length > 0)) break;
@@ -273,7 +287,7 @@ class DocumentReplicator {
   }
 
   /** Returns the ledger's entry for a key, unless the document already shows it. */
-  #missing(key: string): Entry | undefined {
+  #entryIfNotShown(key: string): Entry | undefined {
     const isShown = entryOf(key, valueAt(this.#handle.doc(), key)) !== undefined;
     const entry = isShown ? undefined : this.#ledger.find(key);
     return entry?.key === key ? entry : undefined;

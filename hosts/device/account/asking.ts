@@ -7,7 +7,7 @@ import type { Asking } from "../../../protocols/index.ts";
 import type { Ledger } from "../../../runtime/index.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 
-interface WithdrawalConditions {
+interface CancelConditions {
   readonly ledger: Ledger;
   /** Fires when the device closes. */
   readonly signal: AbortSignal;
@@ -20,7 +20,7 @@ interface WithdrawalConditions {
  * resolves with `undefined`.
  */
 export async function askWhileWanted<Answer>(
-  { ledger, signal: closing, isLate }: WithdrawalConditions,
+  { ledger, signal: closing, isLate }: CancelConditions,
   ask: (asking: Asking) => Awaitable<Answer>,
 ): Promise<Answer | undefined> {
   if (isLate() || closing.aborted) return undefined;

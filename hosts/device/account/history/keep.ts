@@ -49,7 +49,7 @@ export function keptByAccount(ledger: Ledger, now: number): KeepPolicy {
       .map(({ id }) => id),
   );
   const named = new Set(
-    [...open].flatMap((id) => Object.values(openingOf(ledger, id)?.sealingKeys ?? {})),
+    [...open].flatMap((id) => Object.values(openedSession(ledger, id)?.sealingKeys ?? {})),
   );
   return {
     now,
@@ -58,7 +58,7 @@ export function keptByAccount(ledger: Ledger, now: number): KeepPolicy {
       KEY_MANAGEMENT.has(session.protocol) ||
       mayHoldLock(ledger, session, now) ||
       open.has(
-        signedForSession(session.protocol, () => openingOf(ledger, session.id)?.params) ?? "",
+        signedForSession(session.protocol, () => openedSession(ledger, session.id)?.params) ?? "",
       ),
   };
 }
@@ -93,7 +93,7 @@ export function keptByDevice(
  */
 function mayHoldLock(ledger: Ledger, { id, protocol }: SessionState, now: number): boolean {
   if (protocol !== takeLockProtocol.name) return false;
-  const params = openingOf(ledger, id)?.params;
+  const params = openedSession(ledger, id)?.params;
   if (!fits(lockParams, params)) return false;
   return ledger
     .events({ session: id, type: RequestOperationLock.name })
@@ -105,7 +105,7 @@ function mayHoldLock(ledger: Ledger, { id, protocol }: SessionState, now: number
     );
 }
 
-function openingOf(ledger: Ledger, session: string) {
+function openedSession(ledger: Ledger, session: string) {
   return ledger
     .events({ session, step: openedStep })
     .map(readRecord)

@@ -1,4 +1,8 @@
-/** Deletes old history once every voting device has chosen a retention. See `runtime/ledger/archive/expiry.ts`. */
+/**
+ * Deletes old ledger events once every voting device has chosen a retention period. One device
+ * publishes a *manifest*, which lists the events older than the longest of those periods, and they
+ * are deleted when a quorum has voted for it. See `runtime/ledger/archive/expiry.ts`.
+ */
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { toHex } from "../../../../runtime/crypto/hash.ts";
 import { signEvent } from "../../../../runtime/event/envelope.ts";
@@ -51,6 +55,10 @@ function publishedRetention(ledger: Ledger, id: string): number {
   return own.toSorted((a, b) => b.nonce - a.nonce)[0]?.payload.epochs ?? 0;
 }
 
+/**
+ * Registers the background work that publishes this device's retention period, and that proposes
+ * and votes on deletions.
+ */
 export function startRetention(context: AccountContext): void {
   const { ledger, device, reconciler, signal } = context;
   if (!(ledger instanceof MemoryLedger)) return;

@@ -7,6 +7,10 @@ import type { KeyContext, Plan } from "./context.ts";
 import { blockers, hasConsented, quorumsOf } from "./quorums.ts";
 import type { DutyTest } from "./quorums.ts";
 
+/**
+ * Returns a test for whether a device has consented to the plan and is online. With a `pace` above
+ * 1, it need not be online.
+ */
 export function readiness(context: KeyContext, plan: Plan): DutyTest {
   const consented = hasConsented(context, plan);
   const online = onlineMembers(context);

@@ -24,24 +24,25 @@ export class OwnLocks {
   constructor(context: AccountContext) {
     this.#context = context;
     const { ledger, signal } = context;
-    const stop = ledger.subscribe(() => this.#check(), { session: ledger.account });
+    const stop = ledger.subscribe(() => this.#detectLostLocks(), { session: ledger.account });
     signal.addEventListener(
       "abort",
       () => {
         stop();
-        for (const held of this.#held) this.#lose(held, "the device was closed");
+        for (const held of this.#held) this.#abortAsLost(held, "the device was closed");
       },
       { once: true },
     );
   }
 
+  /** Starts watching a granted lock, and returns the application's handle on it. */
   add(granted: Granted): OwnLock {
     const context = this.#context;
     const { time } = context;
     const held: Held = { ...granted, lost: new AbortController() };
     const { operation, token, until } = granted;
     this.#held.add(held);
-    const expire = (): void => this.#lose(held, "its lease has expired");
+    const expire = (): void => this.#abortAsLost(held, "its lease has expired");
     // The timer keeps the process alive, so it starts only when the application reads the signal.
     const watch = (): AbortSignal => {
       if (time.epoch() >= until) expire();
@@ -62,18 +63,18 @@ export class OwnLocks {
     };
   }
 
-  #check(): void {
+  #detectLostLocks(): void {
     const context = this.#context;
     for (const held of this.#held) {
       const latest = latestGrant(context.ledger, held.operation);
-      if (!isMember(context)) this.#lose(held, "this device was removed from the account");
-      else if (context.time.epoch() >= held.until) this.#lose(held, "its lease has expired");
+      if (!isMember(context)) this.#abortAsLost(held, "this device was removed from the account");
+      else if (context.time.epoch() >= held.until) this.#abortAsLost(held, "its lease has expired");
       else if (latest !== undefined && latest.token > held.token)
-        this.#lose(held, `it was granted to ${latest.holder}`);
+        this.#abortAsLost(held, `it was granted to ${latest.holder}`);
     }
   }
 
-  #lose(held: Held, cause: string): void {
+  #abortAsLost(held: Held, cause: string): void {
     if (!this.#drop(held)) return;
     const what = `the lock "${held.operation}" was lost: ${cause}`;
     held.lost.abort(

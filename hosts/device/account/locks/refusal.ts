@@ -26,6 +26,10 @@ const NOTABLE_SKEW = 10;
  */
 const CORRECT_CLOCKS = "Correct the clocks, and restart the application where the clock was ahead";
 
+/**
+ * Returns the error for a failed lock session, with the first cause that applies: another holder, a
+ * competing request, clock skew, silent voters, or an unfinished membership change.
+ */
 export function lockRefusal(
   context: AccountContext,
   call: Call,

@@ -29,8 +29,8 @@ export class RecoveryCompletion {
     this.#context = context;
     this.#rewrap = rewrap;
     this.#resharings = resharings;
-    context.reconciler.add({ kind: "restore", due: () => this.#dueKeys() });
-    context.reconciler.add({ kind: "session-epoch", due: () => this.#dueBump() });
+    context.reconciler.add({ kind: "restore", due: () => this.#dueKeyFetches() });
+    context.reconciler.add({ kind: "session-epoch", due: () => this.#dueTicketRevocation() });
   }
 
   /** Waits until all follow-up work of the latest recovery is done. */
@@ -70,7 +70,11 @@ export class RecoveryCompletion {
     });
   }
 
-  async #dueKeys(): Promise<readonly DueWork[]> {
+  /**
+   * Lists the keys that the remaining devices cannot use, and that the guardians must therefore
+   * reshare to the new devices. The first new device starts each resharing.
+   */
+  async #dueKeyFetches(): Promise<readonly DueWork[]> {
     const { ledger, recoveries, packages, shares, device, time } = this.#context;
     const work: DueWork[] = [];
     for (const { keyset } of ledger.state.constitution.keys) {
@@ -135,7 +139,11 @@ export class RecoveryCompletion {
     }).result;
   }
 
-  #dueBump(): readonly DueWork[] {
+  /**
+   * Returns the vote to raise the session epoch, which invalidates the lost devices' presence
+   * tickets, unless it has been raised since the recovery.
+   */
+  #dueTicketRevocation(): readonly DueWork[] {
     const { ledger, recoveries, keeper, device } = this.#context;
     const recovery = recoveries.latest();
     if (recovery === undefined) return [];

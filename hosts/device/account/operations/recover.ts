@@ -1,6 +1,8 @@
 /**
- * Plays this device's role in recovery sessions: the sponsor (the guardian that starts one),
- * another guardian, a new device, or one of the owner's remaining devices, which can veto.
+ * Plays this device's role in account recovery sessions (*attempts*). The roles are `sponsor` (the
+ * guardian that starts the attempt), `guardian`, `seeker` (a new device) and `owner` (an existing
+ * device, which can veto during the cooldown). An attempt is *committed* once the guardians have
+ * handed over the key, and cannot be stopped after that.
  */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
@@ -61,6 +63,10 @@ export class Recoveries {
     respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation));
   }
 
+  /**
+   * Returns true if the account or its key has changed since the attempt began, so that the attempt
+   * must not proceed.
+   */
   #isSuperseded(attempt: Attempt): boolean {
     const { ledger, recoveries, packages } = this.#context;
     if (packages.isReplaced(attempt.params.packageHash)) return true;
@@ -176,6 +182,10 @@ export class Recoveries {
     return accepted;
   }
 
+  /**
+   * Joins or declines a recovery session, and asks the user of a new or existing device to confirm
+   * it. A committed attempt is joined only to finish steps that this device had begun.
+   */
   async #respond(invitation: RecoveryInvitation): Promise<void> {
     const { agent, recoveries, reconciler, shares, ledger, device, signal } = this.#context;
     const { session, roles } = invitation;
