@@ -9,15 +9,12 @@ import type { ItemsPart } from "../session/tree-type.ts";
 
 /** The start of the part `L` of `Parts`, whose first step is by `By`. */
 export type PartStart<Parts, L, By extends string> =
-  HasNestedParts<ItemsOf<Parts, L>> extends true
-    ? WithHint<PartRest<Parts, L, By>>
-    : PartRest<Parts, L, By>;
-
-type ItemsOf<Parts, L> =
   Parts extends Snoc<infer Init, ItemsPart<infer Name, infer Items>>
     ? L extends Name
-      ? Items
-      : ItemsOf<Init, L>
+      ? HasNestedParts<Items> extends true
+        ? WithHint<PartRest<Parts, L, By>>
+        : PartRest<Parts, L, By>
+      : PartStart<Init, L, By>
     : never;
 
 type HasNestedParts<Items> =
