@@ -1,25 +1,37 @@
-/** Calls the application's policy. Only `true` and an accepting verdict count as consent. */
+/**
+ * Calls the application's `policy`, the callbacks through which a device asks its user to approve a
+ * request such as signing or adding a member. It turns their answers into verdicts, and fails
+ * closed: only `true` or an accepting verdict is consent, and a missing callback or any other value
+ * refuses.
+ */
 import { ProtocolError, accepted, rejected, uncounted } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import type { Asking } from "../../../protocols/index.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import type { AccountDeviceOptions, Policy } from "./options.ts";
 
-type Functions = Required<Omit<Policy, "recovery">>;
-type Requests = { readonly [Name in keyof Functions]: Parameters<Functions[Name]>[0] };
-type Questions = {
-  readonly [Name in keyof Requests]?: (request: Requests[Name], asking: Asking) => unknown;
+type PolicyFunctions = Required<Omit<Policy, "recovery">>;
+/** The type of the request that each policy function receives, by the function's name. */
+type PolicyRequests = {
+  readonly [Name in keyof PolicyFunctions]: Parameters<PolicyFunctions[Name]>[0];
 };
-type Options = Pick<AccountDeviceOptions, "policy" | "time">;
+/** A policy whose functions may be missing or return anything, as one written in JavaScript can. */
+type UntrustedPolicy = {
+  readonly [Name in keyof PolicyRequests]?: (
+    request: PolicyRequests[Name],
+    asking: Asking,
+  ) => unknown;
+};
+type PolicyOptions = Pick<AccountDeviceOptions, "policy" | "time">;
 
 /**
  * Calls one policy function and returns its verdict. If the function is missing or returns an
  * invalid value, the result is a rejection that says so.
  */
-export async function askPolicy<Name extends keyof Requests>(
-  policy: Questions | undefined,
+export async function askPolicy<Name extends keyof PolicyRequests>(
+  policy: UntrustedPolicy | undefined,
   name: Name,
-  request: Requests[Name],
+  request: PolicyRequests[Name],
   asking: Asking,
 ): Promise<Verdict> {
   const ask = policy?.[name];
@@ -27,11 +39,16 @@ export async function askPolicy<Name extends keyof Requests>(
   if (typeof ask !== "function") return refusal(`it has no policy.${name}${fallback} function`);
   const answer: unknown = await Reflect.apply(ask, policy, [request, asking]);
   return (
-    verdictOf(answer) ?? refusal(`its policy.${name} returned neither a boolean nor a verdict`)
+    toVerdict(answer) ?? refusal(`its policy.${name} returned neither a boolean nor a verdict`)
   );
 }
 
-export function verdictOf(answer: unknown): Verdict | undefined {
+/**
+ * Converts a policy function's answer to a verdict, or returns `undefined` if it is neither a
+ * boolean nor a verdict. A refusal that gives no reason becomes `uncounted`, a rejection that
+ * blames nobody.
+ */
+export function toVerdict(answer: unknown): Verdict | undefined {
   if (typeof answer === "boolean") return answer ? accepted : uncounted;
   const verdict: { readonly accepted?: unknown; readonly reason?: unknown } = answer ?? {};
   if (verdict.accepted === true) return accepted;
@@ -51,15 +68,16 @@ function refusal(reason: string): Verdict {
  * Returns a suffix for the reason of a refused recovery, which says that `policy.recovery.isWanted`
  * is missing. It is empty if the function exists.
  */
-export function recoveryPolicyNote({ policy }: Options): string {
+export function missingRecoveryPolicyHint({ policy }: PolicyOptions): string {
   return policy?.recovery?.isWanted === undefined ? ": it has no policy.recovery.isWanted" : "";
 }
 
 /**
- * Returns `policy.recovery.cooldown` in epochs. Any non-negative number is accepted without the
- * limit on durations, since existing programs may pass one.
+ * Returns `policy.recovery.cooldown`, the time during which the owner's devices can veto a
+ * recovery, in epochs. A non-negative number is returned unchecked, since existing programs may
+ * pass one above the limit.
  */
-export function cooldownOf({ policy, time }: Options): number | undefined {
+export function recoveryCooldown({ policy, time }: PolicyOptions): number | undefined {
   const cooldown = policy?.recovery?.cooldown ?? undefined;
   if (cooldown === undefined || (typeof cooldown === "number" && cooldown >= 0)) return cooldown;
   // The limit is 2^30 because a veto triples the cooldown, and the protocol accepts at most 2^32.
@@ -70,12 +88,12 @@ export function cooldownOf({ policy, time }: Options): number | undefined {
  * Validates the `policy` option.
  * @throws ProtocolError `InvalidInput` if it is not an object, or its cooldown is invalid
  */
-export function checkPolicy(options: Options): void {
+export function checkPolicy(options: PolicyOptions): void {
   if (typeof (options.policy ?? {}) !== "object")
     throw new ProtocolError({
       code: "InvalidInput",
       what: "policy is not an object",
       todo: "Pass functions such as { change, keyChange, derive }, or omit it to refuse everything",
     });
-  cooldownOf(options);
+  recoveryCooldown(options);
 }

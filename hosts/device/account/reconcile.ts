@@ -26,6 +26,7 @@ export interface PendingWork {
   readonly error?: string;
 }
 
+/** One item of background work that is due. */
 export interface DueWork extends Pick<PendingWork, "subject" | "waitingFor"> {
   /**
    * Does the work. Absent while the work cannot start or is another device's job. It is retried
@@ -36,6 +37,7 @@ export interface DueWork extends Pick<PendingWork, "subject" | "waitingFor"> {
   readonly obstacle?: ProtocolError | undefined;
 }
 
+/** One kind of background work, as registered with `Reconciler.add`. */
 export interface FollowUp {
   readonly kind: string;
   /** Derives the work from the ledger and the device's storage. Called often: it must be cheap and change nothing. */
@@ -55,12 +57,12 @@ interface ReconcilerOptions {
   readonly onError: (error: unknown) => void;
 }
 
-interface Waiting {
+interface WaitOptions {
   readonly deadline?: number;
   readonly signal?: AbortSignal | undefined;
 }
 
-interface Attempts {
+interface RetryState {
   count: number;
   isRunning: boolean;
   /** The earliest epoch at which the next attempt may start. */
@@ -79,7 +81,7 @@ const RETRY_AFTER_SKEW = { ...RETRY, max: 3600 };
 export class Reconciler {
   readonly #options: ReconcilerOptions;
   readonly #followUps: FollowUp[] = [];
-  readonly #attempts = new Map<string, Attempts>();
+  readonly #attempts = new Map<string, RetryState>();
   readonly #changes = new Notifier();
   /** Calls back whenever `pending` may have changed. */
   readonly watch: Notifier["watch"] = this.#changes.watch;
@@ -155,7 +157,7 @@ export class Reconciler {
    */
   until(
     condition: () => Awaitable<boolean>,
-    { deadline = Infinity, signal }: Waiting = {},
+    { deadline = Infinity, signal }: WaitOptions = {},
   ): Promise<boolean> {
     const { time, signal: closing } = this.#options;
     const check = (): Awaitable<boolean> => {
@@ -199,6 +201,7 @@ export class Reconciler {
     return all;
   }
 
+  /** Runs passes until no wake-up has arrived during the last one. */
   async #drain(): Promise<void> {
     const { signal } = this.#options;
     while (this.#isStale && !signal.aborted) {
@@ -209,6 +212,10 @@ export class Reconciler {
     this.#isPassing = false;
   }
 
+  /**
+   * Starts each due item that is neither running nor backing off, and sets a timer for the next.
+   * Does nothing if the state changed while `due` was being computed.
+   */
   #start(due: ReadonlyMap<string, DueWork>): void {
     const { time, signal } = this.#options;
     if (this.#isStale || signal.aborted) return;
@@ -228,7 +235,7 @@ export class Reconciler {
     if (next < Infinity) this.#cancelTimer = time.at(next, () => this.wake());
   }
 
-  async #attempt(run: () => Promise<unknown>, attempts: Attempts): Promise<void> {
+  async #attempt(run: () => Promise<unknown>, attempts: RetryState): Promise<void> {
     attempts.isRunning = true;
     let retry = RETRY;
     try {

@@ -20,6 +20,7 @@ export interface SecretRecords {
   readonly RecipientKey: { readonly key: Uint8Array };
   /** The author generated this data key. `generation` identifies the devices that had been removed by then, and the `KeyKind`. */
   readonly NewDataKey: { readonly id: string; readonly generation: string };
+  /** A data key, encrypted to the `RecipientKey` of the device `to`. */
   readonly WrappedDataKey: {
     readonly id: string;
     readonly to: string;

@@ -13,8 +13,8 @@ interface Election {
 }
 
 /**
- * Waits until `needed` voters that support format 2 are online, and returns all the voters that
- * support it.
+ * Waits until `needed` voters that run a recent enough release (format 2) are online, and returns
+ * all the voters that run one.
  */
 export async function upgradedVoters(
   context: AccountContext,

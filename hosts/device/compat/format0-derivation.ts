@@ -1,7 +1,7 @@
 /**
- * Recomputes keys that were derived under format 0, for migration. That format's PRF had different
- * inputs, so `derive` cannot return those keys. Each device evaluates its own share, and the shared
- * key is never reconstructed.
+ * Recomputes keys that were derived under format 0, this package's oldest data format, for
+ * migration. That format's PRF had different inputs, so `derive` cannot return those keys. Each
+ * device evaluates its own share, and the shared key is never reconstructed.
  */
 import { ristretto255_oprf, x25519 } from "@noble/curves/ed25519.js";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";

@@ -1,12 +1,11 @@
 /**
- * Sends one session's events to one contact's inbox, in order. Third parties' events are included
- * with this device's own, so that the receiver has their causal past and can detect equivocation.
- * After a restart, everything is sent again.
- *
+ * Sends one session's events, in order, to the relay inbox of one contact (a device of another
+ * account). Third parties' events are included with this device's own, so that the receiver has
+ * their causal past and can detect equivocation. After a restart, everything is sent again.
  * A relay that is restored from a backup loses acknowledged messages and closes its connections. On
- * reconnecting, the parties therefore compare event counts and retransmit what the other lacks.
- * Each retransmission holds one event, so that it fits wherever the original did, and new events go
- * first.
+ * reconnecting, the parties therefore send each other a *request* with their event counts, and
+ * retransmit what the other lacks. Each retransmission holds one event, so that it fits wherever
+ * the original did, and new events go first.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { CONTINUED } from "../../../runtime/event/continued.ts";
@@ -25,7 +24,13 @@ import { idleBackoff } from "./inbox-connections.ts";
 import type { InboxUser } from "./inbox-connections.ts";
 import { writeMessage, writeRequest } from "./messages.ts";
 import type { Charter } from "./messages.ts";
-import { aborts, lacking, nextBatch, unbrokenCount, unconfirmed } from "./retransmission.ts";
+import {
+  abortPositions,
+  positionsLacking,
+  nextBatch,
+  unbrokenCount,
+  unconfirmedPositions,
+} from "./retransmission.ts";
 
 interface OutboxOptions extends ContactsContext {
   readonly to: Card;
@@ -72,7 +77,7 @@ export class ContactOutbox {
    * The number of events that existed when this outbox was created, which an earlier process may
    * already have sent.
    */
-  #inherited: number;
+  #countAtStart: number;
   /** The number of events that the relay has acknowledged. */
   #sent: number;
   /** The indexes of the events to retransmit, in order. */
@@ -88,7 +93,7 @@ export class ContactOutbox {
    * True once the receiver has sent a request, which shows that it has the invitation and will ask
    * for any events that it lacks.
    */
-  #canAsk = false;
+  #receiverCanAsk = false;
   #failures = 0;
   /**
    * The value of `lastDue()` at the last failure. Sending pauses until a timer fires or a later
@@ -104,7 +109,7 @@ export class ContactOutbox {
   constructor(options: OutboxOptions) {
     this.#options = options;
     this.#sent = options.sent ?? 0;
-    this.#inherited = options.events.length;
+    this.#countAtStart = options.events.length;
   }
 
   get isEmpty(): boolean {
@@ -121,7 +126,7 @@ export class ContactOutbox {
    * relay may have lost the request.
    */
   get isAsking(): boolean {
-    return this.#askedAt !== undefined && this.#askedAt === this.#received();
+    return this.#askedAt !== undefined && this.#askedAt === this.#countFromReceiver();
   }
 
   get hasAsked(): boolean {
@@ -149,11 +154,15 @@ export class ContactOutbox {
   shift(gone: readonly number[]): void {
     const shifted = (count: number): number => count - gone.filter((at) => at < count).length;
     this.#sent = shifted(this.#sent);
-    this.#inherited = shifted(this.#inherited);
+    this.#countAtStart = shifted(this.#countAtStart);
     this.#retransmissions.clear();
     this.#pausedAt = undefined;
   }
 
+  /**
+   * Starts the send loop if there is work and no pause after a failure. Also starts or stops
+   * watching the receiver's relay.
+   */
   flush(): void {
     const { to, watches, isWatching, lastDue } = this.#options;
     if (this.#isClosed) return;
@@ -169,7 +178,9 @@ export class ContactOutbox {
   resynchronise(): void {
     const { events, to } = this.#options;
     const sent = events.slice(0, this.#sent);
-    this.#retransmit(this.#canAsk ? aborts(sent) : unconfirmed(sent, to.id));
+    this.#retransmit(
+      this.#receiverCanAsk ? abortPositions(sent) : unconfirmedPositions(sent, to.id),
+    );
     this.request(true);
   }
 
@@ -179,9 +190,9 @@ export class ContactOutbox {
    */
   answer(has: number): void {
     const { events, device } = this.#options;
-    this.#canAsk = true;
+    this.#receiverCanAsk = true;
     this.#retransmit(
-      lacking(events.slice(0, this.#sent), device.id, has, this.#options.dropped?.()),
+      positionsLacking(events.slice(0, this.#sent), device.id, has, this.#options.dropped?.()),
     );
     this.#resume();
   }
@@ -189,7 +200,7 @@ export class ContactOutbox {
   /** Asks the receiver for the events that this device lacks, if any. */
   request(compares: boolean = false): void {
     this.#request = { compares: compares || this.#request?.compares === true };
-    this.#askedAt = this.#received();
+    this.#askedAt = this.#countFromReceiver();
     this.#resume();
   }
 
@@ -238,10 +249,10 @@ export class ContactOutbox {
    */
   #isLowPriority(): boolean {
     const { lastDue, isAborted } = this.#options;
-    return !this.#hasNewEvents() || (isAborted?.() === true && lastDue() < this.#inherited);
+    return !this.#hasNewEvents() || (isAborted?.() === true && lastDue() < this.#countAtStart);
   }
 
-  #received(): number {
+  #countFromReceiver(): number {
     return unbrokenCount(this.#options.events, this.#options.to.id, this.#options.dropped?.());
   }
 
@@ -249,6 +260,10 @@ export class ContactOutbox {
     this.#retransmissions = new Set([...due, ...this.#retransmissions]);
   }
 
+  /**
+   * Sends until nothing is left or a send fails. It then sets a timer that retries, or closes the
+   * idle connection.
+   */
   async #sendAll(): Promise<void> {
     const { time, lastDue, onSent } = this.#options;
     let pause = IDLE_SECONDS;
@@ -288,7 +303,7 @@ export class ContactOutbox {
     if (this.#hasNewEvents()) {
       await this.#sendBatch(logs).catch(note);
       if (refusals.length === 0) return;
-      this.#retransmit(aborts(this.#options.events));
+      this.#retransmit(abortPositions(this.#options.events));
     }
     while (this.#retransmissions.size > 0) {
       const before = refusals.length;
@@ -336,7 +351,10 @@ export class ContactOutbox {
     // again.
     const isLast = this.#retransmissions.size === 0;
     const sent = unbrokenCount(events.slice(0, this.#sent), device.id, this.#options.dropped?.());
-    const counts = { has: this.#received(), ...(request.compares && isLast ? { sent } : {}) };
+    const counts = {
+      has: this.#countFromReceiver(),
+      ...(request.compares && isLast ? { sent } : {}),
+    };
     const abort = this.#options.isAborted?.() === true ? { aborted: true } : {};
     await this.#append(logs, writeRequest(charter, { by: device.id, ...counts, ...abort }, device));
     if (isLast && this.#request === request) this.#request = undefined;

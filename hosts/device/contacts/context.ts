@@ -51,4 +51,4 @@ export const RETRY_SECONDS = 10;
  * Seconds that an invitation waits for an answer, and a finished session for the other parties,
  * before it is archived.
  */
-export const PATIENCE_SECONDS: number = 30 * 86_400;
+export const ARCHIVE_AFTER_SECONDS: number = 30 * 86_400;

@@ -1,6 +1,7 @@
 /**
- * Stores each session with contacts in one encrypted file, first in `open/` and later in
- * `archive/`. A file has a header, followed by the session's events.
+ * Stores each session with contacts (devices of other accounts) in one encrypted file, first in
+ * `open/` and later in `archive/`. A file is named by the session's *tag*, a hash of its id. It has
+ * a header with the session's *charter* (its parties and encryption key), followed by the events.
  */
 import * as v from "valibot";
 import type { RandomBytes } from "../../../dsl/model/action.ts";
@@ -49,17 +50,17 @@ export class SessionFiles {
   }
 
   openTags(): readonly string[] {
-    return this.#in("open", "", (folder) =>
+    return this.#inFolder("open", "", (folder) =>
       this.#files.list(folder).filter((name) => TAG.test(name)),
     );
   }
 
   has(shelf: Shelf, tag: string): boolean {
-    return this.#in(shelf, tag, (folder) => this.#files.list(folder).includes(tag));
+    return this.#inFolder(shelf, tag, (folder) => this.#files.list(folder).includes(tag));
   }
 
   read(shelf: Shelf, tag: string): StoredSession {
-    return this.#in(shelf, tag, (folder) => {
+    return this.#inFolder(shelf, tag, (folder) => {
       const file = new RecordFile(this.#files, folder, tag);
       const { payloads, isDamaged } = file.recover();
       const [first, ...events] = payloads.map((payload) =>
@@ -78,25 +79,25 @@ export class SessionFiles {
 
   write(shelf: Shelf, { charter, since, events, dropped }: StoredSession): void {
     const tag = tagOf(charter.session);
-    const bytes = this.#records(tag, [
+    const bytes = this.#encryptRecords(tag, [
       encode({ version: VERSION, charter, since, ...(dropped && { dropped }) }),
       ...events,
     ]);
-    this.#in(shelf, tag, (folder) => new RecordFile(this.#files, folder, tag).replace(bytes));
+    this.#inFolder(shelf, tag, (folder) => new RecordFile(this.#files, folder, tag).replace(bytes));
   }
 
   append(tag: string, events: readonly Uint8Array[]): void {
-    this.#in("open", tag, (folder) =>
-      new RecordFile(this.#files, folder, tag).append(this.#records(tag, events)),
+    this.#inFolder("open", tag, (folder) =>
+      new RecordFile(this.#files, folder, tag).append(this.#encryptRecords(tag, events)),
     );
   }
 
   removeOpen(tag: string): void {
     if (this.has("open", tag))
-      this.#in("open", tag, (folder) => this.#files.remove(`${folder}/${tag}`));
+      this.#inFolder("open", tag, (folder) => this.#files.remove(`${folder}/${tag}`));
   }
 
-  #records(tag: string, plain: readonly Uint8Array[]): Uint8Array {
+  #encryptRecords(tag: string, plain: readonly Uint8Array[]): Uint8Array {
     return joinBytes(
       plain.map((each) =>
         encodeRecord("encrypted", sealAtRest(each, this.#key, utf8ToBytes(tag), this.#random)),
@@ -104,7 +105,7 @@ export class SessionFiles {
     );
   }
 
-  #in<T>(shelf: Shelf, tag: string, use: (folder: string) => T): T {
+  #inFolder<T>(shelf: Shelf, tag: string, use: (folder: string) => T): T {
     const folder = `${this.#root}/${shelf === "open" ? shelf : `${shelf}/${tag.slice(0, 2)}`}`;
     return stored(`${folder} cannot be read or written`, () => {
       this.#files.makeFolder(folder);

@@ -20,6 +20,10 @@ export function partySecret(
   return hkdf(signing.secretKey, "aura/party/v1", purpose, 32);
 }
 
+/**
+ * Returns the device with the name and signing key that it uses as a party in sessions with
+ * contacts.
+ */
 export function partyDevice(device: Device): Device {
   const signing = signatures.keyPair(partySecret(device, "signing"));
   return { ...device, id: identify(device.id, signing.publicKey).id, signing };

@@ -4,10 +4,10 @@
  */
 import { ContactOutbox } from "./contact-outbox.ts";
 import type { Card } from "./card.ts";
-import { PATIENCE_SECONDS } from "./context.ts";
+import { ARCHIVE_AFTER_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
 import type { KeptMessages } from "./kept-messages.ts";
-import { lacking } from "./retransmission.ts";
+import { positionsLacking } from "./retransmission.ts";
 import { lastDue } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
@@ -46,8 +46,8 @@ export class LateAnswers {
     const { device, time } = this.#context;
     const { events } = stored.party;
     const due = events.slice(0, lastDue(stored, device.id, to) + 1);
-    if (lacking(due, device.id, has, stored.party.dropped).length === 0) return;
-    const isRecent = time.epoch() < (due.at(-1)?.epoch ?? 0) + PATIENCE_SECONDS;
+    if (positionsLacking(due, device.id, has, stored.party.dropped).length === 0) return;
+    const isRecent = time.epoch() < (due.at(-1)?.epoch ?? 0) + ARCHIVE_AFTER_SECONDS;
     const kept = isRecent ? this.#requests.add(request) : undefined;
     const answer = this.#answerTo(stored, to);
     if (kept !== answer.request) this.#forget(answer);

@@ -1,6 +1,8 @@
 /**
- * Manages one session with contacts from its first event until it is archived: sends its events to
- * each party, recovers from lost messages, and decides when it is over.
+ * Manages one session with contacts (devices of other accounts) from its first event until it is
+ * archived. It sends the events to each other device, or *party*, and recovers from lost messages.
+ * A session is *over* once it is aborted or this device's roles have ended, but stays open while a
+ * party may still need its events.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -11,11 +13,11 @@ import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
 import { loggableOrphan } from "../../../runtime/session/journal/orphan.ts";
 import { relayOf } from "../../wire/inbox-address.ts";
 import type { Card } from "./card.ts";
-import { PATIENCE_SECONDS } from "./context.ts";
+import { ARCHIVE_AFTER_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
 import { ContactOutbox } from "./contact-outbox.ts";
 import type { EventRequest } from "./messages.ts";
-import { aborts, unbrokenCount } from "./retransmission.ts";
+import { abortPositions, unbrokenCount } from "./retransmission.ts";
 import { lastDue } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
@@ -29,14 +31,14 @@ export class OpenSession {
    * The parties that were asked whether they know of the abort. The value is true once a party has
    * confirmed it.
    */
-  readonly #hasAbort = new Map<Card, boolean>();
+  readonly #abortConfirmed = new Map<Card, boolean>();
   readonly #onArchived: () => void;
   #cancelTimer: (() => void) | undefined;
   #isChecking = false;
   /**
    * True while the session must stay open because some side effects are not yet undone or reported.
    */
-  #isHeld = false;
+  #awaitsCleanup = false;
   /**
    * True if events may have been lost before this device joined, so that it must request them on
    * joining. An invitation alone must not make it send anything.
@@ -79,13 +81,13 @@ export class OpenSession {
       );
     ledger.subscribe(({ type }) => {
       // Defer dropping events until the ledger has finished admitting this one.
-      if (type === CONTINUED) void Promise.resolve().then(() => this.#dropPassed());
+      if (type === CONTINUED) void Promise.resolve().then(() => this.#dropDeliveredSegments());
       this.update();
     });
     const { settlement } = this.agent.host;
     settlement.watch(() => {
-      if (!this.#isHeld || settlement.hasUnhandled) return;
-      this.#isHeld = false;
+      if (!this.#awaitsCleanup || settlement.hasUnhandled) return;
+      this.#awaitsCleanup = false;
       this.update();
     });
   }
@@ -114,23 +116,24 @@ export class OpenSession {
     for (const [to, outbox] of this.#outboxes) {
       if (
         this.stored.isAborted &&
-        !this.#hasAbort.has(to) &&
+        !this.#abortConfirmed.has(to) &&
         this.#hasWritten(to) &&
         this.#mustStayOpenFor(to)
       ) {
-        this.#hasAbort.set(to, false);
+        this.#abortConfirmed.set(to, false);
         outbox.request(true);
       }
       outbox.flush();
     }
-    if (!this.#isChecking) this.#check().catch(this.#context.onError);
+    if (!this.#isChecking) this.#archiveWhenDone().catch(this.#context.onError);
   }
 
   /**
-   * Drops the old segments of streams once they are delivered. It does so only while a role is
-   * running, which shows that this device has the session's protocol.
+   * Drops the finished iterations of unbounded loops (streams) from the ledger once they are
+   * delivered. It does so only while a role is running, which shows that this device has the
+   * session's protocol.
    */
-  #dropPassed(): void {
+  #dropDeliveredSegments(): void {
     if (this.agent.playing.length === 0) return;
     const outboxes = [...this.#outboxes.values()];
     const gone = this.stored.dropPassed(() => Math.min(...outboxes.map((each) => each.delivered)));
@@ -139,7 +142,7 @@ export class OpenSession {
 
   /** Recovers from messages that this device's relay may have lost, in both directions. */
   resynchronise(): void {
-    this.#asksOnJoining = !this.#mayAsk();
+    this.#asksOnJoining = !this.#mayRequestEvents();
     if (this.#asksOnJoining) return;
     for (const [to, outbox] of this.#outboxes) {
       if (!this.#hasEnded(to.id)) outbox.resynchronise();
@@ -157,14 +160,14 @@ export class OpenSession {
     const outbox = this.#outboxes.get(to);
     outbox?.answer(has);
     if (aborted === true) {
-      this.#hasAbort.set(to, true);
+      this.#abortConfirmed.set(to, true);
       this.update();
     }
     const { events, dropped } = this.stored.party;
     // A party that has heard nothing from this device repeats its invitation until it gets a request.
     const isUnheard = sent > 0 && has === 0 && outbox?.hasAsked === false;
     if (!isUnheard && sent <= unbrokenCount(events, to.id, dropped)) return;
-    if (!this.#mayAsk()) this.#asksOnJoining = true;
+    if (!this.#mayRequestEvents()) this.#asksOnJoining = true;
     else outbox?.request();
   }
 
@@ -217,7 +220,7 @@ export class OpenSession {
     return rolesPlayedBy(this.stored.party.session?.participants ?? {}, id);
   }
 
-  #mayAsk(): boolean {
+  #mayRequestEvents(): boolean {
     return this.#wasJoined || this.stored.hasTakenPart;
   }
 
@@ -260,10 +263,11 @@ export class OpenSession {
   #mustStayOpenFor(to: Card): boolean {
     if (this.#hasEnded(to.id)) return false;
     if (!this.stored.isAborted) return true;
-    if (!this.#mayAsk() || this.#isExpired() || this.#hasAbort.get(to) === true) return false;
+    if (!this.#mayRequestEvents() || this.#isExpired() || this.#abortConfirmed.get(to) === true)
+      return false;
     const { id } = this.#context.device;
     const { cards, party } = this.stored;
-    const [first = Infinity] = aborts(party.events);
+    const [first = Infinity] = abortPositions(party.events);
     // Only the first abort matters, since later ones just echo it.
     const isSource = party.events[first]?.author === id || cards[0]?.id === id;
     return isSource && first <= lastDue(this.stored, id, to);
@@ -273,7 +277,12 @@ export class OpenSession {
     return this.stored.isAborted || this.#hasEnded(this.#context.device.id);
   }
 
-  async #check(): Promise<void> {
+  /**
+   * Waits for the running roles, and archives the session if it is over and no party needs it, or
+   * if it is over or unanswered and has been idle too long. Otherwise it sets a timer to check
+   * again.
+   */
+  async #archiveWhenDone(): Promise<void> {
     const { time, device, onError } = this.#context;
     const { since, party } = this.stored;
     const { events } = party;
@@ -285,19 +294,21 @@ export class OpenSession {
       await Promise.allSettled(this.agent.playing.map(({ result }) => result));
     const isOver = this.#isOver();
     if ((isOver || this.#isExpired()) && !this.signal.aborted) {
-      // Report orphans before archiving, since a restart looks only at open sessions.
+      // Undo or report leftover side effects before archiving, since a restart looks only at open
+      // sessions.
       await settlement.settle(this.stored.charter.session).catch(onError);
       await settlement.drain();
     }
     this.#isChecking = false;
     // Start over if a role started or ended during the awaits above.
-    if (this.agent.playing.length > 0 || isOver !== this.#isOver()) return this.#check();
+    if (this.agent.playing.length > 0 || isOver !== this.#isOver()) return this.#archiveWhenDone();
     this.#cancelTimer?.();
-    this.#isHeld = settlement.hasUnhandled;
-    if (this.signal.aborted || this.#isHeld) return;
+    this.#awaitsCleanup = settlement.hasUnhandled;
+    if (this.signal.aborted || this.#awaitsCleanup) return;
     if (!isOver && !this.isUnsolicited) return;
     const deadline =
-      (events.findLast(({ author }) => author === device.id)?.epoch ?? since) + PATIENCE_SECONDS;
+      (events.findLast(({ author }) => author === device.id)?.epoch ?? since) +
+      ARCHIVE_AFTER_SECONDS;
     const isDone =
       isOver &&
       !settlement.awaitsRecords &&

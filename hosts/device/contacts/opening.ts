@@ -50,6 +50,10 @@ function isCard(name: unknown): boolean {
   return typeof name === "string" && name.startsWith(CARD_PREFIX);
 }
 
+/**
+ * Builds the session, with each card among the participants replaced by its contact's id. Returns
+ * it with the other parties' cards.
+ */
 export function openWithContacts(
   protocol: AnyProtocol,
   { participants, params = {}, expires: given, pace }: Terms,

@@ -1,6 +1,7 @@
 /**
- * Chooses the events that go into one inbox message, and those to retransmit. A position is an
- * index into the session's list of events.
+ * Chooses which events of a session go into one message to a contact's inbox, and which to
+ * retransmit after a relay has lost messages. A position is an index into the session's list of
+ * events.
  */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { recordStep } from "../../../runtime/event/record.ts";
@@ -26,7 +27,7 @@ export function nextBatch(
   return { batch: batch.map(({ bytes }) => bytes), count };
 }
 
-export function aborts(events: readonly SignedEvent[]): number[] {
+export function abortPositions(events: readonly SignedEvent[]): number[] {
   return positions(events, isAbort);
 }
 
@@ -53,7 +54,7 @@ export function unbrokenCount(
  * events, aborts first. The receiver's own events are included, to show a restored receiver that it
  * is behind.
  */
-export function lacking(
+export function positionsLacking(
   sent: readonly SignedEvent[],
   self: string,
   all: number,
@@ -63,7 +64,7 @@ export function lacking(
   const own = positions(sent, ({ author }) => author === self);
   if (has >= own.length) return [];
   const from = (own[has - 1] ?? -1) + 1;
-  return [...aborts(sent), ...sent.keys()].filter((at) => at >= from);
+  return [...abortPositions(sent), ...sent.keys()].filter((at) => at >= from);
 }
 
 /**
@@ -71,7 +72,7 @@ export function lacking(
  * since the receiver's last event. This is for a receiver that cannot send requests, because it
  * lacks the invitation, has not joined, or runs version 0.2.
  */
-export function unconfirmed(sent: readonly SignedEvent[], receiver: string): number[] {
+export function unconfirmedPositions(sent: readonly SignedEvent[], receiver: string): number[] {
   const from = sent.findLastIndex(({ author }) => author === receiver) + 1;
   const count = Math.max(from === 0 ? 1 : 0, firstBatch(sent.slice(from), SMALL_BYTES).length);
   const ends = positions(sent, (event) => isAbort(event) && event.author !== receiver);

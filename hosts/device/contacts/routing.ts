@@ -1,6 +1,7 @@
 /**
- * Decides which events this device must deliver to a contact. Receiving an invitation must not be
- * enough to make it connect to arbitrary addresses.
+ * Decides which events this device must deliver to a contact (a device of another account). The
+ * inbox addresses in an invitation come from a stranger, so a device that has not joined the
+ * session sends at most its decline, and only to its own relay or the starter's.
  */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { recordStep } from "../../../runtime/event/record.ts";

@@ -1,4 +1,7 @@
-/** A device's sessions with contacts: loads them, and routes inbox messages to them. */
+/**
+ * A device's sessions with contacts (devices of other accounts): loads them from disk, and routes
+ * inbox messages to them by *tag*, a hash of the session's id.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import type { Settlement } from "../../../runtime/session/host/settlement.ts";
@@ -43,6 +46,10 @@ export class Sessions {
     this.#lateAnswers = new LateAnswers(options, options.requests);
   }
 
+  /**
+   * Opens the stored sessions. A device restored from a backup abandons them instead, since it
+   * cannot know what it has signed since.
+   */
   load(isRestored: boolean): void {
     const { files, onError } = this.#options;
     for (const tag of files.openTags()) {
@@ -127,7 +134,7 @@ export class Sessions {
     if (this.#isClosed) return true;
     try {
       const message = readMessage(bytes);
-      if (message !== undefined && !this.#deliver(message)) await this.#invite(message);
+      if (message !== undefined && !this.#deliver(message)) await this.#openInvitedSession(message);
     } catch (error) {
       if (error instanceof ProtocolError && error.code === "Outdated") {
         if (!this.#hasReportedNewer) this.#options.onError(error);
@@ -151,7 +158,7 @@ export class Sessions {
       this.open.get(stored.tag)?.abandon(RESTORED);
     stored.receive(events);
     this.#answer(message, stored);
-    if (this.open.get(stored.tag)?.isUnsolicited === true) this.#evict();
+    if (this.open.get(stored.tag)?.isUnsolicited === true) this.#archiveExcessInvitations();
     return true;
   }
 
@@ -168,7 +175,11 @@ export class Sessions {
       this.#lateAnswers.confirm(stored, to);
   }
 
-  async #invite(message: Message): Promise<void> {
+  /**
+   * Creates a session from a message with a valid invitation that names this device. Any other
+   * message is ignored.
+   */
+  async #openInvitedSession(message: Message): Promise<void> {
     const { sealingSecret, device, time, onInvitation } = this.#options;
     const charter = await charterIn(message, sealingSecret);
     // Try delivering again, since an inbox at another relay may have created the session during the
@@ -200,7 +211,7 @@ export class Sessions {
     }
   }
 
-  #evict(): void {
+  #archiveExcessInvitations(): void {
     const { limits } = this.#options;
     let bytes = 0;
     const newestFirst = [...this.open.values()]

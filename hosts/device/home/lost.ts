@@ -22,7 +22,7 @@ import { proposalOf } from "../../../runtime/membership/proceedings.ts";
 import { reasonsFor, refusalReasons } from "../../../runtime/membership/proposal-notes.ts";
 import { PEER_WAIT } from "../account/calls.ts";
 import type { CallOptions } from "../account/calls.ts";
-import { askPolicy, cooldownOf } from "../account/policy.ts";
+import { askPolicy, recoveryCooldown } from "../account/policy.ts";
 import type { PendingWork } from "../account/reconcile.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { DAY } from "./options.ts";
@@ -240,7 +240,7 @@ export class Losses {
     const notice = lossNotices
       .read(ledger)
       .find(({ author, payload }) => author === device.id && payload.report === report);
-    return notice && notice.epoch + (cooldownOf(options) ?? 2 * DAY);
+    return notice && notice.epoch + (recoveryCooldown(options) ?? 2 * DAY);
   }
 
   async #requireSpareShares(id: string): Promise<void> {

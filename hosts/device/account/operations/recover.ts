@@ -27,7 +27,7 @@ import { CATCH_UP } from "../key-change/context.ts";
 import { respondTo } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { PACKAGES_SESSION } from "../packages.ts";
-import { cooldownOf, recoveryPolicyNote } from "../policy.ts";
+import { recoveryCooldown, missingRecoveryPolicyHint } from "../policy.ts";
 import { RecoveryCompletion } from "./complete-recovery.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { RecoveryOutcomes } from "../recovery/outcome.ts";
@@ -93,7 +93,7 @@ export class Recoveries {
     return {
       account: ledger.account,
       ledger,
-      cooldown: cooldownOf(this.#context) ?? 1,
+      cooldown: recoveryCooldown(this.#context) ?? 1,
       confirm: (request, asking) => confirmRecovery(this.#context, session(), request, asking),
       approve: () => this.#mayDeal(session()),
       // A recovery may deliver a share of a replaced key, which an ordinary resharing would refuse.
@@ -220,7 +220,7 @@ export class Recoveries {
     const isWanted = await this.#ask(invitation, attempt, isSurvivor);
     if (isWanted === false && ledger.state.member(device.id) !== undefined)
       run.cancel(
-        `the user of ${device.id} rejected the recovery${recoveryPolicyNote(this.#context)}`,
+        `the user of ${device.id} rejected the recovery${missingRecoveryPolicyHint(this.#context)}`,
       );
   }
 
@@ -274,7 +274,7 @@ export class Recoveries {
     if (!isWanted) {
       agent.decline(
         invitation,
-        `this guardian does not approve of it${recoveryPolicyNote(this.#context)}`,
+        `this guardian does not approve of it${missingRecoveryPolicyHint(this.#context)}`,
       );
       return false;
     }

@@ -1,7 +1,8 @@
 /**
- * Background work on data keys, the symmetric keys that encrypt the account's data. It sends every
- * key to every device, rotates the key after a removal or `replaceKey`, and escrows the keys for
- * recovery.
+ * Background work on data keys, the symmetric keys that encrypt the account's data. It *wraps*
+ * every data key for every device (encrypts it to that device's public key), rotates the key after
+ * a removal or `replaceKey`, and *escrows* the keys (encrypts them to the threshold keys that
+ * guardians can recover).
  */
 import { oneByOne } from "../../../../runtime/event/one-by-one.ts";
 import { anySignal } from "../../../../runtime/time/signals.ts";
@@ -69,7 +70,7 @@ export class Rewrap {
    */
   async currentKey(): Promise<DataKey> {
     return this.#serialized(async () => {
-      await this.#catchUp();
+      await this.#runPendingSteps();
       if (this.#context.suspension() === undefined && (await this.#needsRotation()))
         return this.#generate("regular");
       return (await this.keys.current()) ?? this.#generate("interim");
@@ -115,7 +116,7 @@ export class Rewrap {
       work.push({ subject: `${name} (round ${this.#round})`, waitingFor: [], run });
     };
     if ((await this.#nextStep()) !== undefined)
-      add("data keys", () => this.#serialized(() => this.#catchUp()));
+      add("data keys", () => this.#serialized(() => this.#runPendingSteps()));
     else if (await this.#needsRotation()) add("new data key", () => this.#rotate());
     const outdated = this.keys.rotationBlockers();
     if (outdated.length > 0)
@@ -143,7 +144,7 @@ export class Rewrap {
     const suspension = this.#context.suspension();
     if (suspension !== undefined) throw suspension;
     const made = await this.keys.generate(kind);
-    await this.#catchUp();
+    await this.#runPendingSteps();
     return made;
   }
 
@@ -161,11 +162,16 @@ export class Rewrap {
       await this.currentKey();
   }
 
-  async #catchUp(): Promise<void> {
+  async #runPendingSteps(): Promise<void> {
     for (let step = await this.#nextStep(); step !== undefined; step = await this.#nextStep())
       await step();
   }
 
+  /**
+   * Returns the next piece of work, or `undefined` if none is left. In order: announce this
+   * device's capability and public key, open the keys wrapped for it, wrap keys for the devices,
+   * write escrows, and open escrows.
+   */
   async #nextStep(): Promise<Step | undefined> {
     const context = this.#context;
     const keys = await this.keys.all();
@@ -174,14 +180,14 @@ export class Rewrap {
       return () => writeRecord(context, "RetiresReplacedKeys", {});
     if (!recipientKeys(context).has(context.device.id)) return () => publishRecipientKey(context);
     return (
-      this.#unwraps(keys)[0] ??
-      this.#wraps(keys)[0] ??
+      this.#unwrapSteps(keys)[0] ??
+      this.#wrapSteps(keys)[0] ??
       this.#escrow.deposits(keys)[0] ??
       (await this.#escrow.withdrawals())[0]
     );
   }
 
-  #unwraps(keys: readonly DataKey[]): readonly Step[] {
+  #unwrapSteps(keys: readonly DataKey[]): readonly Step[] {
     const context = this.#context;
     const held = new Set(keys.map(({ id }) => id));
     return readRecords(context, "WrappedDataKey")
@@ -199,7 +205,7 @@ export class Rewrap {
    * device, which may be restored from an older backup. Wraps written by a removed device are
    * redone.
    */
-  #wraps(keys: readonly DataKey[]): readonly Step[] {
+  #wrapSteps(keys: readonly DataKey[]): readonly Step[] {
     const context = this.#context;
     const wrapped = readRecords(context, "WrappedDataKey").filter(({ isByVoter }) => isByVoter);
     const done = new Set(wrapped.map(({ id, to }) => `${id} ${to}`));

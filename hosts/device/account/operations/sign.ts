@@ -67,6 +67,10 @@ export class Signing {
     this.#encryption = encryption;
   }
 
+  /**
+   * Joins the signing sessions that this device is invited to, if it has a share and can read the
+   * statement.
+   */
   respond(): void {
     const context = this.#context;
     const { agent, keys, policy, signal } = context;
@@ -122,6 +126,10 @@ export class Signing {
     });
   }
 
+  /**
+   * Runs a signing session as its coordinator, and returns the signature. The statement is
+   * encrypted if enough signers can decrypt it.
+   */
   async #coordinate(
     call: Call,
     key: KeyShare,

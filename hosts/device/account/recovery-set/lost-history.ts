@@ -1,7 +1,8 @@
 /**
  * Keeps counter values and lock tokens from repeating when the devices that voted on them are lost
- * or restored from a backup. Devices record a *high mark* for each counter and lock, and *skip* all
- * of them far ahead when the votes may have been forgotten.
+ * or restored from a backup. Devices record a *high mark* for each counter and lock, a recent value
+ * that survives a recovery. When votes may have been forgotten, they *skip*: every counter or lock
+ * jumps far enough above its mark to pass any value that was issued.
  */
 import {
   MAX_AGE,
@@ -41,7 +42,7 @@ type Author = Pick<AccountContext, "ledger" | "device" | "time">;
  * Records that the author was restored from a backup and may have forgotten votes. It holds the
  * constitution's height and the number of skips of each kind at that time.
  */
-interface Restored extends Readonly<Record<SkipKind, number>> {
+interface RestoreRecord extends Readonly<Record<SkipKind, number>> {
   readonly height: number;
 }
 
@@ -49,7 +50,7 @@ const count = integer({ min: 0 });
 const restoreNotes = noteType(
   skipNotes.topic,
   "DeviceRestored",
-  record<Restored>({ counters: count, locks: count, height: count }),
+  record<RestoreRecord>({ counters: count, locks: count, height: count }),
 );
 
 const KINDS: readonly SkipKind[] = ["counters", "locks"];
@@ -88,7 +89,8 @@ export function startHighMarks(context: AccountContext): void {
   const due = (): readonly DueWork[] => {
     if (!voterIds(context).includes(device.id)) return [];
     for (const [step, value] of unchecked)
-      if (!isFarAbove(ledger, step, value) || !isFarAbove(ledger, step)) unchecked.delete(step);
+      if (!isFarAboveMark(ledger, step, value) || !isFarAboveMark(ledger, step))
+        unchecked.delete(step);
     if (unchecked.size === 0 && kindsToSkip(ledger).length === 0) return [];
     const run = async (): Promise<void> => {
       raiseMarks(context, [...unchecked.keys()]);
@@ -121,7 +123,7 @@ export function beforeAdopting(author: Author, next: Constitution): void {
     votesOf(ledger, rowAt(ledger, step), device.id).every(
       ({ iteration }) => iteration < lastValue(ledger, step),
     );
-  raiseMarks(author, stepsIn(ledger).filter(hasMissedLast));
+  raiseMarks(author, counterAndLockSteps(ledger).filter(hasMissedLast));
 }
 
 /**
@@ -173,14 +175,16 @@ function forgetfulVoters(ledger: Ledger, kind: SkipKind, next: Constitution): re
   const forgetful = voterIds({ ledger }).filter(
     (id) => !idsOf(next.voters).includes(id) || restored.some(({ author }) => author === id),
   );
-  return forgetful.length === 0 ? [] : [...new Set([...forgetful, ...newcomers(ledger)])];
+  return forgetful.length === 0
+    ? []
+    : [...new Set([...forgetful, ...votersAddedByRecovery(ledger)])];
 }
 
 /**
  * Returns the voters that a recovery has added since the last voted change. They may never have
  * synced with a surviving device.
  */
-function newcomers(ledger: Ledger): readonly string[] {
+function votersAddedByRecovery(ledger: Ledger): readonly string[] {
   const { state } = ledger;
   const voted = votedConstitutions(ledger);
   let last = state.constitution;
@@ -191,12 +195,16 @@ function newcomers(ledger: Ledger): readonly string[] {
   return voterIds({ ledger }).filter((id) => !idsOf(last.voters).includes(id));
 }
 
+/**
+ * Writes the note that makes all counters, or all locks, skip ahead. It first raises the high marks
+ * that lag too far behind for one skip to cover.
+ */
 function skip(author: Author, kind: SkipKind, next?: Constitution): void {
   const { ledger, device } = author;
   const forgetful = forgetfulVoters(ledger, kind, next ?? ledger.state.constitution);
   raiseMarks(
     author,
-    stepsIn(ledger).filter((step) => isFarAbove(ledger, step)),
+    counterAndLockSteps(ledger).filter((step) => isFarAboveMark(ledger, step)),
   );
   skipNotes.write(author, {
     kind,
@@ -236,7 +244,7 @@ function raiseMarks(author: Author, steps: readonly string[]): void {
   for (const batch of batches(marks, MAX_MARKS)) markNotes.write(author, batch);
 }
 
-function stepsIn(ledger: Ledger): readonly string[] {
+function counterAndLockSteps(ledger: Ledger): readonly string[] {
   return [...new Set(counterAndLockVotes(ledger).map(({ step }) => step))];
 }
 
@@ -244,7 +252,11 @@ function lastValue(ledger: Ledger, step: string): number {
   return nextPlace(ledger, rowAt(ledger, step)) - 1;
 }
 
-function isFarAbove(
+/**
+ * Returns true if a counter's or lock's value is more than half a skip above its floor, so that its
+ * high mark must be raised.
+ */
+function isFarAboveMark(
   ledger: Ledger,
   step: string,
   value: number = lastValue(ledger, step),

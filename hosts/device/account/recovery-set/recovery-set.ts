@@ -95,7 +95,7 @@ export class RecoverySet {
     const { ledger } = this.#context;
     return (
       separatedSince(this.#context, id) === undefined &&
-      this.#acknowledged(id).includes(ledger.state.constitution.hash) &&
+      this.#acknowledgedConstitutions(id).includes(ledger.state.constitution.hash) &&
       this.#entries().every(({ keepers }) => keepers.has(id))
     );
   }
@@ -118,7 +118,9 @@ export class RecoverySet {
     const { ledger, time } = this.#context;
     const separated = separatedSince(this.#context, id);
     if (separated !== undefined) return Math.min(separated, time.epoch());
-    const known = this.#acknowledged(id).flatMap((hash) => ledger.state.past(hash) ?? []);
+    const known = this.#acknowledgedConstitutions(id).flatMap(
+      (hash) => ledger.state.past(hash) ?? [],
+    );
     const height = Math.max(this.#heightOfJoining(id) - 1, ...known.map((one) => one.height));
     const votes = ledger.events({
       session: ledger.account,
@@ -147,11 +149,11 @@ export class RecoverySet {
   isDelivered(): boolean {
     const online = onlineMembers(this.#context);
     return guardiansOf(this.#context.ledger)
-      .filter((id) => online.includes(id) && this.#acknowledged(id).length > 0)
+      .filter((id) => online.includes(id) && this.#acknowledgedConstitutions(id).length > 0)
       .every((id) => this.hasAcknowledged(id));
   }
 
-  #acknowledged(id: string): readonly string[] {
+  #acknowledgedConstitutions(id: string): readonly string[] {
     return copies
       .read(this.#context.ledger)
       .filter(({ author }) => author === id)
@@ -229,7 +231,7 @@ export class RecoverySet {
    * Returns the records that this member must copy. A guardian copies every record, and a device
    * copies those that no current device has signed or copied.
    */
-  #uncopied(): readonly SignedEvent[] {
+  #recordsToCopy(): readonly SignedEvent[] {
     const { ledger, device } = this.#context;
     const voters = voterIds(this.#context);
     const isOrphan = ({ authors, keepers }: Entry): boolean =>
@@ -240,15 +242,22 @@ export class RecoverySet {
       .map(({ note }) => note);
   }
 
+  /**
+   * Returns the work of copying the records that this member must copy, and a pending entry for the
+   * guardians whose acknowledgements a key still needs.
+   */
   #due(): readonly DueWork[] {
     const { ledger, device } = this.#context;
     const { hash, keys } = ledger.state.constitution;
     const work: DueWork[] = [];
-    const uncopied = this.#uncopied();
+    const uncopied = this.#recordsToCopy();
     const isGuardian = guardiansOf(ledger).includes(device.id);
     // The subject changes with the work, so that new work does not inherit a backoff.
     const subject = `copy of ${(uncopied[0]?.hash ?? hash).slice(0, 16)}`;
-    if (uncopied.length > 0 || (isGuardian && !this.#acknowledged(device.id).includes(hash)))
+    if (
+      uncopied.length > 0 ||
+      (isGuardian && !this.#acknowledgedConstitutions(device.id).includes(hash))
+    )
       work.push({ subject, waitingFor: [], run: async () => this.#copy() });
     const waitingFor = keys
       .flatMap(({ keyset }) => this.#packages.recoverable(keyset) ?? [])
@@ -262,7 +271,7 @@ export class RecoverySet {
 
   #copy(): void {
     const constitution = this.#context.ledger.state.constitution.hash;
-    const events = this.#uncopied().map(({ bytes }) => bytes);
+    const events = this.#recordsToCopy().map(({ bytes }) => bytes);
     const all = batches(events, Infinity, COPY_BYTES, ({ length }) => length);
     for (const batch of all.length > 0 ? all : [[]])
       copies.write(this.#context, { constitution, events: batch });

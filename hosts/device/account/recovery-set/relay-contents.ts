@@ -1,6 +1,7 @@
 /**
- * Selects the events of the recovery set that the relay stores without expiry, for members that
- * return after its retention period.
+ * Selects the ledger events that the relay stores without expiry: the membership votes and the
+ * records that a recovery needs besides the guardians' shares (the *recovery set*). A member that
+ * returns after the relay's retention period can then still catch up.
  */
 import { skipNotes } from "../../../../protocols/ballot/high-marks.ts";
 import { FORMAT_SESSION } from "../../../../runtime/ledger/format-support.ts";
@@ -50,7 +51,7 @@ export function recordEvents(ledger: Ledger): readonly SignedEvent[] {
     ...notes(skipNotes.session),
     ...acknowledgements.filter(({ payload }) => payload.events.length > 0),
     ...latestPerAuthorAndStep([...acknowledgements, ...offers, ...epochVotes]),
-    ...recentlyUsed(ledger),
+    ...recentCounterAndLockVotes(ledger),
     ...recoveryEvents(ledger),
   ];
   return [...new Set(events)].filter(({ author }) => state.member(author) !== undefined);
@@ -77,7 +78,7 @@ function latestPerAuthorAndStep(events: readonly SignedEvent[]): readonly Signed
   );
 }
 
-function recentlyUsed(ledger: Ledger): readonly SignedEvent[] {
+function recentCounterAndLockVotes(ledger: Ledger): readonly SignedEvent[] {
   const newestFirst = latestPerAuthorAndStep(counterAndLockVotes(ledger)).toSorted(
     (a, b) => b.epoch - a.epoch || (a.hash < b.hash ? -1 : 1),
   );

@@ -1,6 +1,10 @@
 /**
- * Acts on a recovery's outcome: adopts its constitution, rolls back after a failure, or reports to
- * the user why this device cannot follow it.
+ * Acts on the outcome of a recovery session (an *attempt*). A recovery changes the membership
+ * without a vote, so each member must adopt the new constitution by itself. If the attempt commits,
+ * this member adopts it or tells the user why it cannot. If it fails, a guardian undoes its
+ * provisional *admission* of the new devices.
+ * The attempt's *base* is the constitution that it started from. Guardians sign an *endorsement*
+ * that names the base, for the members that took no part.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { memberNumber } from "../../../../protocols/shared-key.ts";
@@ -21,16 +25,16 @@ import type { Attempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";
 
 /** Epochs to let a committed session write its end records before the roster changes. */
-const WIND_DOWN = 3;
+const WIND_DOWN_EPOCHS = 3;
 
 const REJOIN = "join again from a new folder under a new name";
 const DIVERGED =
   "this device cannot adopt the recovery, because its membership has changed since the recovery began";
 /**
- * For each reason why a member does not follow a recovery, the error's consequence and remedy. A
- * device that is still a voter blocks invitations, so it must be removed before it can rejoin.
+ * For each reason why a member does not adopt a recovery, the error's consequence and remedy. A
+ * diverged device is still a voter, so it must be removed before it can rejoin.
  */
-const NOT_FOLLOWED = {
+const NOT_ADOPTED = {
   removed: ["this device was removed from it", REJOIN],
   refused: [
     "this device has not agreed, and no longer belongs to the same account",
@@ -46,12 +50,12 @@ const NOT_FOLLOWED = {
 export class RecoveryOutcomes {
   readonly #context: KeyContext;
   /** The outcome already reported to the application, by session id. */
-  readonly #outcomes = new Map<string, "adopted" | "rolledBack" | keyof typeof NOT_FOLLOWED>();
+  readonly #outcomes = new Map<string, "adopted" | "rolledBack" | keyof typeof NOT_ADOPTED>();
 
   constructor(context: KeyContext) {
     this.#context = context;
     const { ledger, reconciler, signal, hooks } = context;
-    hooks.isReplaced = () => this.#replacement() !== undefined;
+    hooks.isReplaced = () => this.#recoveryThatRemovedThisDevice() !== undefined;
     onClose(
       signal,
       ledger.subscribe(() => reconciler.wake(), { session: endorsements.session }),
@@ -82,7 +86,7 @@ export class RecoveryOutcomes {
   async isAdmittedForOther({ id }: Attempt): Promise<boolean> {
     const { recoveries, device } = this.#context;
     for (const other of recoveries.sessions.all()) {
-      if (other.id === id || this.#admittedOn(other) === undefined) continue;
+      if (other.id === id || this.#baseIfJustAdmitted(other) === undefined) continue;
       if ((await device.erasable.load(`admitted-${other.id}`)) !== undefined) return true;
     }
     return false;
@@ -119,14 +123,14 @@ export class RecoveryOutcomes {
 
   /**
    * Returns true if there is a committed recovery that this device has not adopted, and that it can
-   * either follow or report. It can do neither if it has missed an earlier change, such as a manual
+   * either adopt or report. It can do neither if it has missed an earlier change, such as a manual
    * override.
    */
   hasUnadopted(): boolean {
     const { recoveries } = this.#context;
     const isUnderstood = (attempt: Attempt): boolean =>
-      this.#admittedOn(attempt) !== undefined ||
-      attempt.id === this.#replacement()?.id ||
+      this.#baseIfJustAdmitted(attempt) !== undefined ||
+      attempt.id === this.#recoveryThatRemovedThisDevice()?.id ||
       (this.isAuthentic(attempt) && this.#knownBase(attempt) !== undefined);
     return recoveries.sessions
       .all()
@@ -137,9 +141,9 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Returns a status if a committed recovery has removed a device that is still a member here:
-   * `diverged` if this device cannot follow it, and otherwise `pending`. Recoveries that this
-   * device's user refused are ignored.
+   * Returns a status if a committed recovery has removed a device that this device still counts as
+   * a member: `diverged` if this device cannot adopt the recovery, and otherwise `pending`.
+   * Recoveries that this device's user refused are ignored.
    */
   unfollowedRemoval(): "pending" | "diverged" | undefined {
     const { recoveries, ledger } = this.#context;
@@ -156,12 +160,12 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Throws if a recovery has removed this device. It keeps its old constitution, under which it
-   * could issue the same counter values and lock tokens as the new devices.
+   * Throws if a recovery has removed this device. A removed device keeps its old constitution,
+   * under which it could issue the same counter values and lock tokens as the new devices.
    */
   requireNotReplaced(action: string): void {
     const { recoveries, device } = this.#context;
-    const attempt = this.#replacement();
+    const attempt = this.#recoveryThatRemovedThisDevice();
     if (attempt === undefined) return;
     const { add } = recoveries.request(attempt);
     throw new ProtocolError({
@@ -173,7 +177,7 @@ export class RecoveryOutcomes {
   }
 
   /** Returns the committed recovery that has removed this device, if any. */
-  #replacement(): Attempt | undefined {
+  #recoveryThatRemovedThisDevice(): Attempt | undefined {
     const { recoveries, device } = this.#context;
     return recoveries.sessions
       .all()
@@ -193,10 +197,16 @@ export class RecoveryOutcomes {
     return work;
   }
 
+  /**
+   * Decides what this member must do about an attempt, and returns that work, or `undefined` if
+   * there is none yet. A member that handled the shares itself adopts a committed attempt at once.
+   * Any other first needs proof that enough guardians dealt, and then reports that it was removed
+   * or has diverged, or else adopts: a guardian directly, a device after asking its user.
+   */
   async #nextStep(attempt: Attempt): Promise<DueWork["run"]> {
     const { recoveries, device, ledger } = this.#context;
-    if (this.#isSettled(attempt)) return undefined;
-    if (!recoveries.isCommitted(attempt)) return this.#rollback(attempt);
+    if (this.#hasFinalOutcome(attempt)) return undefined;
+    if (!recoveries.isCommitted(attempt)) return this.#dueRollback(attempt);
     const { constitution } = ledger.state;
     const { add, remove } = attempt.params;
     if (
@@ -205,12 +215,12 @@ export class RecoveryOutcomes {
       )
     )
       return undefined;
-    const admittedOn = this.#admittedOn(attempt);
+    const admittedOn = this.#baseIfJustAdmitted(attempt);
     if (admittedOn !== undefined && this.#hasTakenPart(attempt))
       return () => this.#adopt(attempt, admittedOn);
     if (!this.isAuthentic(attempt)) return undefined;
     if (remove.some((one) => one.device === device.id))
-      return async () => this.#reportNotFollowed(attempt, "removed");
+      return async () => this.#reportNotAdopted(attempt, "removed");
     const base = this.#knownBase(attempt);
     if (base === undefined) return undefined;
     const isGuardian = guardiansOf(ledger).includes(device.id);
@@ -220,15 +230,17 @@ export class RecoveryOutcomes {
     );
     if (!wereAllAsked || (!isGuardian && base.hash !== constitution.hash))
       return async () =>
-        this.#reportNotFollowed(attempt, isGuardian ? "guardianDiverged" : "diverged");
-    return isGuardian ? () => this.#adopt(attempt, base) : () => this.#askSurvivor(attempt, base);
+        this.#reportNotAdopted(attempt, isGuardian ? "guardianDiverged" : "diverged");
+    return isGuardian
+      ? () => this.#adopt(attempt, base)
+      : () => this.#askUserThenAdopt(attempt, base);
   }
 
   /**
    * Returns the constitution that the attempt started from, if admitting the attempt's new devices
    * is this device's latest change.
    */
-  #admittedOn(attempt: Attempt): Constitution | undefined {
+  #baseIfJustAdmitted(attempt: Attempt): Constitution | undefined {
     const base = this.#context.recoveries.baseOf(attempt);
     return base?.hash === this.#context.ledger.state.constitution.previous ? base : undefined;
   }
@@ -250,10 +262,14 @@ export class RecoveryOutcomes {
    * format 1 recovery, which has no expiry, has no endorsements, so this device's own is assumed.
    */
   #knownBase(attempt: Attempt): Constitution | undefined {
-    const assumed = this.#admittedOn(attempt) ?? this.#context.ledger.state.constitution;
+    const assumed = this.#baseIfJustAdmitted(attempt) ?? this.#context.ledger.state.constitution;
     return this.#endorsedBase(attempt) ?? (attempt.expires === undefined ? assumed : undefined);
   }
 
+  /**
+   * Returns the newest known constitution that the sponsor or a dealing guardian has endorsed as
+   * the attempt's base.
+   */
   #endorsedBase(attempt: Attempt): Constitution | undefined {
     const { ledger, recoveries } = this.#context;
     const witnesses = new Set([attempt.leader, ...recoveries.dealersOf(attempt)]);
@@ -264,23 +280,29 @@ export class RecoveryOutcomes {
       .toSorted((a, b) => b.height - a.height)[0];
   }
 
-  async #askSurvivor(attempt: Attempt, base: Constitution): Promise<void> {
+  async #askUserThenAdopt(attempt: Attempt, base: Constitution): Promise<void> {
     const { recoveries, signal, ledger } = this.#context;
     const isWanted = await confirmRecovery(this.#context, attempt.id, recoveries.request(attempt), {
       signal,
     });
-    if (!isWanted) this.#reportNotFollowed(attempt, "refused");
+    if (!isWanted) this.#reportNotAdopted(attempt, "refused");
     else if (ledger.state.constitution.hash === base.hash) await this.#adopt(attempt, base);
   }
 
+  /**
+   * Hands the recovered roster to `onRoster`, after writing any missing endorsement and letting the
+   * session finish.
+   */
   async #adopt(attempt: Attempt, base: Constitution): Promise<void> {
     const { recoveries, reconciler, time } = this.#context;
     await (
       await this.#dueEndorsement(attempt)
     )?.();
-    await reconciler.until(() => !this.#isPlaying(attempt), { deadline: time.epoch() + WIND_DOWN });
+    await reconciler.until(() => !this.#isPlaying(attempt), {
+      deadline: time.epoch() + WIND_DOWN_EPOCHS,
+    });
     const roster = recoveries.rosterAfter(attempt, base);
-    if (!this.#isSettled(attempt)) beforeAdopting(this.#context, roster.constitution);
+    if (!this.#hasFinalOutcome(attempt)) beforeAdopting(this.#context, roster.constitution);
     this.#changeRoster(attempt, "adopted", roster);
   }
 
@@ -288,20 +310,20 @@ export class RecoveryOutcomes {
    * Returns true if the attempt's outcome is final here. A rollback is not final, since the
    * guardian may still learn of a commit.
    */
-  #isSettled({ id }: Attempt): boolean {
+  #hasFinalOutcome({ id }: Attempt): boolean {
     return (this.#outcomes.get(id) ?? "rolledBack") !== "rolledBack";
   }
 
   #changeRoster(attempt: Attempt, outcome: "adopted" | "rolledBack", roster: AccountRoster): void {
-    const isDone = this.#isSettled(attempt) || this.#outcomes.get(attempt.id) === outcome;
+    const isDone = this.#hasFinalOutcome(attempt) || this.#outcomes.get(attempt.id) === outcome;
     if (isDone || this.#context.signal.aborted) return;
     this.#outcomes.set(attempt.id, outcome);
     this.#context.onRoster?.(roster);
   }
 
-  #reportNotFollowed(attempt: Attempt, outcome: keyof typeof NOT_FOLLOWED): void {
+  #reportNotAdopted(attempt: Attempt, outcome: keyof typeof NOT_ADOPTED): void {
     const { recoveries, onError, device } = this.#context;
-    const [consequence, remedy] = NOT_FOLLOWED[outcome];
+    const [consequence, remedy] = NOT_ADOPTED[outcome];
     this.#outcomes.set(attempt.id, outcome);
     const { add } = recoveries.request(attempt);
     onError(
@@ -314,7 +336,11 @@ export class RecoveryOutcomes {
     );
   }
 
-  async #rollback(attempt: Attempt): Promise<DueWork["run"]> {
+  /**
+   * Returns the work of undoing this guardian's admission of the new devices, if the attempt that
+   * it admitted them for has failed.
+   */
+  async #dueRollback(attempt: Attempt): Promise<DueWork["run"]> {
     const { recoveries, ledger, device, time } = this.#context;
     const mark = `admitted-${attempt.id}`;
     const roles = rolesPlayedBy(attempt.participants, device.id);
@@ -324,7 +350,7 @@ export class RecoveryOutcomes {
       (!recoveries.sessions.isOpen(attempt, time.epoch()) &&
         ledger.state.session(attempt.id)?.status !== "Completed");
     if (!hasFailed || (await device.erasable.load(mark)) === undefined) return undefined;
-    const before = this.#admittedOn(attempt) && changedBack(ledger.state.roster);
+    const before = this.#baseIfJustAdmitted(attempt) && changedBack(ledger.state.roster);
     if (before !== undefined)
       return this.#outcomes.has(attempt.id)
         ? undefined
@@ -378,7 +404,7 @@ export class RecoveryOutcomes {
         .read(ledger)
         .some(({ author, payload }) => author === device.id && payload.session === attempt.id);
     if (!guardiansOf(ledger).includes(device.id) || isEndorsed()) return undefined;
-    const base = recoveries.adopted(attempt)?.base ?? this.#admittedOn(attempt);
+    const base = recoveries.adopted(attempt)?.base ?? this.#baseIfJustAdmitted(attempt);
     const share = base && (await shares.of(attempt.params.packageHash));
     if (base === undefined || share === undefined) return undefined;
     return async () => {

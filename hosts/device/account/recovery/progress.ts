@@ -23,9 +23,10 @@ function approvalsOf(ledger: Ledger, { id, participants }: Attempt): readonly Si
 }
 
 /**
- * Returns the epoch at which the cooldown starts, just after the approval that reached the
- * threshold, so that it also runs while this device is closed. On a guardian it never precedes that
- * guardian's own approval, so another's clock cannot shorten the owner's time to veto.
+ * Returns the epoch at which the cooldown starts: just after the approval that reached the
+ * threshold. Taking it from the ledger lets the cooldown run while this device is closed. On a
+ * guardian it never precedes that guardian's own approval, or another guardian could backdate its
+ * approval and shorten the owner's time to veto.
  */
 export function cooldownStart(
   { ledger, device }: KeyContext,

@@ -6,7 +6,7 @@ import type { Asking, RecoveryRequest, Resharing } from "../../../../protocols/i
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import { verdictOf } from "../policy.ts";
+import { toVerdict } from "../policy.ts";
 import { idsOf, isSameSharing } from "../sharing.ts";
 
 const questions = new WeakMap<KeyContext, Map<string, Promise<boolean>>>();
@@ -30,7 +30,7 @@ export function confirmRecovery(
     const forget = (): void => void asked.delete(session);
     asking.signal.addEventListener("abort", forget);
     const answer = await policy?.recovery?.isWanted?.(request, asking);
-    const isWanted = verdictOf(answer)?.accepted === true;
+    const isWanted = toVerdict(answer)?.accepted === true;
     asking.signal.removeEventListener("abort", forget);
     if (isWanted && !context.signal.aborted) await device.erasable.save(mark, Uint8Array.of(1));
     return isWanted;

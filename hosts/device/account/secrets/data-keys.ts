@@ -60,6 +60,10 @@ export class DataKeys {
   onAdd: (() => void) | undefined;
   readonly #context: AccountContext;
   #keys: readonly DataKey[] | undefined;
+  /**
+   * The announcements of current keys that the inviter handed over. They count until the ledger has
+   * some.
+   */
   #handed: Handover["current"] = [];
 
   constructor(context: AccountContext) {
@@ -75,7 +79,7 @@ export class DataKeys {
       file &&
       (await loadValues(erasable, HANDED_FILE, storedHanded, damaged).catch(() => undefined));
     this.#handed = handed?.current ?? [];
-    return (this.#keys ??= file?.keys.map(identified) ?? []);
+    return (this.#keys ??= file?.keys.map(withKeyId) ?? []);
   }
 
   /**
@@ -83,8 +87,8 @@ export class DataKeys {
    * can know.
    */
   currentIds(kind: KeyKind = "regular"): readonly string[] {
-    const exposed = this.rotationBlockers().length > 0 ? [] : this.#exposed(kind);
-    return this.#sinceRemoval(kind).filter((id) => !exposed.includes(id));
+    const exposed = this.rotationBlockers().length > 0 ? [] : this.#idsEscrowedToReplacedKey(kind);
+    return this.#idsSinceLastRemoval(kind).filter((id) => !exposed.includes(id));
   }
 
   /** Returns the key's kind, or `undefined` if the ledger lacks the key's announcement. */
@@ -98,21 +102,21 @@ export class DataKeys {
    * retired. Until then, they would keep moving the documents back to such a key.
    */
   rotationBlockers(): readonly string[] {
-    if (this.#exposed("regular").length === 0) return [];
+    if (this.#idsEscrowedToReplacedKey("regular").length === 0) return [];
     return [...recipientKeys(this.#context).keys()].filter(
       (id) => !retiresReplacedKeys(this.#context, id),
     );
   }
 
-  #exposed(kind: KeyKind): readonly string[] {
-    const ids = this.#sinceRemoval(kind);
+  #idsEscrowedToReplacedKey(kind: KeyKind): readonly string[] {
+    const ids = this.#idsSinceLastRemoval(kind);
     return readRecords(this.#context, "EscrowedDataKey")
       .filter((escrow) => ids.includes(escrow.id) && this.#context.keys.isReplaced(escrow))
       .map(({ id }) => id);
   }
 
   /** Returns the ids of the data keys that a remaining device generated after the last removal. */
-  #sinceRemoval(kind: KeyKind): readonly string[] {
+  #idsSinceLastRemoval(kind: KeyKind): readonly string[] {
     const current = this.#generation(kind);
     const idsIn = (all: Handover["current"]): readonly string[] =>
       all.filter(({ generation }) => generation === current).map(({ id }) => id);
@@ -135,7 +139,7 @@ export class DataKeys {
   }
 
   async generate(kind: KeyKind): Promise<DataKey> {
-    const made = identified(this.#context.device.random(32));
+    const made = withKeyId(this.#context.device.random(32));
     await this.add(made.id, made.key);
     writeRecord(this.#context, "NewDataKey", { id: made.id, generation: this.#generation(kind) });
     return made;
@@ -144,7 +148,7 @@ export class DataKeys {
   /** Stores a data key, unless it is already stored or does not hash to `id`. */
   async add(id: string, key: Uint8Array | undefined): Promise<void> {
     const before = await this.all();
-    if (key?.length !== 32 || identified(key).id !== id || before.some((own) => own.id === id))
+    if (key?.length !== 32 || withKeyId(key).id !== id || before.some((own) => own.id === id))
       return;
     const keys = [...before, { id, key }];
     await saveDataKeys(
@@ -155,6 +159,10 @@ export class DataKeys {
     this.onAdd?.();
   }
 
+  /**
+   * Returns a label for the set of devices removed so far. A data key that was announced under
+   * another label predates a removal, so a removed device may know it.
+   */
   #generation(kind: KeyKind): string {
     const { former } = this.#context.ledger.state.constitution;
     const removed = former.filter((one) => one.kind === "device").map(({ id }) => id);
@@ -178,6 +186,6 @@ async function saveDataKeys(device: Device, keys: readonly Uint8Array[]): Promis
   await device.erasable.save(FILE, encode({ version: 2, keys }));
 }
 
-function identified(key: Uint8Array): DataKey {
+function withKeyId(key: Uint8Array): DataKey {
   return { id: toHex(labelled("aura/data-key/id/v1", key).subarray(0, KEY_ID_BYTES)), key };
 }
