@@ -165,7 +165,7 @@ export class Cast {
             text: `aborts the call ${call}`,
             more: withDurations(notice.reason),
           };
-        return { kind: "gave up", text: "aborts", more: withDurations(notice.reason) };
+        return { kind: "aborted", text: "aborts", more: withDurations(notice.reason) };
     }
   }
 

@@ -209,21 +209,21 @@ function isFromSource(steps: readonly GlobalStep<unknown>[]): steps is readonly 
 }
 
 const kinds = Object.freeze({
-  broadcast: "tells",
-  send: "tells",
-  collect: "tells",
-  distribute: "tells",
+  broadcast: "message",
+  send: "message",
+  collect: "message",
+  distribute: "message",
   local: "computes",
   wait: "sleeps",
-  check: "looks",
+  check: "check",
   choice: "choice",
   rec: "loop",
   again: "again",
-  parallel: "side by side",
+  parallel: "parallel",
   call: "runs",
   acquire: "runs",
   release: "runs",
-  abort: "gives up",
+  abort: "abort",
 } satisfies Record<Step["verb"], ShownStep["kind"]>);
 
 /**

@@ -46,7 +46,7 @@ export function betweenRoles(events: readonly ReceiptEvent[], scene: SignedScene
     const moment = momentOf(event, scene);
     const from = moments.push(moment) - 1;
     const sender = scene.lanes[moment.lane];
-    if (moment.kind === "gave up" || moment.kind === "returned") ended.add(moment.lane);
+    if (moment.kind === "aborted" || moment.kind === "returned") ended.add(moment.lane);
     for (const sent of unseen) {
       if (sent.lane !== moment.lane || (pasts[at]?.get(sent.author) ?? 0) < sent.number) continue;
       arrows.push({ from: sent.from, to: from });

@@ -71,7 +71,7 @@ const momentKinds: Readonly<Record<TraceStep["kind"], Moment["kind"]>> = {
   writes: "wrote",
   reads: "heard",
   does: "did",
-  aborts: "gave up",
+  aborts: "aborted",
   crashes: "fault",
   returns: "returned",
 };

@@ -23,7 +23,7 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
   const path = withEnds(pathOf(run, steps), run);
   return run.lanes.flatMap(({ device: self, role }, lane) => {
     const last = run.moments.findIndex(
-      (moment) => moment.lane === lane && ["returned", "gave up", "fault"].includes(moment.kind),
+      (moment) => moment.lane === lane && ["returned", "aborted", "fault"].includes(moment.kind),
     );
     const waits: ShownWait[] = [];
     let now = 0;
@@ -40,7 +40,7 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
       hasOneReceiver,
     } of path) {
       if (from.includes(role)) now = Math.max(now, writes.get(lane) ?? end);
-      if (!to.includes(role) || kind !== "tells") continue;
+      if (!to.includes(role) || kind !== "message") continue;
       // With `toOnly`, only the selected member waits, and only the event itself shows which member
       // that is.
       if (
@@ -73,7 +73,7 @@ function withEnds(path: readonly Visit[], { lanes, moments }: Written) {
   const first = (roles: readonly string[]): number =>
     Math.min(...roles.map((role) => movedOnAt.get(role) ?? Infinity));
   const leftAt = (lane: number): number => {
-    const at = moments.findIndex((moment) => moment.lane === lane && moment.kind === "gave up");
+    const at = moments.findIndex((moment) => moment.lane === lane && moment.kind === "aborted");
     return at < 0 ? Infinity : at;
   };
   const backwards = path.toReversed().map((visit) => {
@@ -103,7 +103,7 @@ function withEnds(path: readonly Visit[], { lanes, moments }: Written) {
     const continued =
       visit.hasOneReceiver === true
         ? Infinity
-        : first(visit.kind === "tells" ? visit.to : visit.from);
+        : first(visit.kind === "message" ? visit.to : visit.from);
     const end = Math.min(over.at, continued);
     const fails = over.isShort && !isOptional && continued === Infinity;
     for (const { role, at } of authors) movedOnAt.set(role, Math.min(at, first([role])));
@@ -171,7 +171,7 @@ function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit
       else
         for (const each of new Map(flatSteps(steps).map((one) => [one.label, one])).values())
           skip(each, stride);
-    path.push({ ...step, kind: "tells", writes });
+    path.push({ ...step, kind: "message", writes });
     skip(step, 1);
     return winner === undefined ? step : undefined;
   };
@@ -186,22 +186,22 @@ function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit
     const inside = step.parts.flatMap(({ steps }) => steps);
     switch (step.kind) {
       case "again":
-      case "gives up":
+      case "abort":
         return step;
       case "choice":
         return choose(step);
       case "loop":
         return loop(step.label, inside);
-      case "side by side":
+      case "parallel":
         return step.stride === undefined ? walk(inside) : race(step, step.stride);
-      case "tells":
+      case "message":
       case "sleeps":
       case "runs":
         path.push({ ...step, writes: writesOf(step) });
         skip(step, 1);
         return walk(inside);
       case "computes":
-      case "looks":
+      case "check":
         return undefined;
     }
   };
@@ -216,7 +216,7 @@ function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit
 function openChoice(step: ShownStep, firsts: readonly ShownStep[]): Visit {
   const from = firsts.flatMap((each) => each.from);
   const to = firsts.flatMap((each) => each.to);
-  return { ...step, kind: "tells", from, to, writes: new Map() };
+  return { ...step, kind: "message", from, to, writes: new Map() };
 }
 
 function writesBySlot(moments: Written["moments"]): ReadonlyMap<string, Writes> {
@@ -230,5 +230,5 @@ function writesBySlot(moments: Written["moments"]): ReadonlyMap<string, Writes> 
 }
 
 function messageSteps(steps: readonly ShownStep[]): readonly ShownStep[] {
-  return flatSteps(steps).filter(({ kind }) => kind === "tells");
+  return flatSteps(steps).filter(({ kind }) => kind === "message");
 }

@@ -42,16 +42,16 @@ export interface ShownStep {
   readonly id: number;
   readonly label: string;
   readonly kind:
-    | "tells"
+    | "message"
     | "computes"
     | "sleeps"
-    | "looks"
+    | "check"
     | "choice"
     | "loop"
     | "again"
-    | "side by side"
+    | "parallel"
     | "runs"
-    | "gives up";
+    | "abort";
   /** The roles that perform the step. `to` lists the roles that receive its message. */
   readonly from: readonly string[];
   readonly to: readonly string[];
@@ -128,7 +128,7 @@ export interface PlayedWorld {
    * True to send placeholder payloads instead of running the actions. By default, placeholders are
    * used only if the protocol cannot run otherwise.
    */
-  readonly isMadeUp?: boolean;
+  readonly usesPlaceholders?: boolean;
 }
 
 /** The reply of the page's simulator worker. */
@@ -151,7 +151,7 @@ export interface Moment {
   readonly epoch?: number;
   /** The index of the moment's lane. */
   readonly lane: number;
-  readonly kind: "wrote" | "heard" | "did" | "fault" | "blamed" | "returned" | "gave up";
+  readonly kind: "wrote" | "heard" | "did" | "fault" | "blamed" | "returned" | "aborted";
   /** The step's label, prefixed with the call path inside a call. */
   readonly step: string;
   /** The action, as a phrase that follows the device's name. */

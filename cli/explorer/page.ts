@@ -60,7 +60,7 @@ export async function explorerPage(
   const signed = run.map((from) => signedRunIn(resolve(cwd, from), shown));
   const scenarios = replay.filter((word) => !isCounterexampleCode(word)).map(decodeScenario);
   const given = [...signed, ...counterexamples.map((each) => runOfCounterexample(each, shown))];
-  const worlds = scenarios.map((scenario) => ({ scenario, branches: {}, isMadeUp: false }));
+  const worlds = scenarios.map((scenario) => ({ scenario, branches: {}, usesPlaceholders: false }));
   const doubts: string[] = [];
   const played: ShownRun[] = [];
   let simulator: string | undefined;

@@ -19,29 +19,29 @@ import { withDurations } from "./reworded.ts";
  * the actions, params or trial that it needs.
  */
 export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> {
-  const { scenario, branches, isMadeUp } = world;
+  const { scenario, branches, usesPlaceholders } = world;
   const lacksActions = openRoles(trial.scripts).length > 0;
-  if (isMadeUp === undefined) {
+  if (usesPlaceholders === undefined) {
     if (lacksActions || missingParams(trial) !== undefined)
-      return play(trial, { ...world, isMadeUp: true });
-    const run = await play(trial, { ...world, isMadeUp: false });
+      return play(trial, { ...world, usesPlaceholders: true });
+    const run = await play(trial, { ...world, usesPlaceholders: false });
     const canRun = trial.begin !== undefined || run.broken.length === 0;
-    return canRun ? run : play(trial, { ...world, isMadeUp: true });
+    return canRun ? run : play(trial, { ...world, usesPlaceholders: true });
   }
-  if (!isMadeUp) requirePassed(trial.scripts, Object.keys(trial.scripts));
+  if (!usesPlaceholders) requirePassed(trial.scripts, Object.keys(trial.scripts));
   const { streamIterations } = trial;
-  const played = isMadeUp
+  const played = usesPlaceholders
     ? {
         scripts: changed(trial, withPlaceholders),
         ...(streamIterations !== undefined && { streamIterations }),
       }
     : trial;
   const scripts = changed(played, (script) => deciding(script, branches));
-  const recorder = new Recorder(new Cast(scripts, isMadeUp ? undefined : trial.server));
+  const recorder = new Recorder(new Cast(scripts, usesPlaceholders ? undefined : trial.server));
   const { broken } = await runScenario({ ...played, scripts }, scenario, recorder);
   const run = recorder.run(scenario.devices);
   const lack = lacksActions ? "there are no actions; pass --actions" : "there is no trial.ts";
-  const note = isMadeUp ? [`placeholder payloads: ${lack}`] : [];
+  const note = usesPlaceholders ? [`placeholder payloads: ${lack}`] : [];
   const title = [titleOf(scenario, run.lanes), ...quorumIn(run.waits), ...note].join("; ");
   return { ...run, title, broken: broken.map(({ what }) => withDurations(what)), world };
 }

@@ -172,7 +172,7 @@ function recordOf(event: ReceiptEvent, { prefix }: EventSession, scene: SignedSc
   if (kind === "confirmed") return { kind: "returned", text: "confirms the end" };
   if (kind === "completed") return { kind: "returned", text: "completes" };
   const more = abortReason(event, scene) ?? payloadText(says);
-  if (kind === "aborted") return { kind: "gave up", text: "aborts", more };
+  if (kind === "aborted") return { kind: "aborted", text: "aborts", more };
   if (voted !== undefined)
     return { step: prefix + voted, text: `votes on whether ${prefix}${voted} counts`, more };
   return { text: `sends ${prefix}${step}`, more };

@@ -30,10 +30,10 @@ export function runOfReceipt(
   // The earliest step whose wait ended in an abort. A party with several roles that is blamed
   // without evidence is shown in this step's sending role.
   const owed = scene.steps.find(({ label }) =>
-    inferred.some(({ at, to }) => at === label && said[to ?? -1]?.kind === "gave up"),
+    inferred.some(({ at, to }) => at === label && said[to ?? -1]?.kind === "aborted"),
   );
   const named = said.map((moment) =>
-    moment.kind === "gave up"
+    moment.kind === "aborted"
       ? { ...moment, more: withLateNames(moment.more, lanes, owed?.from) }
       : moment,
   );

@@ -153,9 +153,7 @@ function Step({
         </span>
       </button>
       {step.parts.map((part) => (
-        <div
-          class={`part ${step.kind.replaceAll(" ", "-")} ${part.wrong.length > 0 ? "marked" : ""}`}
-        >
+        <div class={`part ${step.kind} ${part.wrong.length > 0 ? "marked" : ""}`}>
           {step.parts.length > 1 && (
             <h3>
               {step.kind === "choice" ? "Branch" : "Block"} {part.label}

@@ -85,14 +85,14 @@ export function momentInWords({ moments, lanes }: ShownRun, at: number): string 
 export function outcomeInWords({ moments, lanes }: ShownRun): string {
   const ends = new Map(
     moments
-      .filter(({ kind }) => kind === "returned" || kind === "gave up")
+      .filter(({ kind }) => kind === "returned" || kind === "aborted")
       .map(({ lane, kind }) => [lane, kind]),
   );
   const endOf = (device: string): string => {
     const own = new Set(
       lanes.flatMap((lane, at) => (nameOf(lane) === device ? [ends.get(at)] : [])),
     );
-    if (own.has("gave up")) return "aborted";
+    if (own.has("aborted")) return "aborted";
     return own.has(undefined) ? "not finished" : "finished";
   };
   const devices = [...new Set(lanes.map(nameOf))];

@@ -15,10 +15,10 @@ interface StepDiagramProps {
 export function StepDiagram({ step: { kind, from, to }, roles }: StepDiagramProps): JSX.Element {
   const x = (role: string): number =>
     roles.findIndex(({ name }) => name === role) * columnWidth + columnWidth / 2;
-  const isMessage = kind === "tells" || kind === "gives up";
+  const isMessage = kind === "message" || kind === "abort";
   const ends = isMessage ? [...from, ...to].map(x) : [];
   return (
-    <svg class="telling" width={roles.length * columnWidth} height="24" aria-hidden="true">
+    <svg class="step-diagram" width={roles.length * columnWidth} height="24" aria-hidden="true">
       {ends.length > 0 && <line x1={Math.min(...ends)} x2={Math.max(...ends)} y1="12" y2="12" />}
       {roles.map(({ name, isFamily }, at) => {
         const isFrom = from.includes(name);

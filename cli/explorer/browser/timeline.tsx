@@ -70,7 +70,7 @@ export function Timeline({ run, now, go, colours }: TimelineProps): JSX.Element 
           })}
           {seen.map(({ moment, at }) => (
             <g
-              class={`moment ${moment.kind.replace(" ", "-")} role-${colours[moment.lane]} ${at > now ? "later" : ""}`}
+              class={`moment ${moment.kind} role-${colours[moment.lane]} ${at > now ? "later" : ""}`}
               transform={`translate(0 ${y(at)})`}
             >
               <Row moment={moment} time={newTime(run, at)} x={x(moment.lane)} width={width} />
@@ -165,7 +165,7 @@ function Mark({
   readonly y: number;
 }) {
   if (kind === "returned") return <path d={`M${x - 6} ${y}l4 5l8 -10`} />;
-  const isWrong = kind === "fault" || kind === "blamed" || kind === "gave up";
+  const isWrong = kind === "fault" || kind === "blamed" || kind === "aborted";
   if (isWrong) return <path d={`M${x - 5} ${y - 5}l10 10m0 -10l-10 10`} />;
   return <circle cx={x} cy={y} r={kind === "wrote" ? 6 : 4} />;
 }

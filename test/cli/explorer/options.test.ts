@@ -15,10 +15,10 @@ const said = ({ moments, lanes }: ShownRun) =>
   moments.map(({ lane, text }) => `${lanes[lane]?.device} ${text}`);
 
 /** What the page does when a fault is chosen. */
-function whatIf(trial: Trial, faults: readonly DeviceFault[], isMadeUp = false) {
+function whatIf(trial: Trial, faults: readonly DeviceFault[], usesPlaceholders = false) {
   const world = faultFreeWorld(3);
   const scenario = { ...world.scenario, faults, awaitsFaults: true };
-  return play(trial, { ...world, scenario, isMadeUp });
+  return play(trial, { ...world, scenario, usesPlaceholders });
 }
 
 const crash = (device: string, at: number) => ({ kind: "crash", devices: [device], at }) as const;

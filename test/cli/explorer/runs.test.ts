@@ -43,7 +43,7 @@ it("shows no deadline for a wait that lasts as long as a stream", async () => {
 });
 
 it("keeps a trial's number of iterations in a run with placeholder payloads", async () => {
-  const world = { ...faultFreeWorld(2), isMadeUp: true };
+  const world = { ...faultFreeWorld(2), usesPlaceholders: true };
   const run = await play({ scripts: ticks.scripts, streamIterations: 3 }, world);
   expect(said(run).filter((text) => text.endsWith("sends Tick"))).toHaveLength(3);
 });
@@ -68,7 +68,10 @@ it("makes up what devices say where nobody has said how the protocol begins", as
 });
 
 it("does not hide a failure of aura simulate behind made-up payloads", async () => {
-  const run = await play({ scripts: trial.scripts }, { ...faultFreeWorld(3), isMadeUp: false });
+  const run = await play(
+    { scripts: trial.scripts },
+    { ...faultFreeWorld(3), usesPlaceholders: false },
+  );
   expect(run.broken).not.toEqual([]);
 });
 
@@ -120,7 +123,7 @@ const lacking = ({ waits, lanes }: ShownRun) =>
 const step = (label: string, from: string, to: readonly string[]): ShownStep => ({
   id: 0,
   label,
-  kind: "tells",
+  kind: "message",
   from: [from],
   to,
   says: "",
@@ -263,7 +266,7 @@ it("shows how devices end in a counterexample, and a nested step by its path", (
   );
   expect(moments).toMatchObject([
     { step: "Lock.Request" },
-    { kind: "gave up" },
+    { kind: "aborted" },
     { kind: "returned" },
   ]);
 });
