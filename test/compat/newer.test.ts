@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { BurnFolder, Home, KeyStore, keptDevice } from "../../hosts/device/index.ts";
 import { Mailbox } from "../../hosts/device/network/channel/mailbox.ts";
-import { Meeting } from "../../hosts/device/network/channel/meeting.ts";
+import { PeerDiscovery } from "../../hosts/device/network/channel/peer-discovery.ts";
 import { RelayChannel } from "../../hosts/device/network/channel/relay-channel.ts";
 import { startRelay } from "../../hosts/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";
@@ -181,7 +181,7 @@ describe("messages", () => {
     };
     const parts = [
       new Mailbox({ ...common, ledger: emptyLedger(), device: "alice" }),
-      new Meeting({ ...common, random, found: noRelay }),
+      new PeerDiscovery({ ...common, random, found: noRelay }),
     ];
     const peer = server.connect(() => true);
     const topic = peer.topic(relayChannel.document("meeting"), {

@@ -119,7 +119,7 @@ export class AccountDevice {
     const shares = new KeptShares(device.erasable);
     const nonces = new NonceVault({ marks: options.marks, random: device.random });
     const keys = new AccountKeys({ device: device.id, ledger, time, shares, signal });
-    const group = countersigning({ key: () => keys.present("sig"), nonces, onError, signal });
+    const group = countersigning({ key: () => keys.currentShare("sig"), nonces, onError, signal });
     // Only orphans of `once` steps reach the application. Built-in protocols have no such steps,
     // and their orphaned answers contain key shares.
     const onOrphan: typeof options.onOrphan =
@@ -159,7 +159,7 @@ export class AccountDevice {
         if (!signal.aborted) onError(error);
       });
     }
-    keys.forgetPast(onError);
+    keys.eraseSupersededShares(onError);
     startRetention(context);
     startHighMarks(context);
     reconciler.add({ kind: "record", due: () => dueShareReports(this.#context) });
@@ -206,7 +206,7 @@ export class AccountDevice {
 
   /** Returns this device's share of the account's current key with this name, if it has a share. */
   key(keyset: string): Promise<KeyShare | undefined> {
-    return this.#context.keys.present(keyset);
+    return this.#context.keys.currentShare(keyset);
   }
 
   /**

@@ -40,12 +40,12 @@ export class AccountKeys {
   }
 
   /** Returns the constitution's entry for the key with this name. */
-  named(keyset: string): GroupKey | undefined {
+  entryOf(keyset: string): GroupKey | undefined {
     return this.#all.find((key) => key.keyset === keyset);
   }
 
   /** Returns this device's share of the key's current package, if it has one. */
-  present(keyset: string): Promise<KeyShare | undefined> {
+  currentShare(keyset: string): Promise<KeyShare | undefined> {
     return this.#options.shares.present(keyset, this.#options.ledger.state);
   }
 
@@ -66,7 +66,7 @@ export class AccountKeys {
    * packages.
    */
   isOwn({ publicPackage: { keyset, groupKey } }: KeyShare): boolean {
-    const own = this.named(keyset)?.groupKey;
+    const own = this.entryOf(keyset)?.groupKey;
     return own !== undefined && equalBytes(own, groupKey);
   }
 
@@ -107,7 +107,7 @@ export class AccountKeys {
    */
   async isExpected(next: GroupKey, from: string): Promise<boolean> {
     const { ledger, shares } = this.#options;
-    const before = this.named(next.keyset);
+    const before = this.entryOf(next.keyset);
     const share = await shares.of(next.packageHash);
     const lock = ledger.state.lock("resharing");
     return (
@@ -128,12 +128,12 @@ export class AccountKeys {
    * @throws ProtocolError `InvalidState` if the account has no key with this name
    */
   require(keyset: string): GroupKey {
-    const key = this.named(keyset);
+    const key = this.entryOf(keyset);
     if (key !== undefined) return key;
     const names = this.#all.map((one) => one.keyset).join(", ");
     const has = names === "" ? "no keys yet" : `these keys: ${names}`;
     const todo = "Generate it with makeKey, or wait for this device to sync";
-    throw this.refused(`the account has no ${keyset} key; it has ${has}`, todo);
+    throw this.stateError(`the account has no ${keyset} key; it has ${has}`, todo);
   }
 
   /**
@@ -141,7 +141,7 @@ export class AccountKeys {
    * @throws ProtocolError `InvalidState` if the account has no such key, or this device has no
    * share of it
    */
-  async need(keyset: string): Promise<KeyShare> {
+  async requireShare(keyset: string): Promise<KeyShare> {
     this.require(keyset);
     const share = await this.usable(keyset);
     if (share !== undefined) return share;
@@ -150,7 +150,7 @@ export class AccountKeys {
       member?.kind === "device" && member.votingKey === undefined
         ? AWAIT_RECOVERY
         : "Call reshare on a device that has a share, and list this one in members. If none has, have a guardian call recover, or call replaceKey if the guardians have no shares of it either";
-    throw this.refused(`this device has no share of the account's ${keyset} key`, todo);
+    throw this.stateError(`this device has no share of the account's ${keyset} key`, todo);
   }
 
   /**
@@ -158,7 +158,7 @@ export class AccountKeys {
    * recovery, the constitution still lists the lost devices' package.
    */
   async usable(keyset: string): Promise<KeyShare | undefined> {
-    const share = (await this.present(keyset)) ?? (await this.#options.shares.latest(keyset));
+    const share = (await this.currentShare(keyset)) ?? (await this.#options.shares.latest(keyset));
     return share !== undefined && this.isOwn(share) ? share : undefined;
   }
 
@@ -170,7 +170,7 @@ export class AccountKeys {
   async requireFor(keyset: string, devices: readonly string[]): Promise<void> {
     await this.#awaitLatestAdopted(keyset);
     this.require(keyset);
-    const shared = (await this.present(keyset))?.publicPackage;
+    const shared = (await this.currentShare(keyset))?.publicPackage;
     if (shared !== undefined) this.#requireShares(shared, devices);
   }
 
@@ -178,7 +178,7 @@ export class AccountKeys {
    * Erases superseded shares, now and after each change of the constitution. They are useful only
    * to an attacker.
    */
-  forgetPast(onError: (error: unknown) => void): void {
+  eraseSupersededShares(onError: (error: unknown) => void): void {
     const { ledger, shares, signal } = this.#options;
     const forget = (): void => {
       const { hash } = ledger.state.constitution;
@@ -193,15 +193,15 @@ export class AccountKeys {
   }
 
   /** Builds an `InvalidState` error for this device. */
-  refused(what: string, todo: string): ProtocolError {
+  stateError(what: string, todo: string): ProtocolError {
     const where = { device: this.#options.device };
     return new ProtocolError({ code: "InvalidState", what, todo, where });
   }
 
   /** Builds the error for a key generation that another device completed first. */
-  outdone(keyset: string): ProtocolError {
+  concurrentKeygenError(keyset: string): ProtocolError {
     const todo = "Use that key, or call replaceKey if it was stolen too";
-    return this.refused(`another device has made a new ${keyset} key meanwhile`, todo);
+    return this.stateError(`another device has made a new ${keyset} key meanwhile`, todo);
   }
 
   /**
@@ -211,7 +211,7 @@ export class AccountKeys {
   async #awaitLatestAdopted(keyset: string): Promise<void> {
     const { time, shares, signal } = this.#options;
     const made = await shares.latest(keyset);
-    if (made === undefined || (await this.present(keyset)) !== undefined) return;
+    if (made === undefined || (await this.currentShare(keyset)) !== undefined) return;
     const late = new AbortController();
     const cancel = time.at(time.epoch() + ADOPTION_WAIT, () => late.abort());
     const either = anySignal([late.signal, signal]);
@@ -231,6 +231,6 @@ export class AccountKeys {
     if (able.length >= threshold && able.includes(device)) return;
     const has = `${members.join(", ")} have shares, and ${threshold} are needed`;
     const todo = "List that many, including this device, or give others a share with reshare";
-    throw this.refused(`${devices.join(", ")} cannot use the key: ${has}`, todo);
+    throw this.stateError(`${devices.join(", ")} cannot use the key: ${has}`, todo);
   }
 }

@@ -140,7 +140,7 @@ export class Packages {
    * until one of the holders upgrades.
    */
   ofDevices(keyset: string): PublicPackage | undefined {
-    const named = this.#context.keys.named(keyset);
+    const named = this.#context.keys.entryOf(keyset);
     return named && this.find(named.packageHash);
   }
 
@@ -197,7 +197,7 @@ export class Packages {
   }
 
   isOfCurrentKey({ keyset, groupKey }: PublicPackage): boolean {
-    const named = this.#context.keys.named(keyset);
+    const named = this.#context.keys.entryOf(keyset);
     return named !== undefined && equalBytes(named.groupKey, groupKey);
   }
 

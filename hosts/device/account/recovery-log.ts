@@ -135,7 +135,7 @@ export class RecoveryLog {
    */
   awaitingKey(keyset: string): AdoptedRecovery | undefined {
     const recovery = this.latest();
-    const named = this.#context.keys.named(keyset);
+    const named = this.#context.keys.entryOf(keyset);
     const isUnchanged =
       named &&
       recovery?.base.keys.some((key) => key.keyset === keyset && key.token === named.token);

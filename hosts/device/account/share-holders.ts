@@ -12,7 +12,7 @@ const ADOPTION_WAIT = 10;
  * is 1, because such a key needs no ledger event.
  */
 export async function contextFor(context: AccountContext, keyset: string): Promise<AccountContext> {
-  const share = context.suspension() && (await context.keys.present(keyset));
+  const share = context.suspension() && (await context.keys.currentShare(keyset));
   return share?.publicPackage.threshold === 1 ? readOnly(context) : context;
 }
 
@@ -24,7 +24,7 @@ export async function ownShare(
   // Throw on a guardian or a removed device. A guardian's share is for recovery only.
   if (ledger.state.member(device.id)?.kind !== "device") call.requireVoter();
   const isSettled = async (): Promise<boolean> =>
-    (await keys.present(keyset)) !== undefined || (await shares.latest(keyset)) === undefined;
+    (await keys.currentShare(keyset)) !== undefined || (await shares.latest(keyset)) === undefined;
   await call.waitFor(isSettled, ADOPTION_WAIT);
-  return keys.need(keyset);
+  return keys.requireShare(keyset);
 }

@@ -147,7 +147,7 @@ function lostKey({ keyset }: KeyStatus): PendingWork {
 
 async function keyStatus(context: KeyContext, keyset: string): Promise<KeyStatus> {
   const { keys, packages, ledger, recoverySet } = context;
-  const share = await keys.present(keyset);
+  const share = await keys.currentShare(keyset);
   const entrusted = packages.ofGuardians(keyset);
   const guardians = entrusted && {
     members: packages.isOfCurrentKey(entrusted) ? packages.holdersOf(entrusted) : [],

@@ -2,8 +2,8 @@
 import type { LentClient } from "./account-relay.ts";
 import { connectClient } from "./connect.ts";
 import type { ConnectOptions } from "./connect.ts";
-import { Meeting } from "./channel/meeting.ts";
-import type { MeetingOptions } from "./channel/meeting.ts";
+import { PeerDiscovery } from "./channel/peer-discovery.ts";
+import type { PeerDiscoveryOptions } from "./channel/peer-discovery.ts";
 import type { RelayPlace } from "../transport/place.ts";
 import type { RelayClient } from "../../wire/relay-client.ts";
 import { RelayChannel } from "./channel/relay-channel.ts";
@@ -14,7 +14,7 @@ import { RelayChannel } from "./channel/relay-channel.ts";
  */
 export async function meetAtRelay(
   { url, roomKey }: RelayPlace,
-  options: Omit<MeetingOptions, "relay" | "relayChannel"> &
+  options: Omit<PeerDiscoveryOptions, "relay" | "relayChannel"> &
     ConnectOptions & {
       readonly onClosed?: (reason: string) => void;
       readonly lent?: LentClient | undefined;
@@ -23,14 +23,14 @@ export async function meetAtRelay(
   const { lent, onClosed } = options;
   const relay = lent?.client ?? (await connectClient(url, options));
   const relayChannel = new RelayChannel(roomKey, options.random);
-  const meeting = new Meeting({ ...options, relay, relayChannel });
+  const discovery = new PeerDiscovery({ ...options, relay, relayChannel });
   if (onClosed !== undefined)
     relay.log(relayChannel.document("closed")).read((messages) => {
       for (const reason of messages.flatMap((sealed) => relayChannel.open(sealed) ?? []))
         onClosed(new TextDecoder().decode(reason));
     });
   return () => {
-    meeting.close();
+    discovery.close();
     return lent?.release() ?? relay.close();
   };
 }

@@ -16,8 +16,17 @@ import { secureChannel } from "../../../runtime/ledger/sync/secure-channel.ts";
 import { backoff } from "../../../runtime/time/backoff.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Signals } from "./data-channel.ts";
-import { ADDRESS, APPLICATION, DIGEST, FLUSHED, LEDGER, Line, SAME, SIGNAL } from "./line.ts";
-import type { WatchedChannel, Way } from "./line.ts";
+import {
+  ADDRESS,
+  APPLICATION,
+  DIGEST,
+  FLUSHED,
+  LEDGER,
+  DeviceConnection,
+  SAME,
+  SIGNAL,
+} from "./device-connection.ts";
+import type { WatchedChannel, Way } from "./device-connection.ts";
 
 export type { Way };
 
@@ -60,7 +69,7 @@ const COMPARE_EVERY = 10;
 const ANNOUNCE_AFTER = 10;
 const ANNOUNCE_EVERY = 3600;
 /** The most connections to one peer over each transport. Above it, the oldest is closed. */
-const MAX_LINES = 4;
+const MAX_CONNECTIONS = 4;
 /**
  * The length of the random tag on a flushed message, which is sent on every connection and
  * deduplicated by that tag.
@@ -74,7 +83,7 @@ const MAX_TAGS = 65_536;
 const MAX_MESSAGE_BYTES = 500_000;
 
 interface Replication {
-  readonly line: Line;
+  readonly connection: DeviceConnection;
   /** Receives the peer's ledger synchronization messages. */
   readonly inbox: Inbox;
   readonly close: () => void;
@@ -84,14 +93,14 @@ interface Replication {
 export class DeviceNetwork {
   readonly #options: DeviceNetworkOptions;
   /** The open connections by peer id, best first. */
-  readonly #lines = new Map<string, readonly Line[]>();
+  readonly #connections = new Map<string, readonly DeviceConnection[]>();
   /** The ledger replication with each peer, which runs over the best connection. */
   readonly #replicators = new Map<string, Replication>();
   /**
    * For each connection, the last digest of this ledger that the peer has confirmed as equal to its
    * own.
    */
-  readonly #agreed = new WeakMap<Line, Uint8Array>();
+  readonly #agreed = new WeakMap<DeviceConnection, Uint8Array>();
   readonly #inboxes = new Map<string, Inbox>();
   /** The tags of the flushed messages that have been delivered, to drop their copies. */
   readonly #tags = new Set<string>();
@@ -122,7 +131,7 @@ export class DeviceNetwork {
    * none.
    */
   wayTo(peer: string): Way | undefined {
-    return this.#online.has(peer) ? this.#lines.get(peer)?.[0]?.way : undefined;
+    return this.#online.has(peer) ? this.#connections.get(peer)?.[0]?.way : undefined;
   }
 
   /** Authenticates a new connection and uses it. It is closed if the other end is not a member of the account. */
@@ -133,7 +142,9 @@ export class DeviceNetwork {
     this.#handshakes.add(handshake);
     const cancel = time.at(time.epoch() + HANDSHAKE_TIMEOUT, () => handshake.abort());
     secureChannel(heldBack(channel, afterWriting), { device, ledger, signal: handshake.signal })
-      .then(({ peer, channel: secure }) => this.#addLine(peer, { ...channel, ...secure }, way))
+      .then(({ peer, channel: secure }) =>
+        this.#addConnection(peer, { ...channel, ...secure }, way),
+      )
       .catch((error: unknown) => onRefusal?.(error))
       .finally(() => {
         cancel();
@@ -159,7 +170,7 @@ export class DeviceNetwork {
     return this.#inboxOf(peer).channel({
       send: (message) => {
         requireShort(message, peer);
-        this.#lines.get(peer)?.[0]?.send(APPLICATION, message);
+        this.#connections.get(peer)?.[0]?.send(APPLICATION, message);
       },
       close: () => {
         this.#inboxOf(peer).close();
@@ -175,10 +186,10 @@ export class DeviceNetwork {
    * @internal
    */
   flush(): void {
-    for (const lines of this.#lines.values())
-      for (const message of lines.flatMap(({ held }) => held.splice(0))) {
+    for (const connections of this.#connections.values())
+      for (const message of connections.flatMap(({ held }) => held.splice(0))) {
         const tagged = concatBytes(this.#options.device.random(TAG_BYTES), message);
-        for (const line of lines) line.send(FLUSHED, tagged);
+        for (const connection of connections) connection.send(FLUSHED, tagged);
       }
   }
 
@@ -189,11 +200,11 @@ export class DeviceNetwork {
    * @internal
    */
   readFrom(peer: string, onRead: () => void): void {
-    const line = this.#lines.get(peer)?.[0];
-    if (line === undefined || !isDirect(line) || line.isInRoundTrip) return;
-    if (!this.#agreed.has(line)) line.send(DIGEST, this.#digest());
-    line.roundTrip(() => {
-      if (this.#agreed.has(line)) onRead();
+    const connection = this.#connections.get(peer)?.[0];
+    if (connection === undefined || !isDirect(connection) || connection.isInRoundTrip) return;
+    if (!this.#agreed.has(connection)) connection.send(DIGEST, this.#digest());
+    connection.roundTrip(() => {
+      if (this.#agreed.has(connection)) onRead();
     });
   }
 
@@ -203,7 +214,7 @@ export class DeviceNetwork {
     for (const handshake of this.#handshakes) handshake.abort();
     this.#unsubscribe();
     this.flush();
-    for (const { channel } of [...this.#lines.values()].flat()) channel.close();
+    for (const { channel } of [...this.#connections.values()].flat()) channel.close();
   }
 
   #inboxOf(peer: string): Inbox {
@@ -212,9 +223,9 @@ export class DeviceNetwork {
     return inbox;
   }
 
-  #addLine(peer: string, channel: WatchedChannel, way: Way): void {
+  #addConnection(peer: string, channel: WatchedChannel, way: Way): void {
     const signals = new Inbox();
-    const lines = (): readonly Line[] => this.#lines.get(peer) ?? [];
+    const connections = (): readonly DeviceConnection[] => this.#connections.get(peer) ?? [];
     const onMessage = (kind: number | undefined, content: Uint8Array): void => {
       // Accept ledger messages on any connection, since the peer may consider a different one the
       // best.
@@ -223,37 +234,48 @@ export class DeviceNetwork {
       else if (kind === FLUSHED) this.#receiveFlushed(peer, content);
       else if (kind === ADDRESS) this.#dial(peer, content);
       else if (kind === SIGNAL) signals.receive(content);
-      else if (kind === SAME) this.#agreed.set(line, content);
-      else if (kind === DIGEST && equalBytes(content, this.#digest())) line.send(SAME, content);
+      else if (kind === SAME) this.#agreed.set(connection, content);
+      else if (kind === DIGEST && equalBytes(content, this.#digest()))
+        connection.send(SAME, content);
     };
-    const isBackedUp = (): boolean => lines().some((each) => !isDirect(each) && !each.isAbsent);
-    const line = new Line({ way, channel, time: this.#options.time, onMessage, isBackedUp });
-    line.send(DIGEST, this.#digest());
+    const isBackedUp = (): boolean =>
+      connections().some((each) => !isDirect(each) && !each.isAbsent);
+    const connection = new DeviceConnection({
+      way,
+      channel,
+      time: this.#options.time,
+      onMessage,
+      isBackedUp,
+    });
+    connection.send(DIGEST, this.#digest());
     // Prefer the newest connection, since the peer may have reconnected before the loss of the old
     // one was noticed.
-    const all = [line, ...lines()];
+    const all = [connection, ...connections()];
     const direct = all.filter(isDirect);
     const relayed = all.filter((each) => !isDirect(each));
-    this.#setLines(peer, [...direct, ...relayed]);
-    for (const some of [direct, relayed]) some[MAX_LINES]?.channel.close();
-    line.start();
+    this.#setConnections(peer, [...direct, ...relayed]);
+    for (const some of [direct, relayed]) some[MAX_CONNECTIONS]?.channel.close();
+    connection.start();
     if (way === "relayed") {
-      this.#announce(peer, line);
-      this.#findLine(peer, { send: (sdp) => line.send(SIGNAL, sdp), next: () => signals.next() });
+      this.#announce(peer, connection);
+      this.#findLine(peer, {
+        send: (sdp) => connection.send(SIGNAL, sdp),
+        next: () => signals.next(),
+      });
     }
     channel.onPresence?.((presence) => {
-      line.isAbsent = presence === "absent";
-      if (presence === "overdue") for (const each of lines()) each.probe(2);
+      connection.isAbsent = presence === "absent";
+      if (presence === "overdue") for (const each of connections()) each.probe(2);
       this.#notePresence(peer);
     });
     channel.onClose(() => {
       signals.close();
-      this.#setLines(
+      this.#setConnections(
         peer,
-        lines().filter((each) => each !== line),
+        connections().filter((each) => each !== connection),
       );
-      for (const each of lines()) each.probe(1);
-      for (const message of line.held) lines()[0]?.send(APPLICATION, message);
+      for (const each of connections()) each.probe(1);
+      for (const message of connection.held) connections()[0]?.send(APPLICATION, message);
     });
   }
 
@@ -267,7 +289,7 @@ export class DeviceNetwork {
   }
 
   #notePresence(peer: string): void {
-    const isOnline = this.#lines.get(peer)?.some(({ isAbsent }) => !isAbsent) === true;
+    const isOnline = this.#connections.get(peer)?.some(({ isAbsent }) => !isAbsent) === true;
     if (isOnline === this.#online.has(peer)) return;
     this.#online[isOnline ? "add" : "delete"](peer);
     this.#options.onChange?.();
@@ -281,7 +303,7 @@ export class DeviceNetwork {
    * Sends this device's address to the peer, with backoff, for as long as there is no direct
    * connection. Both the message and the connection can be lost.
    */
-  #announce(peer: string, line: Line): void {
+  #announce(peer: string, connection: DeviceConnection): void {
     const { address, time } = this.#options;
     if (address === undefined) return;
     let sent = 0;
@@ -292,11 +314,11 @@ export class DeviceNetwork {
       if (this.wayTo(peer) === "direct") sent = 0;
       else if (sent === 0 || time.epoch() >= dueAt) {
         dueAt = time.epoch() + backoff(sent++, { first: ANNOUNCE_AFTER, max: ANNOUNCE_EVERY });
-        line.send(ADDRESS, utf8ToBytes(address));
+        connection.send(ADDRESS, utf8ToBytes(address));
       }
     };
     run();
-    line.channel.onClose(() => cancel());
+    connection.channel.onClose(() => cancel());
   }
 
   /**
@@ -318,7 +340,7 @@ export class DeviceNetwork {
    */
   #dial(peer: string, theirs: Uint8Array): void {
     const { dial, device, address, onRefusal } = this.#options;
-    const isConnected = this.#lines.get(peer)?.some(isDirect) === true;
+    const isConnected = this.#connections.get(peer)?.some(isDirect) === true;
     const isCalled = address !== undefined && device.id > peer;
     if (dial === undefined || isConnected || isCalled) return;
     // Allow one attempt at a time, so that a peer cannot make this device connect to thousands of
@@ -332,13 +354,13 @@ export class DeviceNetwork {
   }
 
   /** Sets a peer's connections, and moves ledger replication to the best of them. */
-  #setLines(peer: string, lines: readonly Line[]): void {
-    const [best] = lines;
-    if (best === undefined) this.#lines.delete(peer);
-    else this.#lines.set(peer, lines);
+  #setConnections(peer: string, connections: readonly DeviceConnection[]): void {
+    const [best] = connections;
+    if (best === undefined) this.#connections.delete(peer);
+    else this.#connections.set(peer, connections);
     const before = this.#replicators.get(peer);
     this.#notePresence(peer);
-    if (before?.line === best) return;
+    if (before?.connection === best) return;
     before?.close();
     this.#replicators.delete(peer);
     if (best === undefined) return;
@@ -348,29 +370,29 @@ export class DeviceNetwork {
     const send = (message: Uint8Array): void => best.send(LEDGER, message);
     const channel = inbox.channel({ send, close: () => best.channel.close() });
     const replicator = replicate(ledger, channel, peer, { every });
-    this.#replicators.set(peer, { line: best, inbox, close: () => replicator.close() });
+    this.#replicators.set(peer, { connection: best, inbox, close: () => replicator.close() });
   }
 
   /**
    * Returns true unless the peer has confirmed this ledger's digest, and then asks it to. A peer
    * whose own ledger changes asks in the same way.
    */
-  #mayDiffer(line: Line): boolean {
+  #mayDiffer(connection: DeviceConnection): boolean {
     const digest = this.#digest();
-    if (equalBytes(digest, this.#agreed.get(line) ?? new Uint8Array())) return false;
-    if (line.isModern) line.send(DIGEST, digest);
+    if (equalBytes(digest, this.#agreed.get(connection) ?? new Uint8Array())) return false;
+    if (connection.supportsExtensions) connection.send(DIGEST, digest);
     return true;
   }
 
   /** Closes the connections to devices that have been removed from the account. */
   disconnectFormer(): void {
-    for (const [peer, lines] of this.#lines)
+    for (const [peer, connections] of this.#connections)
       if (this.#options.ledger.state.member(peer) === undefined)
-        for (const { channel } of lines) channel.close();
+        for (const { channel } of connections) channel.close();
   }
 }
 
-function isDirect({ way }: Line): boolean {
+function isDirect({ way }: DeviceConnection): boolean {
   return way === "direct";
 }
 

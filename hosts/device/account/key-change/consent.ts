@@ -40,7 +40,7 @@ export class Consent {
    */
   async toGenerate(request: Resharing, asking: Asking): Promise<Verdict> {
     const { policy, keys } = this.#context;
-    const replaces = keys.named(request.keyset) !== undefined;
+    const replaces = keys.entryOf(request.keyset) !== undefined;
     return (
       (await this.#lookUpAfterSync(request.proposer, asking, () =>
         this.#verdictFromPlan(request, true),
@@ -63,7 +63,7 @@ export class Consent {
     const verdict = await askPolicy(policy, "reshare", { ...request, replaces: false }, asking);
     const isEntrusting = request.members.every((id) => guardiansOf(ledger).includes(id));
     const lowers =
-      !isEntrusting && request.threshold < (keys.named(request.keyset)?.threshold ?? 0);
+      !isEntrusting && request.threshold < (keys.entryOf(request.keyset)?.threshold ?? 0);
     if (!verdict.accepted || !lowers) return verdict;
     const proposal = previewOf(this.#context, request.proposer, { keys: [request], remove: [] });
     const vote = await askPolicy(policy, "change", proposal, asking);
@@ -139,7 +139,7 @@ export class Consent {
     const request = key && (await this.#verifiedSharing(key, from));
     if (key !== undefined && request === undefined) return undefined;
     const isNew =
-      key !== undefined && show(keys.named(key.keyset)?.groupKey) !== show(key.groupKey);
+      key !== undefined && show(keys.entryOf(key.keyset)?.groupKey) !== show(key.groupKey);
     if (isKeyOnly && !isNew && isSameSharing(request, dueSharing(this.#context, key.keyset)))
       return true;
     // A new key goes to `policy.change`, which is shown the public key. That key did not exist when
@@ -163,7 +163,7 @@ export class Consent {
     const own = (await shares.of(key.packageHash))?.publicPackage;
     const hasToken = (): boolean => {
       const lock = ledger.state.lock("resharing");
-      if (keys.named(key.keyset) === undefined) return key.token === 0;
+      if (keys.entryOf(key.keyset) === undefined) return key.token === 0;
       return lock?.holder === proposer && lock.token === key.token;
     };
     // The proposal can arrive before the lock grant and the key package that it refers to, so wait
@@ -195,7 +195,7 @@ export class Consent {
   }
 
   #covers(plan: KeyPlan, request: Resharing, isNew: boolean): boolean {
-    const named = this.#context.keys.named(request.keyset);
+    const named = this.#context.keys.entryOf(request.keyset);
     const key = plan.keys.find(({ keyset }) => keyset === request.keyset);
     if (key === undefined || generatesKey(plan) !== isNew || !isSameSharing(key, request))
       return false;

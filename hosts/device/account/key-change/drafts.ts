@@ -26,7 +26,7 @@ export async function recordOwnPackages({
 }: KeyContext): Promise<void> {
   if (ledger.state.member(device.id) === undefined) return;
   for (const { keyset } of ledger.state.constitution.keys) {
-    const share = await keys.present(keyset);
+    const share = await keys.currentShare(keyset);
     if (share !== undefined) packages.record(share.publicPackage);
   }
 }
@@ -80,7 +80,7 @@ export async function keysToReshareWithout(
     const staying = members.filter((id) => !remove.includes(id));
     if (keyset === except || staying.length === members.length || isStranded(context, keyset))
       continue;
-    if ((await keys.present(keyset)) !== undefined) {
+    if ((await keys.currentShare(keyset)) !== undefined) {
       const next = nextSharing(context, keyset, { remove });
       if (next.threshold < Math.min(threshold, lowest))
         throw new ProtocolError({
@@ -92,7 +92,7 @@ export async function keysToReshareWithout(
     } else if (
       ableHolders(context, keyset).members.filter((id) => staying.includes(id)).length < threshold
     ) {
-      throw keys.refused(
+      throw keys.stateError(
         `the ${keyset} key would be lost with ${remove.join(", ")}, and this device has no share of it`,
         `Call this on ${members.join(" or ")}. If they are lost, recover the key through the guardians or replace it with replaceKey`,
       );

@@ -76,7 +76,7 @@ export class PlanQuestion {
           members.every((id) => state.member(id)?.kind === kind) &&
           (operation === "make"
             ? before === undefined
-            : before !== undefined && this.#context.keys.named(keyset) !== undefined),
+            : before !== undefined && this.#context.keys.entryOf(keyset) !== undefined),
       )
     );
   }

@@ -100,7 +100,7 @@ export class PlanRunner {
     const { ledger, time, device, keys } = this.#context;
     const { height, devices } = ledger.state.constitution;
     if (ledger.state.member(device.id)?.kind !== "device")
-      throw keys.refused(
+      throw keys.stateError(
         "only a device of the account can change its keys or members",
         "Call this on one of the account's devices",
       );
@@ -312,9 +312,9 @@ export class PlanRunner {
     const { keys, ledger } = this.#context;
     for (const key of remainingKeys(this.#context, plan)) {
       requireSharing(ledger, key, plan.operation === "entrust" ? "guardian" : "device");
-      if (!isOutdated(plan, key, keys.named(key.keyset))) continue;
-      if (generatesKey(plan)) throw keys.outdone(key.keyset);
-      throw keys.refused(
+      if (!isOutdated(plan, key, keys.entryOf(key.keyset))) continue;
+      if (generatesKey(plan)) throw keys.concurrentKeygenError(key.keyset);
+      throw keys.stateError(
         `the ${key.keyset} key has changed meanwhile`,
         "Check status(), and try again if the change is still wanted",
       );

@@ -51,7 +51,7 @@ export class Proposer {
    * Runs `work` after the calls queued before it, but waits at most one round trip for each, since
    * a call may wait days for a user.
    */
-  async inTurn(work: () => Promise<void>, signal?: AbortSignal): Promise<void> {
+  async enqueue(work: () => Promise<void>, signal?: AbortSignal): Promise<void> {
     const { reconciler, time } = this.#context;
     const ticket = {};
     const deadline = time.epoch() + ROUND_TRIP * this.#queue.size;
@@ -71,7 +71,7 @@ export class Proposer {
    * nothing is left to do
    */
   propose(draft: () => Promise<Draft | undefined>, options: Proposing): Promise<void> {
-    return this.inTurn(async () => {
+    return this.enqueue(async () => {
       if (!(await this.#runner.tryPlan(await draft(), options)))
         await this.#runner.tryPlan(await draft(), { ...options, asksLeaver: true });
     }, options.signal);

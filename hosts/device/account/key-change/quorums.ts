@@ -82,7 +82,7 @@ export function remainingKeys(
   const isEntrust = plan.operation === "entrust";
   return plan.keys.filter((key) => {
     const { keyset, before } = key;
-    const hash = isEntrust ? packages.ofGuardians(keyset)?.id : keys.named(keyset)?.packageHash;
+    const hash = isEntrust ? packages.ofGuardians(keyset)?.id : keys.entryOf(keyset)?.packageHash;
     if (hash === undefined || before === undefined || equalBytes(hash, before.packageHash))
       return true;
     return !isSameSharing(

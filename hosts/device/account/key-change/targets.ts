@@ -59,7 +59,7 @@ export function isLost(context: KeyContext, keyset: string): boolean {
  * holders, these are the new devices.
  */
 export function sourceOf(context: KeyContext, keyset: string): Sharing | undefined {
-  if (context.keys.named(keyset) === undefined) return undefined;
+  if (context.keys.entryOf(keyset) === undefined) return undefined;
   const recovery = context.recoveries.awaitingKey(keyset);
   return recovery !== undefined && isStranded(context, keyset)
     ? recovery.newDevices
@@ -72,7 +72,7 @@ export function sourceOf(context: KeyContext, keyset: string): Sharing | undefin
  */
 export function dueSharing(context: KeyContext, keyset: string): Sharing | undefined {
   const { ledger, recoveries, packages, keys } = context;
-  if (keys.named(keyset) === undefined || isLost(context, keyset)) return undefined;
+  if (keys.entryOf(keyset) === undefined || isLost(context, keyset)) return undefined;
   const before = holdersOf(context, keyset);
   const remaining = withoutFormer(ledger, before);
   const hasLostHolder = remaining.members.length < before.members.length;

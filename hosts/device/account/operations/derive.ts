@@ -32,7 +32,7 @@ export class Derivations {
       signal,
       agent,
       approve: (...asked) => askPolicy(policy, "derive", ...asked),
-      key: (about) => (about === undefined ? keys.present("dkd") : keys.shareOf(about)),
+      key: (about) => (about === undefined ? keys.currentShare("dkd") : keys.shareOf(about)),
     });
   }
 
@@ -75,7 +75,7 @@ export class Derivations {
     });
     await agent.offerSealingKey();
     const done = new AbortController();
-    const key = (): Promise<KeyShare | undefined> => keys.present("dkd");
+    const key = (): Promise<KeyShare | undefined> => keys.currentShare("dkd");
     return new Deriver({ agent, key, approve: () => accepted, signal: done.signal })
       .derive(request, [device.id], { signal })
       .finally(() => done.abort());

@@ -103,9 +103,9 @@ export class DeviceDealing {
 export async function sourceShare(context: KeyContext, keyset: string): Promise<KeyShare> {
   const { keys, recoveries, reconciler, time, packages, shares, device } = context;
   const recovery = recoveries.awaitingKey(keyset);
-  if (recovery?.newDevices.members.includes(device.id) !== true) return keys.need(keyset);
+  if (recovery?.newDevices.members.includes(device.id) !== true) return keys.requireShare(keyset);
   const find = async (): Promise<KeyShare | undefined> =>
-    (await keys.present(keyset)) ??
+    (await keys.currentShare(keyset)) ??
     (isStranded(context, keyset)
       ? recoveries.recoveredShare(await shares.all(), keyset)
       : undefined);
@@ -113,5 +113,5 @@ export async function sourceShare(context: KeyContext, keyset: string): Promise<
     await reconciler.until(async () => (await find()) !== undefined, {
       deadline: time.epoch() + ROUND_TRIP,
     });
-  return (await find()) ?? keys.need(keyset);
+  return (await find()) ?? keys.requireShare(keyset);
 }

@@ -153,7 +153,7 @@ export class Entrusting {
 
   #lastDealing(keyset: string, { members }: Sharing): LoggedSession<unknown> | undefined {
     const { packages, keys } = this.#context;
-    const packageHash = keys.named(keyset)?.packageHash;
+    const packageHash = keys.entryOf(keyset)?.packageHash;
     if (packageHash === undefined) return undefined;
     return packages.resharings
       .all()
@@ -362,7 +362,7 @@ export class Entrusting {
             (one) =>
               isSameSharing(one, key) &&
               show(one.before?.packageHash) === show(key.before?.packageHash) &&
-              !isOutdated(plan.params, one, this.#context.keys.named(key.keyset)),
+              !isOutdated(plan.params, one, this.#context.keys.entryOf(key.keyset)),
           ) &&
           refusersOf(this.#context, plan).some(
             (id) => answersTo(this.#context, plan).get(id)?.isUnable !== true,

@@ -59,7 +59,7 @@ export class GuardianDealing {
     }
     if (isDealt()) return;
     if (isSuperseded())
-      throw keys.refused(
+      throw keys.stateError(
         `the ${key.keyset} key or its guardians have changed meanwhile`,
         "Check status(), and entrust it again if needed",
       );
@@ -120,7 +120,7 @@ export class GuardianDealing {
     const { ledger, keys, plans } = this.#context;
     const hasLeft = (id: string): boolean => ledger.state.member(id) === undefined;
     if (
-      isOutdated(params, key, keys.named(key.keyset)) ||
+      isOutdated(params, key, keys.entryOf(key.keyset)) ||
       [...key.members, ...params.asked].some(hasLeft)
     )
       return true;

@@ -60,12 +60,15 @@ export class KeyGeneration {
     const { keys, ledger } = this.#context;
     const existing = ledger.state.constitution.keys.map((key) => key.keyset);
     if (existing.includes(keyset))
-      throw keys.refused(
+      throw keys.stateError(
         `the account already has a ${keyset} key`,
         "Use that one, change its holders with reshare, or replace it with replaceKey",
       );
     if (existing.length >= MAX_KEYS)
-      throw keys.refused(`an account has at most ${MAX_KEYS} keys`, "Use derive for further keys");
+      throw keys.stateError(
+        `an account has at most ${MAX_KEYS} keys`,
+        "Use derive for further keys",
+      );
     if (!/^[a-z][a-z0-9-]{0,31}$/.test(keyset)) {
       const todo = "Use up to 32 lower-case letters, digits and hyphens, starting with a letter";
       throw new ProtocolError({
@@ -90,7 +93,7 @@ export class KeyGeneration {
     for (const other of await keysToReshareWithout(this.#context, remove, { except: keyset })) {
       const { members, threshold } = holdersOf(this.#context, other.keyset);
       if (members.filter((id) => !remove.includes(id)).length >= threshold) continue;
-      throw this.#context.keys.refused(
+      throw this.#context.keys.stateError(
         `the ${other.keyset} key would be lost with ${remove.join(", ")}`,
         "Reshare or replace that key first",
       );
@@ -116,7 +119,8 @@ export class KeyGeneration {
         : undefined;
     try {
       for (const key of params.keys) {
-        if (isOutdated(params, key, keys.named(key.keyset))) throw keys.outdone(key.keyset);
+        if (isOutdated(params, key, keys.entryOf(key.keyset)))
+          throw keys.concurrentKeygenError(key.keyset);
         const made =
           (await this.#resumed(key, execution)) ?? (await this.#generate(key, execution));
         this.#context.packages.record(made);
@@ -178,7 +182,7 @@ export class KeyGeneration {
       signal,
     }).result;
     const made = confirmed && (await shares.of(confirmed.payload.packageHash));
-    if (made === undefined) throw keys.outdone(keyset);
+    if (made === undefined) throw keys.concurrentKeygenError(keyset);
 
     return made.publicPackage;
   }

@@ -81,7 +81,7 @@ export class Removals {
   /** Reshares the key, unless a device earlier in `leaders` does so first. */
   async #reshare(keyset: string, leaders: readonly string[]): Promise<void> {
     await standBy(this.#context, leaders, () => dueSharing(this.#context, keyset) === undefined);
-    return this.#proposer.inTurn(async () => {
+    return this.#proposer.enqueue(async () => {
       const target = dueSharing(this.#context, keyset);
       const online = onlineMembers(this.#context);
       if (target === undefined) return;
@@ -94,7 +94,7 @@ export class Removals {
     const { recoveries, shares, keys } = this.#context;
     const share = isStranded(this.#context, keyset)
       ? recoveries.recoveredShare(await shares.all(), keyset)
-      : await keys.present(keyset);
+      : await keys.currentShare(keyset);
     return share !== undefined;
   }
 }

@@ -62,7 +62,7 @@ export class Resharings {
       // bring back a share that has since been erased.
       save: (share) => (this.hasWritten(session, "Acknowledge") ? undefined : this.#save(share)),
       adopt: async (next: GroupKey, remove: readonly string[], asking?: Asking): Promise<void> => {
-        if (show(keys.named(next.keyset)) === show(next)) return;
+        if (show(keys.entryOf(next.keyset)) === show(next)) return;
         // A format 1 voter refuses by staying silent. Expire the proposal with the lock's lease, so
         // that it does not block later changes.
         const expires = ledger.state.lock("resharing")?.until;

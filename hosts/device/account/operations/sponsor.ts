@@ -37,7 +37,7 @@ export class Sponsor {
     const keysets = ledger.state.constitution.keys.map(({ keyset }) => keyset);
     if (keysets.length === 0) keys.require("dkd");
     if (!guardiansOf(ledger).includes(device.id))
-      throw keys.refused(
+      throw keys.stateError(
         "only a guardian can start a recovery",
         "Call recover on a guardian's device",
       );
@@ -61,7 +61,7 @@ export class Sponsor {
       if (holders.length >= threshold) return share;
       what = `the ${keyset} key needs ${threshold} guardians, and is now held only by ${holders.join(", ")}`;
     }
-    throw keys.refused(
+    throw keys.stateError(
       what,
       "Ask another guardian, or call entrust on a device that holds the key",
     );
@@ -84,7 +84,7 @@ export class Sponsor {
           hasApproved(ledger, attempt.id, id),
       );
       if (supporters.length < threshold) continue;
-      throw keys.refused(
+      throw keys.stateError(
         `${supporters.join(", ")} support a recovery that ${attempt.leader} has started`,
         `Let it finish. To replace it, call cancelRecovery on ${attempt.leader}, or else on the other supporters`,
       );

@@ -124,7 +124,7 @@ export class EscrowSteps {
   async #shareFor({ groupKey }: Escrow): Promise<KeyShare | undefined> {
     const { ledger, keys, shares } = this.#context;
     const named = ledger.state.constitution.keys.find((key) => equalBytes(key.groupKey, groupKey));
-    if (named !== undefined) return keys.present(named.keyset);
+    if (named !== undefined) return keys.currentShare(named.keyset);
     const all = keys.isReplaced({ groupKey }) ? await shares.all() : [];
     return all.findLast(({ publicPackage }) => equalBytes(publicPackage.groupKey, groupKey));
   }

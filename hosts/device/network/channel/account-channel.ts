@@ -8,14 +8,14 @@ import { oneByOne } from "../../../../runtime/event/one-by-one.ts";
 import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
 import { offeredBy } from "../../../../runtime/session/sealing/offers.ts";
 import type { TimeSource } from "../../../../runtime/time/time-source.ts";
-import type { WatchedChannel } from "../line.ts";
+import type { WatchedChannel } from "../device-connection.ts";
 import { Board } from "./board.ts";
 import type { PositionStore } from "../../disk/mailbox-position.ts";
 import { readMailbox } from "./log-mailbox.ts";
 import { Mailboxes } from "./mailboxes.ts";
 import { Moves } from "./moves.ts";
 import { supportsFormat } from "../../../../runtime/ledger/format-support.ts";
-import { Meeting } from "./meeting.ts";
+import { PeerDiscovery } from "./peer-discovery.ts";
 import type { ChannelSecret } from "../../transport/place.ts";
 import type { NegotiatedClient } from "../../../wire/log-client.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
@@ -87,7 +87,7 @@ const ANSWERS_AFTER = 1;
 
 /** The components that depend on the current channel key, and are recreated after a rotation. */
 interface Parts {
-  readonly meeting: Pick<Meeting, "close">;
+  readonly discovery: Pick<PeerDiscovery, "close">;
   readonly moves: Moves;
   readonly mailboxes: Mailboxes;
 }
@@ -202,7 +202,7 @@ export class AccountChannel {
   #enter(): Parts {
     const { device } = this.#options;
     const relayChannel = new RelayChannel(this.#kept.roomKey, device.random);
-    let meeting: Meeting | undefined;
+    let discovery: PeerDiscovery | undefined;
     const onConnect = (): void => {
       this.mailboxes.noteConnection();
       this.#options.onConnect?.();
@@ -211,20 +211,25 @@ export class AccountChannel {
     // Meet online peers only after the mailbox has loaded, or they would send its events a second
     // time.
     const onLoaded = (): void => {
-      meeting ??= new Meeting({ ...this.#options, relayChannel, random: device.random, onConnect });
+      discovery ??= new PeerDiscovery({
+        ...this.#options,
+        relayChannel,
+        random: device.random,
+        onConnect,
+      });
       this.#options.onProgress?.();
     };
     this.storedSets.enter(relayChannel);
     return {
-      meeting: { close: () => meeting?.close() },
+      discovery: { close: () => discovery?.close() },
       moves: new Moves({ ...this.#options, relayChannel }, () => this.refresh()),
       mailboxes: new Mailboxes({ ...this.#options, relayChannel, device: device.id, onLoaded }),
     };
   }
 
   #leave(): void {
-    const { meeting, moves, mailboxes } = this.#parts;
-    for (const part of [meeting, moves, mailboxes]) part.close();
+    const { discovery, moves, mailboxes } = this.#parts;
+    for (const part of [discovery, moves, mailboxes]) part.close();
   }
 
   refresh(): void {
@@ -242,7 +247,7 @@ export class AccountChannel {
     if (this.#isClosed) return;
     this.#options.onRefresh?.();
     if (this.#ahead !== undefined) await this.#followAhead();
-    const next = await this.board.direction(this.#kept);
+    const next = await this.board.nextSecret(this.#kept);
     if (next !== undefined) return this.#move(next);
     const { ledger, device, isRestoring, onProgress } = this.#options;
     // A voter that cannot decrypt the new key rotates it again. Other members and restored devices

@@ -64,7 +64,7 @@ export class Board {
   /** Hashes of the ledger events that are on the board. */
   readonly #posted = new Set<string>();
   /**
-   * Events read from the board that `direction` has yet to pass to the ledger. They are queued
+   * Events read from the board that `nextSecret` has yet to pass to the ledger. They are queued
    * because the disk may be full.
    */
   readonly #unstored: (readonly Uint8Array[])[] = [];
@@ -99,7 +99,7 @@ export class Board {
    * Returns the channel secret to switch to from `from`. Returns `undefined` if there is no valid
    * announcement, it names the same key, or this device cannot decrypt it.
    */
-  async direction(from: ChannelSecret): Promise<ChannelSecret | undefined> {
+  async nextSecret(from: ChannelSecret): Promise<ChannelSecret | undefined> {
     for (; this.#unstored[0] !== undefined; this.#unstored.shift())
       this.#reader.ledger.receive(this.#unstored[0], []);
     const announcement = this.#noticeInForce(from);

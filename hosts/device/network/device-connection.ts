@@ -37,7 +37,7 @@ const ECHOED = 11;
 
 /**
  * A direct connection is pinged at this interval, in epochs, and closed after `MAX_UNANSWERED`
- * pings. `Meeting` monitors relayed connections.
+ * pings. `PeerDiscovery` monitors relayed connections.
  */
 const PING_EVERY = 2;
 const MAX_UNANSWERED = 3;
@@ -52,7 +52,7 @@ const STALE_AFTER = 25;
  */
 const PIECE_BYTES = 7900;
 
-interface LineOptions {
+interface DeviceConnectionOptions {
   readonly channel: Channel;
   readonly way: Way;
   readonly time: TimeSource;
@@ -64,7 +64,7 @@ interface LineOptions {
   readonly isBackedUp: () => boolean;
 }
 
-export class Line {
+export class DeviceConnection {
   readonly way: Way;
   readonly channel: Channel;
   /**
@@ -76,9 +76,9 @@ export class Line {
    * True once the peer has sent a `DIGEST`. Every release that understands `SAME`, `PIECE` and
    * `FLUSHED` sends one first.
    */
-  isModern = false;
+  supportsExtensions = false;
   isAbsent = false;
-  readonly #options: LineOptions;
+  readonly #options: DeviceConnectionOptions;
   readonly #assembler = new Assembler();
   #heardAt: number;
   #awaitsAnswer = false;
@@ -86,7 +86,7 @@ export class Line {
   #onEchoed: (() => void) | undefined;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(options: LineOptions) {
+  constructor(options: DeviceConnectionOptions) {
     this.#options = options;
     this.way = options.way;
     this.channel = options.channel;
@@ -102,10 +102,11 @@ export class Line {
   send(kind: number, content: Uint8Array = new Uint8Array()): void {
     if (kind !== PONG && kind !== SAME && kind !== ECHOED) this.#awaitsAnswer = true;
     if (kind !== PING) this.probe(2);
-    if (kind === APPLICATION && this.isModern && this.#isStale())
+    if (kind === APPLICATION && this.supportsExtensions && this.#isStale())
       return void this.held.push(content.slice());
     const message = concatBytes(Uint8Array.of(kind), content);
-    if (!this.isModern || content.length <= PIECE_BYTES) return this.channel.send(message);
+    if (!this.supportsExtensions || content.length <= PIECE_BYTES)
+      return this.channel.send(message);
     for (const piece of piecesOf(message, PIECE_BYTES))
       this.channel.send(concatBytes(Uint8Array.of(PIECE), piece));
   }
@@ -156,7 +157,7 @@ export class Line {
     this.#heardAt = now;
     this.#unanswered = 0;
     this.#awaitsAnswer = false;
-    this.isModern ||= bytes[0] === DIGEST;
+    this.supportsExtensions ||= bytes[0] === DIGEST;
     if (isPongDue) this.send(PONG);
     for (const content of this.held.splice(0)) this.send(APPLICATION, content);
     if (bytes[0] === ECHO) return this.send(ECHOED);

@@ -13,12 +13,12 @@ import { boolean, bytes, fits, optional, record, text } from "../../../../runtim
 import { MAX_FRAME_BYTES } from "../../../../runtime/ledger/sync/sync-frames.ts";
 import { Inbox } from "../../../../runtime/ledger/sync/inbox.ts";
 import type { TimeSource } from "../../../../runtime/time/time-source.ts";
-import type { Presence, WatchedChannel } from "../line.ts";
+import type { Presence, WatchedChannel } from "../device-connection.ts";
 import type { Notices, RelayClient, RelayTopic } from "../../../wire/relay-client.ts";
 import type { RelayChannel } from "./relay-channel.ts";
 import { newerReporter } from "../../../../runtime/value/newer-message.ts";
 
-export interface MeetingOptions {
+export interface PeerDiscoveryOptions {
   readonly relay: RelayClient;
   readonly relayChannel: RelayChannel;
   readonly time: TimeSource;
@@ -102,8 +102,8 @@ interface Peer {
   onPresence?: (presence: Presence) => void;
 }
 
-export class Meeting {
-  readonly #options: MeetingOptions;
+export class PeerDiscovery {
+  readonly #options: PeerDiscoveryOptions;
   readonly #reportNewer = newerReporter("a message from another device", (error) =>
     this.#options.onError?.(error),
   );
@@ -115,7 +115,7 @@ export class Meeting {
   #owesGreeting = true;
   #cancelTimer: () => void = () => undefined;
 
-  constructor(options: MeetingOptions) {
+  constructor(options: PeerDiscoveryOptions) {
     this.#options = options;
     this.#own = options.random(NAME_BYTES);
     this.#topic = options.relay.topic(options.relayChannel.document("meeting"), {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Meeting } from "../../../../../hosts/device/network/channel/meeting.ts";
+import { PeerDiscovery } from "../../../../../hosts/device/network/channel/peer-discovery.ts";
 import { RelayChannel } from "../../../../../hosts/device/network/channel/relay-channel.ts";
 import { seededEntropy } from "../../../../../runtime/crypto/entropy.ts";
 import { virtualClock } from "../../../../../runtime/index.ts";
@@ -16,7 +16,7 @@ it("keeps the channel to a hidden tab, whose timers fire once a minute", () => {
   let channels = 0;
   const meetings = [clock, hidden].map(
     (time) =>
-      new Meeting({
+      new PeerDiscovery({
         relay: relay.connect(() => true),
         relayChannel,
         time,
