@@ -205,22 +205,22 @@ export class AccountState implements AccountView {
   }
 
   /** Adds an event of a protocol session, or retracts it. */
-  changeSession(event: SignedEvent, isHere: boolean): void {
+  changeSession(event: SignedEvent, isAdded: boolean): void {
     const { session } = event;
     const book = getOrMake(this.#sessions, session, () => new SessionBook(session));
-    if (book.change(event, isHere)) this.#hashes.delete(`session ${session}`);
+    if (book.change(event, isAdded)) this.#hashes.delete(`session ${session}`);
     dropIfEmpty(this.#sessions, session);
-    this.#count(event, isHere);
+    this.#count(event, isAdded);
   }
 
   /** Adds an account event, or retracts it. */
-  change(event: SignedEvent, fact: AccountFact, isHere: boolean): AccountChange {
+  change(event: SignedEvent, fact: AccountFact, isAdded: boolean): AccountChange {
     if (event.authorization.kind !== "vote") {
-      this.#count(event, isHere);
-      return this.#record([{ fact, by: event, isHere }]);
+      this.#count(event, isAdded);
+      return this.#record([{ fact, by: event, isAdded }]);
     }
     if (fact.type !== "AdoptConstitution") {
-      return this.#record(this.#ballots.change(event, fact, isHere).map(this.#decided));
+      return this.#record(this.#ballots.change(event, fact, isAdded).map(this.#decided));
     }
     const { author: by, authorization } = event;
     const vote = {
@@ -228,8 +228,10 @@ export class AccountState implements AccountView {
       by,
       successor: successorIn(fact.payload, (hash) => this.authority.known(hash)),
     };
-    const vouchers = this.authority.change(vote, isHere);
-    return vouchers === undefined ? { vouchers: [], closed: [] } : this.#recount(vouchers);
+    const changedDependencies = this.authority.change(vote, isAdded);
+    return changedDependencies === undefined
+      ? { changedDependencies: [], closed: [] }
+      : this.#recount(changedDependencies);
   }
 
   /** Restarts from another roster. */
@@ -237,11 +239,11 @@ export class AccountState implements AccountView {
     return this.#recount(this.authority.adopt(roster));
   }
 
-  #recount(vouchers: readonly string[]): AccountChange {
+  #recount(changedDependencies: readonly string[]): AccountChange {
     this.#hashes.delete("constitution");
     return {
       ...this.#record(this.#ballots.countAgain().map(this.#decided)),
-      vouchers,
+      changedDependencies,
       isRecounted: true,
     };
   }
@@ -265,41 +267,41 @@ export class AccountState implements AccountView {
     return stateHash(parts, this.#hashes);
   }
 
-  #close(hash: string, { closed }: AccountPayload<"CommitSnapshot">, isHere: boolean): void {
+  #close(hash: string, { closed }: AccountPayload<"CommitSnapshot">, isAdded: boolean): void {
     for (const { session, events } of closed) {
       const roots = getOrMake(this.#closed, session, () => new Map<string, Uint8Array>());
-      if (isHere) roots.set(hash, events);
+      if (isAdded) roots.set(hash, events);
       else roots.delete(hash);
     }
   }
 
   readonly #decided = ({ fact, hash, constitution, isDecided }: Ballot): FactChange => {
     const removed = this.past(constitution)?.former.map(({ id }) => id) ?? [];
-    return { fact, by: { author: "", hash, removed }, isHere: isDecided };
+    return { fact, by: { author: "", hash, removed }, isAdded: isDecided };
   };
 
   /** Applies each added or retracted fact to its part of the state. */
   #record(changes: readonly FactChange[]): AccountChange {
-    for (const { fact, by, isHere } of changes) this.#recordOne(fact, by, isHere);
+    for (const { fact, by, isAdded } of changes) this.#recordOne(fact, by, isAdded);
     const facts = changes.map(({ fact }) => fact);
     const closed = facts.flatMap((fact) =>
       fact.type === "CommitSnapshot" ? fact.payload.closed.map(({ session }) => session) : [],
     );
-    return { vouchers: [], closed };
+    return { changedDependencies: [], closed };
   }
 
-  #recordOne(fact: AccountFact, by: FactOrigin, isHere: boolean): void {
+  #recordOne(fact: AccountFact, by: FactOrigin, isAdded: boolean): void {
     const { hash } = by;
     switch (fact.type) {
       case "BumpSessionEpoch": {
         const { to } = fact.payload;
-        return addOrRemove(this.#sessionEpochs, { position: to, hash, value: to }, isHere);
+        return addOrRemove(this.#sessionEpochs, { position: to, hash, value: to }, isAdded);
       }
       case "CommitSnapshot": {
         const { payload } = fact;
-        this.#close(hash, payload, isHere);
+        this.#close(hash, payload, isAdded);
         const snapshot = { position: payload.before, hash, payload };
-        return addOrRemove(this.#snapshots, snapshot, isHere);
+        return addOrRemove(this.#snapshots, snapshot, isAdded);
       }
       case "CachePresenceTicket": {
         const { serial, sessionEpoch, digest, expires } = fact.payload;
@@ -307,21 +309,21 @@ export class AccountState implements AccountView {
         const ticket = Object.freeze({ device, sessionEpoch, digest, expires });
         this.#hashes.delete(`ticket ${device}`);
         const fold = getOrMake(this.#tickets, device, latestTicket);
-        addOrRemove(fold, { position: serial, hash, ticket }, isHere);
+        addOrRemove(fold, { position: serial, hash, ticket }, isAdded);
         return dropIfEmpty(this.#tickets, device);
       }
       case "GrantOperationLock":
       case "ReleaseOperationLock": {
         const { operation } = fact.payload;
         this.#hashes.delete(`lock ${operation}`);
-        getOrMake(this.#locks, operation, () => new LockBook()).change(by, fact, isHere);
+        getOrMake(this.#locks, operation, () => new LockBook()).change(by, fact, isAdded);
         return dropIfEmpty(this.#locks, operation);
       }
       case "IncrementCounter":
       case "ReserveCounterRange": {
         const { relationship } = fact.payload;
         this.#hashes.delete(`counter ${relationship}`);
-        getOrMake(this.#counters, relationship, () => new CounterBook()).change(by, fact, isHere);
+        getOrMake(this.#counters, relationship, () => new CounterBook()).change(by, fact, isAdded);
         return dropIfEmpty(this.#counters, relationship);
       }
       // `Authority` counts the votes on constitutions. Proposals and consensus messages change no
@@ -335,8 +337,8 @@ export class AccountState implements AccountView {
     }
   }
 
-  #count(event: SignedEvent, isHere: boolean): void {
-    if (isHere) this.#clock.add(event);
+  #count(event: SignedEvent, isAdded: boolean): void {
+    if (isAdded) this.#clock.add(event);
     else this.#clock.remove(event);
   }
 }
@@ -353,7 +355,7 @@ interface FactOrigin {
 interface FactChange {
   readonly fact: AccountFact;
   readonly by: FactOrigin;
-  readonly isHere: boolean;
+  readonly isAdded: boolean;
 }
 
 /**
@@ -364,7 +366,7 @@ export interface AccountChange {
    * The ids of members whose status changed, and the hashes of constitutions that became known or
    * unknown.
    */
-  readonly vouchers: readonly string[];
+  readonly changedDependencies: readonly string[];
   /** The sessions that a snapshot has closed, or no longer closes. */
   readonly closed: readonly string[];
   /** Whether the lineage of constitutions may have changed, and with it which ballots are decided. */
@@ -378,9 +380,9 @@ function latestTicket(): OrderedFold<Ticket, PresenceTicket | undefined> {
 function addOrRemove<Item extends Ordered>(
   fold: { add(item: Item): void; remove(item: Ordered): void },
   item: Item,
-  isHere: boolean,
+  isAdded: boolean,
 ): void {
-  if (isHere) fold.add(item);
+  if (isAdded) fold.add(item);
   else fold.remove(item);
 }
 

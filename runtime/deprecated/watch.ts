@@ -21,7 +21,7 @@ export interface Watcher {
    * Calls back after each event that changes the query's results, with the event and whether it was
    * added or retracted. Returns a function that unsubscribes.
    */
-  onChange(callback: (event: SignedEvent, isHere: boolean) => void): () => void;
+  onChange(callback: (event: SignedEvent, isAdded: boolean) => void): () => void;
   /** Stops following the ledger. The results collected so far stay readable. */
   close(): void;
 }
@@ -45,7 +45,7 @@ class LedgerWatcher implements Watcher {
   /** Author → slot → one of its events, for the slots with an equivocation. */
   readonly #equivocal = new Map<string, Map<string, SignedEvent>>();
   readonly #callbacks = new Set<{
-    readonly call: (event: SignedEvent, isHere: boolean) => void;
+    readonly call: (event: SignedEvent, isAdded: boolean) => void;
   }>();
   readonly #stops: readonly (() => void)[];
 
@@ -82,7 +82,7 @@ class LedgerWatcher implements Watcher {
     return new Map(evidence.sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  onChange(callback: (event: SignedEvent, isHere: boolean) => void): () => void {
+  onChange(callback: (event: SignedEvent, isAdded: boolean) => void): () => void {
     const entry = { call: callback };
     this.#callbacks.add(entry);
     return () => void this.#callbacks.delete(entry);
@@ -93,10 +93,10 @@ class LedgerWatcher implements Watcher {
     this.#callbacks.clear();
   }
 
-  #follow(event: SignedEvent, isHere: boolean): void {
-    const isNews = isHere ? this.#take(event) : this.#forget(event);
+  #follow(event: SignedEvent, isAdded: boolean): void {
+    const isNews = isAdded ? this.#take(event) : this.#forget(event);
     if (!isNews) return;
-    for (const { call } of [...this.#callbacks]) call(event, isHere);
+    for (const { call } of [...this.#callbacks]) call(event, isAdded);
   }
 
   /**

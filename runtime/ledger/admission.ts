@@ -200,17 +200,18 @@ export class DependentEvents {
 
   add(candidate: Candidate): void {
     const { event } = candidate;
-    for (const voucher of dependenciesOf(event)) {
-      getOrMake(this.#candidates, voucher, () => new Map()).set(event.hash, candidate);
+    for (const dependency of dependenciesOf(event)) {
+      getOrMake(this.#candidates, dependency, () => new Map()).set(event.hash, candidate);
     }
   }
 
   delete({ event }: Candidate): void {
-    for (const voucher of dependenciesOf(event)) this.#candidates.get(voucher)?.delete(event.hash);
+    for (const dependency of dependenciesOf(event))
+      this.#candidates.get(dependency)?.delete(event.hash);
   }
 
-  on(voucher: string): readonly Candidate[] {
-    return [...(this.#candidates.get(voucher)?.values() ?? [])];
+  on(dependency: string): readonly Candidate[] {
+    return [...(this.#candidates.get(dependency)?.values() ?? [])];
   }
 }
 

@@ -35,7 +35,7 @@ interface Ends {
 
 export class AuthorChains {
   readonly #before: Before;
-  readonly #isHere: (hash: string) => boolean;
+  readonly #wasAdmitted: (hash: string) => boolean;
   readonly #eventsOf: (author: string) => readonly SignedEvent[];
   readonly #ends = new Map<string, Ends>();
   /**
@@ -54,7 +54,7 @@ export class AuthorChains {
   readonly lengths = new Map<string, number>();
 
   /**
-   * @param isHere whether the event with this hash is admitted, or was before its session was
+   * @param wasAdmitted whether the event with this hash is admitted, or was before its session was
    * closed
    * @param eventsOf returns an author's admitted events
    * @param undropped returns the nearest event, going back from a hash, that no snapshot has
@@ -62,13 +62,13 @@ export class AuthorChains {
    */
   constructor(
     before: Before,
-    isHere: (hash: string) => boolean,
+    wasAdmitted: (hash: string) => boolean,
     eventsOf: (author: string) => readonly SignedEvent[],
     undropped: (hash: string | undefined) => string | undefined = (hash) => hash,
   ) {
     this.#undropped = undropped;
     this.#before = before;
-    this.#isHere = isHere;
+    this.#wasAdmitted = wasAdmitted;
     this.#eventsOf = eventsOf;
   }
 
@@ -119,7 +119,7 @@ export class AuthorChains {
       this.lengths.delete(before);
       if (length !== undefined && before === previous && open.has(hash))
         this.lengths.set(hash, length + 1);
-    } else if (!this.#isHere(before)) followed.add(before);
+    } else if (!this.#wasAdmitted(before)) followed.add(before);
   }
 
   /**
@@ -145,7 +145,7 @@ export class AuthorChains {
       const open = new Set(
         hashes.filter((hash) => !followed.has(hash) && !this.succeeded.has(hash)),
       );
-      for (const hash of [...followed]) if (this.#isHere(hash)) followed.delete(hash);
+      for (const hash of [...followed]) if (this.#wasAdmitted(hash)) followed.delete(hash);
       this.#ends.set(author, { open, followed });
     }
     this.#stale.clear();

@@ -114,7 +114,7 @@ export class Closing {
   }
 
   /** Invalidates the cached analysis of a session after its events have changed. */
-  lookAnew(session: string): void {
+  invalidate(session: string): void {
     this.#due.delete(session);
   }
 
@@ -136,7 +136,7 @@ export class Closing {
     const isWell = leaves.every((leaf) => LEAF.test(leaf));
     if (root === undefined || !isWell || !equalBytes(rootOf(leaves), root)) return false;
     if (!this.isClosed(session)) this.#know(session, leaves);
-    this.lookAnew(session);
+    this.invalidate(session);
     return true;
   }
 

@@ -255,9 +255,9 @@ export class EventIndex {
     this.#apply(candidate, true);
   }
 
-  #apply({ event, fact }: Candidate, isHere: boolean): void {
-    if (fact === undefined) this.state.changeSession(event, isHere);
-    else this.state.change(event, fact, isHere);
+  #apply({ event, fact }: Candidate, isAdded: boolean): void {
+    if (fact === undefined) this.state.changeSession(event, isAdded);
+    else this.state.change(event, fact, isAdded);
   }
 
   #evict(links: readonly Link[]): void {
@@ -553,12 +553,12 @@ export class EventIndex {
    */
   #invalidateClosed(session: string): void {
     if (this.state.closedRoot(session) === undefined) return;
-    this.#closing.lookAnew(session);
-    this.#shared?.lookAnew(session);
+    this.#closing.invalidate(session);
+    this.#shared?.invalidate(session);
   }
 
-  #changeAccount(event: SignedEvent, fact: AccountFact, isHere: boolean): void {
-    this.#reconsider(this.state.change(event, fact, isHere));
+  #changeAccount(event: SignedEvent, fact: AccountFact, isAdded: boolean): void {
+    this.#reconsider(this.state.change(event, fact, isAdded));
   }
 
   /** Restarts from another roster of the same account. */
@@ -568,7 +568,9 @@ export class EventIndex {
     // A roster from another branch can give a member's id to another key.
     const replaced = before
       .map(({ id }) => id)
-      .filter((id) => change.vouchers.includes(id) && this.state.member(id) !== undefined);
+      .filter(
+        (id) => change.changedDependencies.includes(id) && this.state.member(id) !== undefined,
+      );
     if (replaced.length > 0) this.history.unarchiveWhere(({ author }) => replaced.includes(author));
     this.#reconsider(change);
   }
@@ -577,9 +579,9 @@ export class EventIndex {
    * Unarchives the events that a membership change has invalidated, so that they are retracted like
    * any other.
    */
-  #unarchiveRefused(vouchers: readonly string[]): void {
+  #unarchiveRefused(changedDependencies: readonly string[]): void {
     const { state } = this;
-    const gone = vouchers.filter(
+    const gone = changedDependencies.filter(
       (id) => (state.member(id) ?? state.authority.known(id)) === undefined,
     );
     if (gone.length === 0) return;
@@ -593,17 +595,17 @@ export class EventIndex {
     );
   }
 
-  #reconsider({ vouchers, closed, isRecounted }: AccountChange): void {
-    this.#unarchiveRefused(vouchers);
+  #reconsider({ changedDependencies, closed, isRecounted }: AccountChange): void {
+    this.#unarchiveRefused(changedDependencies);
     if (isRecounted === true) this.#isRecounted = true;
     // Check again every event that depends on a member or constitution whose status has changed.
-    this.#recheck(vouchers.flatMap((voucher) => this.#dependents.on(voucher)));
+    this.#recheck(changedDependencies.flatMap((dependency) => this.#dependents.on(dependency)));
     for (const session of closed) {
       this.history.unarchive(this.history.archive.segmentOf("sessions", session));
       const manifest = this.#waiting.get(session);
       if (manifest !== undefined) this.#recheck([manifest]);
       this.#closing.forget(session);
-      this.#shared?.lookAnew(session);
+      this.#shared?.invalidate(session);
       const late = [...this.#late].flatMap((hash) => this.#inMemory.get(hash) ?? []);
       const again = late.filter((each) => each.event.session === session);
       this.#retract(again, (taken) => this.#wait(taken));
@@ -628,11 +630,11 @@ export class EventIndex {
   #recheckOne(candidate: Candidate): void {
     const { hash } = candidate.event;
     // An earlier check in the queue may already have admitted or dropped this event.
-    const isHere = this.#inMemory.has(hash);
-    if (!isHere && !this.#waiting.has(hash)) return;
+    const isAdmitted = this.#inMemory.has(hash);
+    if (!isAdmitted && !this.#waiting.has(hash)) return;
     const isGood = this.#refusalOf(candidate) === undefined;
-    if (isGood && !isHere) this.#add(candidate);
-    if (!isGood && isHere) this.#retract([candidate], (taken) => this.#wait(taken));
+    if (isGood && !isAdmitted) this.#add(candidate);
+    if (!isGood && isAdmitted) this.#retract([candidate], (taken) => this.#wait(taken));
   }
 
   #refuse(bytes: Uint8Array, reason: QuarantineReason, detail: string): Admission {

@@ -46,7 +46,7 @@ export class SharedSet {
    * Marks a session's hashes as out of date, because the events that survive compaction may have
    * changed.
    */
-  lookAnew(session: string): void {
+  invalidate(session: string): void {
     this.#stale.add(session);
   }
 

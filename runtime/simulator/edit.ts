@@ -159,7 +159,7 @@ export function bounded(script: Script): Script {
 /** Returns the same event type with a schema that accepts any payload. */
 export function unchecked(event: AnyEvent): AnyEvent {
   const validate = (value: unknown) => ({ value });
-  return { ...event, schema: { "~standard": { version: 1, vendor: "liar", validate } } };
+  return { ...event, schema: { "~standard": { version: 1, vendor: "attacker", validate } } };
 }
 
 /**

@@ -9,7 +9,7 @@ export interface Lie {
   /** The changed field and the kind of change, such as `element=zeros`. */
   readonly name: string;
   readonly does: string;
-  readonly tell: (honest: unknown) => unknown;
+  readonly forge: (honest: unknown) => unknown;
 }
 
 type Path = readonly string[];
@@ -48,7 +48,7 @@ export function liesAbout(
           kind,
           name: `${field === "" ? "payload" : field}=${kind}`,
           does: `writes ${sentences[kind]} ${field === "" ? "as its payload" : `as '${field}'`}`,
-          tell: (payload) => withField(payload, path, change),
+          forge: (payload) => withField(payload, path, change),
         },
       ];
     });

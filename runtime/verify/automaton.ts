@@ -172,7 +172,7 @@ export class Automaton {
     if (end?.kind !== "Return" && end?.kind !== "Abort") {
       return this.intern({ place, written: [...stride.written], heard });
     }
-    stride.giveBack(heldSlot(""));
+    stride.releaseLocks(heldSlot(""));
     if (end.kind === "Return") {
       const results = end.label === undefined ? [] : [end.result];
       const ending = { kind: "returned", results } as const;

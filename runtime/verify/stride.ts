@@ -193,11 +193,11 @@ export class Stride {
 
   #release(protocol: string, label: string): void {
     const { gives } = this.#setting.meaning(protocol, label);
-    if (gives !== undefined) this.giveBack(heldSlot(gives));
+    if (gives !== undefined) this.releaseLocks(heldSlot(gives));
   }
 
   /** Releases the locks whose slots start with `slot`. */
-  giveBack(slot: string): void {
+  releaseLocks(slot: string): void {
     for (const each of this.written) if (each.startsWith(slot)) this.written.delete(each);
   }
 

@@ -420,10 +420,10 @@ export class Actions {
     if (this.#isPast(step, call)) return;
     const wait = (): SessionWait => this.#hooks.waitAt(step.label);
     const block = blockAt(this.#env, step.label);
-    if (block === undefined) return yield* timeline.awaitTurn("step", 0, wait);
+    if (block === undefined) return yield* timeline.awaitEarlierWork("step", 0, wait);
     yield* awaitBacklog(wait());
     timeline.findOverdue();
-    yield* timeline.awaitTurn(
+    yield* timeline.awaitEarlierWork(
       "step",
       wasCutOff(journal, key, attempt) ? Infinity : block.due,
       wait,
@@ -481,7 +481,7 @@ export class Actions {
     const { mayAct, waits } = this.#hooks;
     const { label, open, once = false } = step;
     const block = blockAt(this.#env, label);
-    if (block !== undefined) yield* block.awaitTurn("action");
+    if (block !== undefined) yield* block.awaitPermission("action");
     yield* mayAct(label, once);
     if (state === undefined || !this.#isSkippable(step)) return true;
     let hasQuorum = false;

@@ -60,7 +60,7 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
   try {
     // Do not show an expired prompt while its timeout is queued behind earlier timers.
     if (nowOf(env.time) >= endOf(watch) && !isDue(watch))
-      yield* env.timeline.awaitTurn("timer", endOf(watch), question.wait);
+      yield* env.timeline.awaitEarlierWork("timer", endOf(watch), question.wait);
     const end = yield* waitFor({
       ...watch,
       check: () => open.valid ?? overOf(watch.check()),
@@ -84,7 +84,7 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
     // Let overdue timers fire before the answer is taken. A server holds back those that expired
     // after it had stored the answer.
     env.timeline.findOverdue();
-    yield* env.timeline.awaitTurn("step", Infinity, question.wait);
+    yield* env.timeline.awaitEarlierWork("step", Infinity, question.wait);
     if (question.step.once === true) effect = end;
     yield* keep(end.answer, end.stored);
     open.close(end);

@@ -194,7 +194,7 @@ export class Timeline {
    * Waits until the replay is over, and everything due before `due` has happened. It also ends if
    * the role stops.
    */
-  *awaitTurn(kind: QueueEntry["kind"], due: number, waitOf: () => SessionWait): Task<void> {
+  *awaitEarlierWork(kind: QueueEntry["kind"], due: number, waitOf: () => SessionWait): Task<void> {
     if (this.#phase === "live" || !this.#isRunning()) return;
     const { position } = this;
     const epoch = Math.ceil(Math.min(due, nowOf(this.#time)));

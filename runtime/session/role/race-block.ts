@@ -18,7 +18,7 @@ interface RaceBlockOptions {
   /** Called when the role reaches a step of the block, or its end. */
   readonly onStep: (state: InterpreterState) => void;
   /** Waits until the block may proceed. */
-  readonly awaitTurn: (occasion: Occasion) => Task<void>;
+  readonly awaitPermission: (occasion: Occasion) => Task<void>;
   /**
    * Suspends the block after a timeout or an uncounted message. Returns true if it wins
    * nevertheless, or the arbiter sends an awaited event after all.
@@ -81,9 +81,9 @@ export class RaceBlock {
     this.options.outer?.reach(epoch);
   }
 
-  *awaitTurn(occasion: Occasion): Task<void> {
-    const { awaitTurn, outer } = this.options;
-    yield* awaitTurn(occasion);
-    if (outer !== undefined) yield* outer.awaitTurn(occasion);
+  *awaitPermission(occasion: Occasion): Task<void> {
+    const { awaitPermission, outer } = this.options;
+    yield* awaitPermission(occasion);
+    if (outer !== undefined) yield* outer.awaitPermission(occasion);
   }
 }

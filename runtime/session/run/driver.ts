@@ -259,7 +259,7 @@ function* runSteps(
     noteDates(base.env, state);
     block?.options.onStep(state);
     const stages = stream?.stages ?? base;
-    if (instruction.kind === "Abort" && block !== undefined) yield* block.awaitTurn("abort");
+    if (instruction.kind === "Abort" && block !== undefined) yield* block.awaitPermission("abort");
     if (isEnding(instruction)) return { state, instruction };
     const guarded = yield* syncAtPause(journal, guard(stages, state, instruction));
     const result =

@@ -76,7 +76,7 @@ export function* performReturn(
 ): Task<void> {
   const { options, env, step } = stages;
   if (stages.caller === undefined)
-    yield* env.timeline.awaitTurn("step", 0, () => stages.abort.waitAt(label ?? step));
+    yield* env.timeline.awaitEarlierWork("step", 0, () => stages.abort.waitAt(label ?? step));
   const completing = complete(stages, { result, label, lastStep: step }, options);
   // Give `save` a grace period even after an abort, because one that succeeds in time still
   // completes the role.

@@ -173,7 +173,7 @@ export class Race {
       outer: blockAt(env, node.label),
       isArbiter: this.#turns !== undefined,
       lastStep: body.at(-1)?.label,
-      awaitTurn: (occasion) => this.#awaitTurn(lane, occasion),
+      awaitPermission: (occasion) => this.#awaitPermission(lane, occasion),
       suspend: (failure, awaited = []) => this.#suspend(lane, failure, awaited),
       onStep: (state) => {
         if (lane.openedAt === undefined && !isAtInterrupt(state))
@@ -219,7 +219,7 @@ export class Race {
     return { ...pause, until };
   }
 
-  *#awaitTurn(lane: Lane, occasion: Occasion): Task<void> {
+  *#awaitPermission(lane: Lane, occasion: Occasion): Task<void> {
     yield* this.#awaitHeldDates(lane);
     if (occasion === "abort")
       yield* this.#turns ? this.#awaitEarlier(lane) : this.#delayAbort(lane);
@@ -244,7 +244,7 @@ export class Race {
     if (this.#isRecorded()) return;
     if (!isServer(env)) yield* awaitBacklog(this.#wait);
     env.timeline.findOverdue();
-    yield* env.timeline.awaitTurn("end", block.due, () => this.#wait);
+    yield* env.timeline.awaitEarlierWork("end", block.due, () => this.#wait);
   }
 
   /**
@@ -260,7 +260,7 @@ export class Race {
     if (isFree()) return;
     yield* waitFor({ ...this.#watch(isFree), isPassive: true });
     timeline.findOverdue();
-    yield* timeline.awaitTurn("step", block.due, () => this.#wait);
+    yield* timeline.awaitEarlierWork("step", block.due, () => this.#wait);
   }
 
   /**

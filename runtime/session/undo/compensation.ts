@@ -133,7 +133,7 @@ export class Compensation {
     if (fate.kind === "undo") {
       const end = yield* this.#undo(effect);
       if (end === "failed" && table.device.keepsJournals) return false;
-      if (end !== "undone") review.giveUp(effect);
+      if (end !== "undone") review.reportAsOrphan(effect);
     } else if (fate.as === "elsewhere")
       reporter.tell((this.remark = completedElsewhere(reporter.orphanOf(effect), session)));
     else if (fate.as === "unknown") reporter.tell(unsettled(reporter.orphanOf(effect)));

@@ -92,12 +92,12 @@ export class EffectReview {
   endUndoing(): void {
     const due = [...this.due.keys()];
     this.#undoer = undefined;
-    for (const effect of due) this.giveUp(effect);
+    for (const effect of due) this.reportAsOrphan(effect);
     this.endDoubts(this.table.all.values());
   }
 
   /** Reports an effect that was due to be undone as an orphan instead. */
-  giveUp(effect: Effect): void {
+  reportAsOrphan(effect: Effect): void {
     if (this.due.delete(effect)) this.reporter.report(effect);
     this.changes.notify();
   }

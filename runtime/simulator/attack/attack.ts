@@ -68,11 +68,11 @@ export async function prepareAttacks(trial: Trial, options: AttackOptions): Prom
   const run = async (index: number): Promise<AttackReport> => {
     const plan = wanted[index];
     if (plan === undefined) throw new RangeError(`there is no attack ${index}`);
-    const { name, liar, lies, does } = plan;
+    const { name, attacker, lies, does } = plan;
     const course = await runAttack(plan, trial, baseline, options);
     const lie = lies === undefined ? {} : { lies };
-    const judgement = judge({ trial, course, honest: baseline.ends, liar, ...lie });
-    return { name, does: `${liar} ${does}`, ...judgement };
+    const judgement = judge({ trial, course, honest: baseline.ends, attacker, ...lie });
+    return { name, does: `${attacker} ${does}`, ...judgement };
   };
   if (wanted.length > 0) return { count: wanted.length, run };
   throw new ProtocolError({
@@ -86,7 +86,7 @@ export async function prepareAttacks(trial: Trial, options: AttackOptions): Prom
 interface Plan extends Attack {
   readonly role: string;
   /** The id of the Byzantine device. */
-  readonly liar: string;
+  readonly attacker: string;
 }
 
 /** Returns the plan named exactly `only`, or else all plans whose name contains it. */
@@ -148,7 +148,7 @@ function plansFor(
   const players = [...rolesOf].filter(([, played]) => played.includes(role));
   const [first] = players.toSorted(([, a], [, b]) => a.length - b.length);
   if (first === undefined) return [];
-  const [liar, roles] = first;
+  const [attacker, roles] = first;
   const known = { scripts, devices: [...rolesOf.keys()], payloads, roles };
   const mutations = Object.values({ ...orderMutations, ...payloadMutations, ...raceMutations });
   const counts = new Map<string, number>();
@@ -159,19 +159,19 @@ function plansFor(
       const count = (counts.get(each.name) ?? 0) + 1;
       counts.set(each.name, count);
       const name = `${role}:${each.name}${count === 1 ? "" : `#${count}`}`;
-      return { ...each, name, role, liar };
+      return { ...each, name, role, attacker };
     });
 }
 
 async function runAttack(
-  { role, liar, change, isLater, isTwin }: Plan,
+  { role, attacker, change, isLater, isTwin }: Plan,
   trial: Trial,
   { rolesOf, payloads }: Baseline,
   options: WorldOptions,
 ): Promise<SessionReport> {
   let isOn = isLater !== true;
   const world = openWorld(options, (script, device, session) => {
-    if (!isOn || device.id !== liar || script.role !== role) return script;
+    if (!isOn || device.id !== attacker || script.role !== role) return script;
     return bounded(
       ignoringFailures(change(new ByzantineDevice(world.simulation, device, session)), payloads),
     );
@@ -181,9 +181,9 @@ async function runAttack(
     await runSession(world, about, options);
     isOn = true;
   }
-  const peers = [...rolesOf.keys()].filter((id) => id !== liar);
-  if (isTwin === true) world.simulation.addTwin(liar, secondHalf(peers));
-  return runSession(world, about, options, liar);
+  const peers = [...rolesOf.keys()].filter((id) => id !== attacker);
+  if (isTwin === true) world.simulation.addTwin(attacker, secondHalf(peers));
+  return runSession(world, about, options, attacker);
 }
 
 /** Caches the trial's `begin`, so that all its sessions have the same params and inputs. */

@@ -65,12 +65,12 @@ export class ByzantineDevice {
    * Appends the event directly to the given devices' ledgers, even if the sender's own ledger would
    * reject it.
    */
-  tell({ bytes }: SignedEvent, devices: readonly string[]): void {
+  deliver({ bytes }: SignedEvent, devices: readonly string[]): void {
     for (const id of devices) this.#world.device(id).ledger.append(bytes);
   }
 
   /** Drops all further messages from this device to the given devices. */
-  hush(devices: readonly string[]): void {
+  mute(devices: readonly string[]): void {
     this.#world.network.cut([this.device.id], devices);
   }
 }

@@ -56,7 +56,7 @@ export interface AttackCase {
   /** The roles' outcomes in a session without an attack. */
   readonly honest: readonly End[];
   /** The id of the Byzantine device. */
-  readonly liar: string;
+  readonly attacker: string;
   /** The label of the step whose payload the attacker changed. */
   readonly lies?: string;
 }
@@ -83,11 +83,13 @@ const causedByOthers = new Set<ProtocolErrorCode>(["Timeout", "Aborted", "Infeas
 
 /** Finds a violation of the guarantees that must hold whatever the Byzantine device does. */
 function harmIn(
-  { trial, course, liar }: AttackCase,
+  { trial, course, attacker }: AttackCase,
   blamed: readonly string[],
 ): Finding | undefined {
   const { ends, stuck, proved } = course;
-  const innocent = [...blamed, ...proved.map(({ device }) => device)].find((each) => each !== liar);
+  const innocent = [...blamed, ...proved.map(({ device }) => device)].find(
+    (each) => each !== attacker,
+  );
   if (stuck.length > 0) return ["bad", `${stuck.join(", ")} never ended`];
   // A bad payload must be rejected by a check that blames its author, and must not cause any other
   // error.

@@ -13,7 +13,7 @@ export interface Attack {
    */
   readonly does: string;
   /** Returns the script that the attacker runs instead of the honest script. */
-  readonly change: (liar: ByzantineDevice) => Script;
+  readonly change: (attacker: ByzantineDevice) => Script;
   /** The label of the step whose payload is forged. */
   readonly lies?: string;
   /** The attack needs an earlier honest session with the same devices and params. */

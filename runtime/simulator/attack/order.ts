@@ -120,14 +120,14 @@ const quit: Mutation = (script, overheard) =>
  * some step.
  */
 const withholding =
-  (name: string, whom: string, choose: (liar: ByzantineDevice) => readonly string[]) =>
+  (name: string, whom: string, choose: (attacker: ByzantineDevice) => readonly string[]) =>
   (script: Script, overheard: BaselineFacts): readonly Attack[] => {
     const ends = allNodes(script.steps).filter(({ instruction }) => instruction === "Return");
     const nodes = [...reachedWrites(script, overheard), ...ends];
     return nodes.map((node) => {
       const isEnd = node.instruction === "Return";
-      const change = (liar: ByzantineDevice) =>
-        replaced(script, node, [pause, extraStep(() => liar.hush(choose(liar))), node]);
+      const change = (attacker: ByzantineDevice) =>
+        replaced(script, node, [pause, extraStep(() => attacker.mute(choose(attacker))), node]);
       return {
         name: `${name}:${isEnd ? "end" : node.label}`,
         does: `withholds its events from ${whom} starting at ${isEnd ? "the end" : node.label}`,
@@ -155,7 +155,7 @@ const usurp: Mutation = (script, { scripts, roles, payloads }) => {
     .map(({ label, event }) => ({
       name: `usurp:${label}`,
       does: `writes ${label}, a step of another role`,
-      change: (liar) => first(script, () => liar.write(entry(label, event, payloads))),
+      change: (attacker) => first(script, () => attacker.write(entry(label, event, payloads))),
     }));
 };
 
@@ -166,11 +166,14 @@ const pose: Mutation = (script, { payloads }) =>
     .map(({ label, event }) => ({
       name: `pose:${label}`,
       does: `writes ${label} in the name of another device`,
-      change: (liar) =>
+      change: (attacker) =>
         first(script, () => {
-          const [author] = liar.peers;
+          const [author] = attacker.peers;
           if (author === undefined) return;
-          liar.tell(liar.sign({ ...entry(label, event, payloads), author }), liar.others);
+          attacker.deliver(
+            attacker.sign({ ...entry(label, event, payloads), author }),
+            attacker.others,
+          );
         }),
     }));
 

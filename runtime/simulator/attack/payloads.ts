@@ -34,10 +34,10 @@ const forEachWrite =
       );
 
 const lie = forEachWrite((node, script, { payloads, devices }) =>
-  liesAbout(node.event, payloads.get(node.label), devices).map(({ name, does, tell }) => ({
+  liesAbout(node.event, payloads.get(node.label), devices).map(({ name, does, forge }) => ({
     name: `lie:${node.label}.${name}`,
     does: `${does} of ${node.label}`,
-    change: () => replaced(script, node, [unvalidated(withPayload(node, tell))]),
+    change: () => replaced(script, node, [unvalidated(withPayload(node, forge))]),
   })),
 );
 
@@ -54,8 +54,8 @@ const copy = forEachWrite((node, script, { scripts }) => {
     {
       name: `copy:${node.label}`,
       does: `copies a peer's payload for ${node.label}`,
-      change: (liar) =>
-        replaced(script, node, [pause, raw(node, (step) => found(liar, step)?.payload)]),
+      change: (attacker) =>
+        replaced(script, node, [pause, raw(node, (step) => found(attacker, step)?.payload)]),
     },
   ];
 });
@@ -104,18 +104,18 @@ const double = forEachWrite((node, script, { payloads, devices }) => {
   );
   const { label, toEach, sealedTo } = node;
   if (other === undefined || toEach !== undefined || sealedTo !== undefined) return [];
-  const change = (liar: ByzantineDevice): Script => {
-    const half = secondHalf(liar.peers);
+  const change = (attacker: ByzantineDevice): Script => {
+    const half = secondHalf(attacker.peers);
     const second = (): void => {
-      const first = liar.latest(label);
+      const first = attacker.latest(label);
       if (first === undefined) return;
       const { type, payload, iteration, nonce, parents, epoch } = first;
       const same = { step: label, type, iteration, nonce, parents, epoch };
-      liar.tell(liar.sign({ ...same, payload: other.tell(payload) }), half);
+      attacker.deliver(attacker.sign({ ...same, payload: other.forge(payload) }), half);
     };
     return replaced(script, node, [
       pause,
-      extraStep(() => liar.hush(half)),
+      extraStep(() => attacker.mute(half)),
       node,
       extraStep(second),
     ]);
@@ -175,7 +175,7 @@ function unvalidated(node: EventWrite): EventWrite {
     );
   return {
     ...node,
-    event: { ...event, schema: { "~standard": { version: 1, vendor: "liar", validate } } },
+    event: { ...event, schema: { "~standard": { version: 1, vendor: "attacker", validate } } },
     payload: (context: never) => andThen(payloadOf(node)(context), encoded),
   };
 }

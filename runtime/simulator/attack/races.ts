@@ -19,9 +19,9 @@ const favour: Mutation = (script) =>
     blocksOf(node.label).map((block) => ({
       name: `favour:${block}`,
       does: `names ${block} the winner as the race begins`,
-      change: (liar: ByzantineDevice) => {
+      change: (attacker: ByzantineDevice) => {
         const record = { step: wonStep(node.label), type: RaceWon.name, payload: { block } };
-        const write = (): void => void (liar.latest(record.step) ?? liar.write(record));
+        const write = (): void => void (attacker.latest(record.step) ?? attacker.write(record));
         return replaced(script, node, [extraStep(write), node]);
       },
     })),
@@ -31,17 +31,25 @@ const winners: Mutation = (script) =>
   racesOf(script).map((node) => ({
     name: `winners:${blocksOf(node.label).join("-")}`,
     does: `names two winners of ${node.label}: half of the peers see the second first`,
-    change: (liar) =>
-      replaced(script, node, [node, extraStep(() => nameAnother(liar, node)), pause]),
+    change: (attacker) =>
+      replaced(script, node, [node, extraStep(() => nameAnother(attacker, node)), pause]),
   }));
 
-function nameAnother(liar: ByzantineDevice, { label }: RaceNode): void {
-  const first = liar.latest(wonStep(label));
+function nameAnother(attacker: ByzantineDevice, { label }: RaceNode): void {
+  const first = attacker.latest(wonStep(label));
   if (first === undefined) return;
   const { step, type, payload, iteration, nonce, parents, epoch } = first;
   const block = blocksOf(label).find((each) => each !== blockIn(payload)) ?? "";
-  const second = liar.sign({ step, type, iteration, nonce, parents, epoch, payload: { block } });
-  liar.tell(second, secondHalf(liar.peers));
+  const second = attacker.sign({
+    step,
+    type,
+    iteration,
+    nonce,
+    parents,
+    epoch,
+    payload: { block },
+  });
+  attacker.deliver(second, secondHalf(attacker.peers));
 }
 
 export const raceMutations: Readonly<Record<string, Mutation>> = Object.freeze({ favour, winners });

@@ -64,12 +64,12 @@ export async function runSession(
   world: AttackWorld,
   trial: Trial,
   { threshold }: WorldOptions,
-  liar?: string,
+  attacker?: string,
 ): Promise<SessionReport> {
   const { simulation } = world;
   // Replay attacks need earlier sessions on the same ledger.
   const roles = await simulation.start({ ...trial, parties: false }, threshold);
-  const honest = roles.filter(({ place }) => place.device !== liar);
+  const honest = roles.filter(({ place }) => place.device !== attacker);
   const isOpen = ({ end }: SimulatedRole): boolean => end === undefined;
   const { scheduler } = simulation;
   const latest = scheduler.epoch + MAX_EPOCHS;
@@ -90,15 +90,17 @@ export async function runSession(
     await simulation.advanceTime(5);
   }
   const endsOf = (some: readonly SimulatedRole[]) => some.flatMap(({ end }) => end ?? []);
-  const ledgers = simulation.devices.filter(({ id }) => id !== liar).map(({ ledger }) => ledger);
+  const ledgers = simulation.devices
+    .filter(({ id }) => id !== attacker)
+    .map(({ ledger }) => ledger);
   return {
     ends: endsOf(honest),
     stuck: honest.filter(isOpen).map(({ place }) => place.device),
-    own: endsOf(roles.filter(({ place }) => place.device === liar)),
+    own: endsOf(roles.filter(({ place }) => place.device === attacker)),
     refused: ledgers.flatMap((each) => each.quarantined().map(({ reason }) => reason)),
     events: ledgers.slice(0, 1).flatMap((ledger) => {
       const events = ledger.events({ session: world.session?.id ?? "" });
-      return events.filter(({ author }) => author !== liar);
+      return events.filter(({ author }) => author !== attacker);
     }),
     proved: ledgers.slice(0, 1).flatMap((ledger) => proofsOn(ledger, world, trial)),
   };

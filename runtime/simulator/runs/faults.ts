@@ -197,7 +197,7 @@ export class Faults {
       const lie = lies[chance.below(lies.length)];
       if (lie === undefined) return honest;
       this.#say(device, `corrupts ${step}`);
-      return lie.tell(honest);
+      return lie.forge(honest);
     });
   }
 
