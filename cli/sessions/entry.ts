@@ -5,7 +5,7 @@
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { OpenSession } from "../../hosts/server/options/serve-options.ts";
 import { storedStall } from "../../hosts/server/state/stall.ts";
-import { listed } from "../../hosts/server/views.ts";
+import { toListEntry } from "../../hosts/server/views.ts";
 import { NEVER, isOpen } from "../../hosts/server/state/manifest.ts";
 import type { Manifest } from "../../hosts/server/state/manifest.ts";
 import { openPrompts } from "../../hosts/server/state/inbox.ts";
@@ -68,7 +68,7 @@ export function entryOf(id: string, manifest: Manifest, protocol: string | undef
     stalled,
     running,
     ...rest
-  } = listed(id, { ...manifest, stall: storedStall(manifest) }, new Map());
+  } = toListEntry(id, { ...manifest, stall: storedStall(manifest) }, new Map());
   const users = playersOf(manifest);
   const { error } = isOpen(manifest) ? {} : outcomeOf(manifest, protocol ?? "");
   const detail = error?.reason === "AbortStep" ? error.detail : undefined;

@@ -202,7 +202,7 @@ class ProtocolService implements WorkflowService {
   }
 
   start(options: unknown): Promise<void> {
-    return this.#inTime("start", startSession(this.#context, this.#sessions, options));
+    return this.#withStoreTimeout("start", startSession(this.#context, this.#sessions, options));
   }
 
   prompts(filter: unknown = {}): Promise<readonly ServedPrompt[]> {
@@ -210,15 +210,21 @@ class ProtocolService implements WorkflowService {
   }
 
   answer(id: unknown, step: unknown, value?: unknown, options: unknown = {}): Promise<void> {
-    return this.#inTime("answer", answerPrompt(this.#sessions, { id, step, value }, options));
+    return this.#withStoreTimeout(
+      "answer",
+      answerPrompt(this.#sessions, { id, step, value }, options),
+    );
   }
 
   leave(id: unknown, options: unknown = {}): Promise<void> {
-    return this.#inTime("leave", leaveSession(this.#sessions, id, options));
+    return this.#withStoreTimeout("leave", leaveSession(this.#sessions, id, options));
   }
 
   reassign(id: unknown, options: unknown): Promise<void> {
-    return this.#inTime("reassignment", reassignRoles(this.#context, this.#sessions, id, options));
+    return this.#withStoreTimeout(
+      "reassignment",
+      reassignRoles(this.#context, this.#sessions, id, options),
+    );
   }
 
   result(id: unknown, options: unknown = {}): Promise<unknown> {
@@ -226,7 +232,7 @@ class ProtocolService implements WorkflowService {
   }
 
   history(id: unknown, filter: unknown = {}): Promise<readonly HistoryEntry[]> {
-    return this.#inTime("history", historyOf(this.#context, this.#sessions, id, filter));
+    return this.#withStoreTimeout("history", historyOf(this.#context, this.#sessions, id, filter));
   }
 
   list(filter: unknown): Promise<readonly ListedSession[]>;
@@ -238,19 +244,19 @@ class ProtocolService implements WorkflowService {
 
   async cancel(id: string, reason: unknown = "it was cancelled"): Promise<boolean> {
     const why = reasonText(reason);
-    return (await this.#use(id, (session) => session.cancel(why))) ?? false;
+    return (await this.#withSession(id, (session) => session.cancel(why))) ?? false;
   }
 
   async retry(id: string): Promise<boolean> {
-    return (await this.#use(id, (session) => session.retry())) ?? false;
+    return (await this.#withSession(id, (session) => session.retry())) ?? false;
   }
 
   async receipt(id: string): Promise<Receipt | undefined> {
-    return (await this.#use(id, (session) => ({ receipt: session.receipt() })))?.receipt;
+    return (await this.#withSession(id, (session) => ({ receipt: session.receipt() })))?.receipt;
   }
 
   forget(id: unknown): Promise<boolean> {
-    return this.#inTime("deletion", forgetSession(this.#sessions, id));
+    return this.#withStoreTimeout("deletion", forgetSession(this.#sessions, id));
   }
 
   forgetLostKey(publicKey: unknown): Promise<number> {
@@ -271,7 +277,7 @@ class ProtocolService implements WorkflowService {
     return this.#closing.wait();
   }
 
-  async #use<Result>(
+  async #withSession<Result>(
     id: string,
     work: (session: ServerSession) => Result | Promise<Result | undefined>,
   ): Promise<Result | undefined> {
@@ -288,7 +294,10 @@ class ProtocolService implements WorkflowService {
    * Rejects if the store does not respond in time. The session keeps trying to write, but the
    * caller's request must get a response.
    */
-  #inTime<Result>(method: WritingMethod | "history", work: Promise<Result>): Promise<Result> {
+  #withStoreTimeout<Result>(
+    method: WritingMethod | "history",
+    work: Promise<Result>,
+  ): Promise<Result> {
     const { time } = this.#context;
     return new Promise((resolve, reject) => {
       const when = `within ${STORE_SECONDS} s`;
@@ -310,20 +319,20 @@ class ProtocolService implements WorkflowService {
     this.#sessions.stop();
     this.#handshakes.refuseWaiting(store.isDurable ? HANDING_OVER : CLOSING);
     for (const session of resident.values()) session.close();
-    await this.#settle(secondAfter(time, seconds.close));
+    await this.#waitUntilIdle(secondAfter(time, seconds.close));
     this.#detach?.();
     for (const session of resident.values()) session.abandon();
     const reportBy = secondAfter(time, REPORT_SECONDS);
     const disconnected = this.#handshakes.close(REPORT_SECONDS);
-    if (!store.isDurable) return disconnected.then(() => this.#settle(reportBy));
-    await this.#settle(reportBy);
+    if (!store.isDurable) return disconnected.then(() => this.#waitUntilIdle(reportBy));
+    await this.#waitUntilIdle(reportBy);
     for (const session of resident.values()) session.drop();
     await disconnected;
     await store.close();
   }
 
   /** Waits until no session, action or callback runs, except those that await `close`. */
-  async #settle(epoch: number): Promise<void> {
+  async #waitUntilIdle(epoch: number): Promise<void> {
     const { resident, changes } = this.#sessions;
     const isSettled = (): boolean =>
       [...resident.values()].every(({ callbacks }) => {

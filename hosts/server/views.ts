@@ -75,7 +75,12 @@ export function clientOf(
  * Builds a session's entry for `service.list`.
  * @param now prompts whose dates have passed by this time are omitted
  */
-export function listed(id: string, manifest: Manifest, known: Users, now = -Infinity): OpenSession {
+export function toListEntry(
+  id: string,
+  manifest: Manifest,
+  known: Users,
+  now = -Infinity,
+): OpenSession {
   const { room, session, seats, since, stall, running = [], waits = [] } = manifest;
   const prompts = openPrompts(manifest).filter(({ until }) => isInTime(now, until));
   const rolesOf = (party: string): readonly string[] =>
@@ -113,7 +118,7 @@ export function listed(id: string, manifest: Manifest, known: Users, now = -Infi
               ? []
               : manifest.isDone
                 ? clientWaits(seats)
-                : outerWaits(manifest, waits)
+                : waitsToList(manifest, waits)
             ).map(shown),
           ],
   };
@@ -123,7 +128,7 @@ export function listed(id: string, manifest: Manifest, known: Users, now = -Infi
  * Selects the waits to list. In a workflow, waits among the server's own parties are omitted,
  * because the prompts represent them. If that leaves nothing, the first to time out is shown.
  */
-function outerWaits(manifest: Manifest, waits: readonly Wait[]): readonly Wait[] {
+function waitsToList(manifest: Manifest, waits: readonly Wait[]): readonly Wait[] {
   if (!isWorkflow(manifest)) return waits;
   const own = new Set(ownParties(manifest).map(({ id }) => id));
   const asked = new Set(openPrompts(manifest).map(labelOf));
@@ -139,6 +144,9 @@ function outerWaits(manifest: Manifest, waits: readonly Wait[]): readonly Wait[]
   return [...new Map(outer.map((wait) => [wait.step, wait])).values()];
 }
 
+/**
+ * Converts a stored prompt to the form that `service.prompts` and `onPrompt` give the application.
+ */
 export function shownPrompt(
   { served, time }: ServiceContext,
   id: string,

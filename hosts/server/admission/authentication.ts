@@ -1,5 +1,6 @@
 /**
- * Validates and authenticates a new client's greeting. Until it is authenticated, a client triggers
+ * Validates and authenticates a new client's greeting (its `hello` frame), and builds its seat: the
+ * stored record of the client's roles, keys and user. Until it is authenticated, a client triggers
  * no public-key operation and learns nothing about the protocol.
  */
 import type { IncomingMessage } from "node:http";
@@ -33,6 +34,10 @@ export interface Admitted extends Entrant {
   readonly user: unknown;
 }
 
+/**
+ * Checks a greeting, and calls the application's `authenticate`. Returns the client with its new
+ * seat, or the refusal to send it.
+ */
 export async function authenticate(
   context: ServiceContext,
   logins: Logins,
@@ -52,15 +57,15 @@ export async function authenticate(
   if (protocol === undefined) return refusals.otherVersion(served.name);
   const fault =
     room === undefined
-      ? pairFault(hello, context, clientRoles)
-      : roomFault(hello, protocol, own, roles);
+      ? soleClientRefusal(hello, context, clientRoles)
+      : roomClientRefusal(hello, protocol, own, roles);
   if (fault !== undefined) return fault;
   if (!isPublicKey(hello.key)) return refusals.INVALID_GREETING;
   const { id, owner } = login;
   // With a store, convert the user to its stored form now, so that callbacks get the same value
   // before and after a restart.
   const user = context.settings.store === undefined ? login.user : storableUser(login.user);
-  const identity = identityOf(user, context);
+  const identity = storedUserField(user, context);
   if ("code" in identity) return identity;
   const key = toHex(hello.key);
   const sealingKey = hello.sealingKey && toHex(hello.sealingKey);
@@ -94,7 +99,11 @@ function passedUndosOf(
   return [...new Set(passedUndos)].filter((label) => labels.has(label));
 }
 
-function pairFault(
+/**
+ * Refuses a client that names no room (a session shared by several clients), unless it may play all
+ * the roles that the server does not.
+ */
+function soleClientRefusal(
   { roles }: Frame<"hello">,
   { roles: own, settings }: ServiceContext,
   rest: readonly string[],
@@ -114,7 +123,7 @@ function pairFault(
  * Validates a room client's roles, key and params up front, so that one faulty greeting cannot end
  * the room for the others.
  */
-function roomFault(
+function roomClientRefusal(
   hello: Frame<"hello">,
   protocol: AnyProtocol,
   own: readonly string[],
@@ -137,7 +146,7 @@ function roomFault(
  * Serializes the user for its seat if the server has a store, or refuses a user that cannot be
  * stored.
  */
-function identityOf(
+function storedUserField(
   user: unknown,
   { settings, reporter }: ServiceContext,
 ): { readonly user?: string } | Refusal {

@@ -47,13 +47,18 @@ export class Handshakes {
   readonly #options: HandshakesOptions;
   readonly #sockets = new WebSocketServer(SOCKETS);
   readonly #pending = new Set<WebSocket>();
-  readonly #greeted = new WeakSet<WebSocket>();
+  /** The sockets whose latest greeting is a new client's `hello`, as opposed to a `resume`. */
+  readonly #newClients = new WeakSet<WebSocket>();
   #hasReportedListener = false;
 
   constructor(options: HandshakesOptions) {
     this.#options = options;
   }
 
+  /**
+   * Accepts a WebSocket upgrade, unless too many handshakes are pending. A client that sends more
+   * than one frame's worth of bytes during its handshake is disconnected.
+   */
   upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
     if (this.#pending.size >= this.#options.limit)
       return refuseUpgrade(stream, "503 Service Unavailable");
@@ -66,8 +71,11 @@ export class Handshakes {
       stream.on("data", count);
       // Detect other code ending the stream. The `ws` library always leaves the state OPEN before
       // it ends a stream itself.
-      stream.once("finish", () => socket.readyState === socket.OPEN && this.#reportListener());
-      void this.#run(socket, request, closed).then(() => stream.off("data", count));
+      stream.once(
+        "finish",
+        () => socket.readyState === socket.OPEN && this.#reportInterferingListener(),
+      );
+      void this.#runHandshake(socket, request, closed).then(() => stream.off("data", count));
     });
   }
 
@@ -76,7 +84,7 @@ export class Handshakes {
    * may yet resume a session.
    */
   refuseWaiting(refusal: Refusal): void {
-    for (const socket of this.#pending) if (this.#greeted.has(socket)) refuse(socket, refusal);
+    for (const socket of this.#pending) if (this.#newClients.has(socket)) refuse(socket, refusal);
   }
 
   /**
@@ -93,7 +101,12 @@ export class Handshakes {
     cancelTimer();
   }
 
-  async #run(socket: WebSocket, request: IncomingMessage, closed: Promise<void>): Promise<void> {
+  /** Reads greetings until the socket has a session, is refused, closes or times out. */
+  async #runHandshake(
+    socket: WebSocket,
+    request: IncomingMessage,
+    closed: Promise<void>,
+  ): Promise<void> {
     const { time, seconds } = this.#options;
     const cancelTimer = time.at(secondAfter(time, seconds), () => this.#expire(socket));
     this.#pending.add(socket);
@@ -102,7 +115,7 @@ export class Handshakes {
       const greeting = new Promise<Buffer>((resolve) => socket.once("message", resolve));
       isExpected = await Promise.race([
         closed,
-        greeting.then((bytes) => this.#read(socket, request, bytes)),
+        greeting.then((bytes) => this.#readGreeting(socket, request, bytes)),
       ]);
     }
     if (socket.readyState !== socket.OPEN) await closed;
@@ -110,14 +123,22 @@ export class Handshakes {
     this.#pending.delete(socket);
   }
 
-  async #read(socket: WebSocket, request: IncomingMessage, bytes: Buffer): Promise<boolean | void> {
+  /**
+   * Parses one greeting and passes it to `greet`. Resolves with true if the client may send
+   * another.
+   */
+  async #readGreeting(
+    socket: WebSocket,
+    request: IncomingMessage,
+    bytes: Buffer,
+  ): Promise<boolean | void> {
     try {
       const frame = readFrame(new Uint8Array(bytes));
       if (frame?.type !== "hello" && frame?.type !== "resume") return socket.terminate();
       // Track only new clients. A resuming client must not get a final refusal because of a delay,
       // so that it retries.
-      if (frame.type === "hello") this.#greeted.add(socket);
-      else this.#greeted.delete(socket);
+      if (frame.type === "hello") this.#newClients.add(socket);
+      else this.#newClients.delete(socket);
       return await this.#options.greet(socket, request, frame);
     } catch (error) {
       if (error instanceof ProtocolError && error.code === "Outdated") refuse(socket, NEWER_CLIENT);
@@ -125,7 +146,7 @@ export class Handshakes {
     }
   }
 
-  #reportListener(): void {
+  #reportInterferingListener(): void {
     if (this.#hasReportedListener) return;
     this.#hasReportedListener = true;
     this.#options.onError(
@@ -141,7 +162,7 @@ export class Handshakes {
     const { seconds, isAuthenticating, onError } = this.#options;
     if (!isAuthenticating(socket) || socket.readyState !== socket.OPEN) return socket.terminate();
     const refusal = slowAuthentication(seconds);
-    refuse(socket, this.#greeted.has(socket) ? refusal : { ...refusal, isTemporary: true });
+    refuse(socket, this.#newClients.has(socket) ? refusal : { ...refusal, isTemporary: true });
     onError(new ProtocolError(refusal));
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Calls the application's `authenticate` to identify a connection's user, and decides whether that
- * user may resume a session.
+ * user may resume a session. A client's stored place in a session is its *seat*, and the seat's
+ * *owner* is a hash of its user's id.
  */
 import type { IncomingMessage } from "node:http";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -36,7 +37,7 @@ export interface Place {
 }
 
 /** The seat that a returning client claims to have had. */
-export interface Claim extends Place, Pick<Seat, "token" | "credential"> {
+export interface SeatClaim extends Place, Pick<Seat, "token" | "credential"> {
   /** The `ownerTag` of the seat's owner. */
   readonly tag: string;
 }
@@ -62,7 +63,7 @@ export class Logins {
    * The latest login of each connection. It is cached because a connection may ask for several
    * sessions with a single-use credential.
    */
-  readonly #answers = new WeakMap<IncomingMessage, { question: string; login: Login }>();
+  readonly #lastLogins = new WeakMap<IncomingMessage, { question: string; login: Login }>();
   /** The warnings about users without an id that have been issued, so that each appears once. */
   readonly #warned = new Set<string>();
 
@@ -79,7 +80,7 @@ export class Logins {
     place: Place,
   ): Promise<Login | Refusal> {
     const { settings, limits, reporter } = this.#context;
-    const login = await this.#ask(request, hello, place, (error) => reporter.error(error));
+    const login = await this.#authenticate(request, hello, place, (error) => reporter.error(error));
     if ("code" in login || login.hasId || login.user === true) return login;
     if (settings.reauthenticate === true && login.owner === undefined) {
       const what = withCause(NO_ID, login);
@@ -87,7 +88,7 @@ export class Logins {
       return refusals.USER_WITHOUT_ID;
     }
     if (limits.sessionsPerUser === Infinity && place.room === undefined) return login;
-    this.#warn(login);
+    this.#warnOfMissingId(login);
     // With a store, such a user is refused later with a more specific error.
     if (login.owner === undefined && settings.store === undefined && !isPlainData(login.user))
       this.#reportIncomparable(login);
@@ -98,7 +99,7 @@ export class Logins {
    * Returns true if a returning client must be authenticated again, because its session token is
    * not enough.
    */
-  isNeeded(frame: Greeting, { credential }: Claim): boolean {
+  isNeeded(frame: Greeting, { credential }: SeatClaim): boolean {
     if (this.#context.settings.reauthenticate === true) return true;
     if (frame.type === "resume" && frame.login === undefined) return false;
     if (credential === credentialHash(frame)) return false;
@@ -113,12 +114,12 @@ export class Logins {
   async again(
     request: IncomingMessage,
     frame: Greeting,
-    claim: Claim,
+    claim: SeatClaim,
   ): Promise<Refusal | undefined> {
-    const login = await this.#ask(request, frame, claim, this.#reportSeldom);
+    const login = await this.#authenticate(request, frame, claim, this.#reportSeldom);
     if (login === refusals.UNKNOWN_USER) return refusals.LOGIN_ENDED;
     if ("code" in login) return { ...login, isTemporary: true };
-    if (!login.hasId) this.#warn(login);
+    if (!login.hasId) this.#warnOfMissingId(login);
     const isOwnerless = claim.tag === ownerTag(claim.token) && hadNoOwner(login.user);
     const owner = isOwnerless ? undefined : login.owner;
     const isOwner = ownerTag(claim.token, owner) === claim.tag;
@@ -131,7 +132,11 @@ export class Logins {
     return isOwner && (owner !== undefined || isUnchanged) ? undefined : refusals.OTHER_USER;
   }
 
-  async #ask(
+  /**
+   * Calls `authenticate`, unless this connection has just been authenticated for the same
+   * credential, room and roles.
+   */
+  async #authenticate(
     request: IncomingMessage,
     { credential }: Greeting,
     { protocol, room, roles }: Place,
@@ -145,7 +150,7 @@ export class Logins {
     // In a room the client chooses its roles, so call `authenticate` for each of them.
     const asked = room !== undefined && played.length > 0 ? played : open.slice(0, 1);
     const question = JSON.stringify([credential, room, played]);
-    const earlier = this.#answers.get(request);
+    const earlier = this.#lastLogins.get(request);
     if (earlier?.question === question) return earlier.login;
     const id = `client-${toHex(random(12))}`;
     const participants = castOf(protocol, [
@@ -167,7 +172,7 @@ export class Logins {
     }
     if (!users.every(Boolean)) return refusals.UNKNOWN_USER;
     const login = { id, user: users[0], ...ownershipOf(users[0]) };
-    this.#answers.set(request, { question, login });
+    this.#lastLogins.set(request, { question, login });
     return login;
   }
 
@@ -183,7 +188,7 @@ export class Logins {
     );
   }
 
-  #warn(login: Login): void {
+  #warnOfMissingId(login: Login): void {
     if (this.#warned.has(NO_ID)) return;
     this.#warned.add(NO_ID);
     process.emitWarning(
@@ -198,6 +203,10 @@ function withCause(problem: string, { user }: Login): string {
   return `${problem}: authenticate returned one ${fault === undefined ? "without an id" : `that ${fault}`}`;
 }
 
+/**
+ * Returns true if a resuming client says that it has no new login: it was admitted before in this
+ * run or with this credential, or relies on its token.
+ */
 function isKnown(frame: Greeting): boolean {
   return frame.type === "resume" && frame.login?.isKnown === true;
 }

@@ -1,6 +1,7 @@
 /**
- * Seats each client that greets the server: in the session that it already has, in its room, or in
- * a new session.
+ * Routes each client that greets the server to a session: the one that it already has, the room (a
+ * named session of several clients) that it asks for, or a new one. There the client gets a *seat*,
+ * the stored record of its roles, keys and user, which it finds again by a secret token.
  */
 import type { IncomingMessage } from "node:http";
 import type { WebSocket } from "ws";
@@ -12,7 +13,7 @@ import { secondAfter } from "../../wire/seconds.ts";
 import { authenticate } from "./authentication.ts";
 import type { Admitted } from "./authentication.ts";
 import { Logins } from "./logins.ts";
-import type { Claim } from "./logins.ts";
+import type { SeatClaim } from "./logins.ts";
 import * as refusals from "../state/refusals.ts";
 import { refuse } from "../state/refusals.ts";
 import type { Refusal } from "../state/refusals.ts";
@@ -42,7 +43,11 @@ export class Reception {
   readonly #context: ServiceContext;
   readonly #sessions: ServedSessions;
   readonly #logins: Logins;
-  readonly #turns = { token: new KeyedQueue(), owner: new KeyedQueue(), room: new KeyedQueue() };
+  /**
+   * Serializes admissions with the same token, user or room, so that concurrent greetings cannot
+   * create a session twice or exceed a user's limit.
+   */
+  readonly #queues = { token: new KeyedQueue(), owner: new KeyedQueue(), room: new KeyedQueue() };
   #isClosing = false;
 
   constructor(context: ServiceContext, sessions: ServedSessions) {
@@ -68,24 +73,29 @@ export class Reception {
     frame: Frame<"hello" | "resume">,
   ): Promise<boolean> {
     const outcome = await this.#seat(socket, request, frame).catch((error: unknown) =>
-      this.#failed(error),
+      this.#refusalForError(error),
     );
     if (outcome !== "seated") refuse(socket, outcome);
     return outcome === refusals.OTHER_USER;
   }
 
-  get #closed(): Refusal {
+  get #shutdownRefusal(): Refusal {
     return this.#context.settings.store === undefined ? refusals.CLOSING : refusals.HANDING_OVER;
   }
 
-  #failed(error: unknown): Refusal {
+  /** Converts a store's failure into a temporary refusal, and rethrows any other error. */
+  #refusalForError(error: unknown): Refusal {
     if (!(error instanceof ProtocolError) || this.#context.settings.store === undefined)
       throw error;
-    if (this.#isClosing) return this.#closed;
+    if (this.#isClosing) return this.#shutdownRefusal;
     this.#sessions.reportSeldom(error);
     return refusals.STORE_FAILED;
   }
 
+  /**
+   * Reattaches the client if its token has a seat. Otherwise refuses a `resume`, or authenticates
+   * and admits a `hello`.
+   */
   async #seat(
     socket: WebSocket,
     request: IncomingMessage,
@@ -94,29 +104,29 @@ export class Reception {
     const token = sha256Hex(frame.token);
     const fault = await this.#originFault(request, frame.type === "resume");
     if (fault !== undefined) return fault;
-    const check = (claim: Claim): Promise<Refusal | undefined> =>
-      this.#asking(socket, this.#logins.again(request, frame, claim));
-    let known = await this.#return(socket, token, frame, false);
+    const check = (claim: SeatClaim): Promise<Refusal | undefined> =>
+      this.#awaitApplication(socket, this.#logins.again(request, frame, claim));
+    let known = await this.#reattach(socket, token, frame, false);
     if (typeof known === "object" && "tag" in known)
-      known = (await check(known)) ?? (await this.#return(socket, token, frame, true));
+      known = (await check(known)) ?? (await this.#reattach(socket, token, frame, true));
     if (known === "seated" || (known !== undefined && "code" in known)) return known;
     if (frame.type === "resume") {
-      const claim = this.#forgotten(token, frame);
+      const claim = this.#claimToGoneSession(token, frame);
       return (
         (claim && (await check(claim))) ??
         this.#sessions.store.endingOf(token) ??
         refusals.UNKNOWN_SESSION
       );
     }
-    if (this.#isClosing) return this.#closed;
-    const admitted = await this.#asking(
+    if (this.#isClosing) return this.#shutdownRefusal;
+    const admitted = await this.#awaitApplication(
       socket,
       authenticate(this.#context, this.#logins, request, frame),
     );
     if ("code" in admitted) return admitted;
     if (admitted.room !== undefined)
       this.#context.unsealed.warn(admitted.protocol, frame.roles, true);
-    const { token: tokens, owner: owners, room: rooms } = this.#turns;
+    const { token: tokens, owner: owners, room: rooms } = this.#queues;
     const isLimited = this.#context.limits.sessionsPerUser < Infinity;
     return tokens.take(token, () =>
       owners.take(isLimited ? admitted.seat.owner : undefined, () =>
@@ -139,16 +149,18 @@ export class Reception {
     }
   }
 
-  #asking<Answer>(socket: WebSocket, answer: Promise<Answer>): Promise<Answer> {
+  /** Marks the socket as waiting for the application's code until `answer` settles. */
+  #awaitApplication<Answer>(socket: WebSocket, answer: Promise<Answer>): Promise<Answer> {
     this.authenticating.add(socket);
     return answer.finally(() => this.authenticating.delete(socket));
   }
 
   /**
-   * Returns the claim to verify before telling a client that its session is gone. Otherwise another
-   * user's client would delete that session from a shared folder.
+   * Returns the claim to verify before a client is told that its session is gone, or `undefined` if
+   * no check is needed. A client deletes its stored copy of a session on that news, so another user
+   * of the same folder must not get it.
    */
-  #forgotten(token: string, frame: Frame<"resume">): Claim | undefined {
+  #claimToGoneSession(token: string, frame: Frame<"resume">): SeatClaim | undefined {
     if (frame.login?.user === undefined) return undefined;
     const { user: tag, room, roles } = frame.login;
     const claim = { protocol: this.#context.served, room, roles, token, tag };
@@ -159,15 +171,15 @@ export class Reception {
    * Reattaches a returning client to its seat. Returns `undefined` if the token has no seat, or a
    * claim if the user must be authenticated first.
    */
-  async #return(
+  async #reattach(
     socket: WebSocket,
     token: string,
     frame: Frame<"hello" | "resume">,
     isChecked: boolean,
-  ): Promise<Outcome | Claim | undefined> {
+  ): Promise<Outcome | SeatClaim | undefined> {
     const id = await this.#sessions.find("token", token);
     if (id === undefined) return undefined;
-    const outcome = await this.#sessions.use<Outcome | Claim | "ended">(id, async (session) => {
+    const outcome = await this.#sessions.use<Outcome | SeatClaim | "ended">(id, async (session) => {
       const { protocol, store, served, time } = session.context;
       const { ending, seats, room } = session.manifest;
       if (!store.isDurable && ending !== undefined) return "ended";
@@ -188,6 +200,7 @@ export class Reception {
     return outcome === "ended" ? undefined : outcome;
   }
 
+  /** Seats an authenticated new client in its room, or creates a session for it. */
   async #admit(socket: WebSocket, admitted: Admitted): Promise<Outcome> {
     const { room, seat } = admitted;
     const { sessionsPerUser } = this.#context.limits;
@@ -197,7 +210,7 @@ export class Reception {
     const isAtLimit = isCounted && (await this.#sessions.countOf(seat.owner)) >= sessionsPerUser;
     // Retry until seated, since another process may be creating or closing the room.
     while (socket.readyState === socket.OPEN) {
-      if (this.#isClosing) return this.#closed;
+      if (this.#isClosing) return this.#shutdownRefusal;
       const id = room === undefined ? undefined : await this.#sessions.find("room", room);
       if (isAtLimit && id === undefined) return refusals.TOO_MANY_OF_USER;
       const outcome = await (id === undefined
@@ -209,24 +222,32 @@ export class Reception {
     return "seated";
   }
 
+  /**
+   * Seats a client in an existing room. Returns `undefined` if the room has ended or gone, so that
+   * the caller tries again.
+   */
   async #enter(id: string, socket: WebSocket, admitted: Admitted): Promise<Outcome | undefined> {
     const outcome = await this.#sessions.use(id, async (session) => {
-      const entry = await session.enter({ ...admitted, seat: this.#present(admitted) });
+      const entry = await session.enter({ ...admitted, seat: this.#onlineSeat(admitted) });
       if (entry === "seated") return this.#attach(session, socket, admitted);
       return entry !== undefined && !isOpen(session.manifest) ? "over" : entry;
     });
     return outcome === "over" ? undefined : outcome;
   }
 
+  /**
+   * Creates a session with the client as its first seat. Returns `undefined` if another call has
+   * created it first, or the socket has closed.
+   */
   async #create(socket: WebSocket, admitted: Admitted): Promise<Outcome | undefined> {
     const { protocol, seat } = admitted;
     if (await this.#isReserved(admitted)) return refusals.NOT_INVITED;
-    const room = await this.#asking(socket, this.#roomOf(admitted));
+    const room = await this.#awaitApplication(socket, this.#newRoom(admitted));
     if (room !== undefined && "code" in room) return room;
     const id = room === undefined ? seat.token : toHex(random(16));
     const outcome = await this.#sessions.create(id, protocol, {
       manifest: () => {
-        const seats = [room === undefined ? seat : this.#present(admitted)];
+        const seats = [room === undefined ? seat : this.#onlineSeat(admitted)];
         const isWanted = socket.readyState === socket.OPEN;
         return isWanted ? { serverRoles: this.#context.roles, seats, room } : undefined;
       },
@@ -255,11 +276,16 @@ export class Reception {
     return "seated";
   }
 
-  #present({ seat }: Admitted): Admitted["seat"] {
+  /** Returns the client's seat, marked as online for the next `RESUME_SECONDS`. */
+  #onlineSeat({ seat }: Admitted): Admitted["seat"] {
     return { ...seat, awayAt: this.#context.time.epoch() + RESUME_SECONDS };
   }
 
-  async #roomOf(admitted: Admitted): Promise<Room | Refusal | undefined> {
+  /**
+   * Builds the room that a client asks for, with sizes from the `families` option. Returns
+   * `undefined` if the client names no room.
+   */
+  async #newRoom(admitted: Admitted): Promise<Room | Refusal | undefined> {
     const { settings, time, seconds, reporter } = this.#context;
     const { room: name, protocol, clientRoles, params } = admitted;
     if (name === undefined) return undefined;

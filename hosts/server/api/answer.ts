@@ -1,6 +1,10 @@
 /**
- * `service.answer`: checks the user and the value, and stores the answer in the inbox. The role
- * then takes it from there, in whichever process runs it.
+ * `service.answer`: checks a person's answer to a prompt, and stores it in the session's inbox,
+ * from which the role takes it in whichever process runs it.
+ *
+ * A *slot* is one step of one party's role, and a *ticket* identifies an answer so that a repeat
+ * counts once. An answer with an idempotency key may be *early*, and wait for its prompt, or
+ * *late*, and be stored only to be undone or reported.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
@@ -18,7 +22,7 @@ import { drive } from "../../../runtime/task.ts";
 import { mutableCopy } from "../../../runtime/value/plain.ts";
 import {
   afterWrite,
-  fieldsOf,
+  requireOptions,
   invalidArgument,
   optionalText,
   quoted,
@@ -58,7 +62,7 @@ interface Request extends Omit<Reply, "slots" | "ticket"> {
  * A pending write of the answer. `stored` resolves with false if the answer must be offered again,
  * for example because the session left memory first.
  */
-interface Attempt {
+interface PendingWrite {
   readonly stored: Promise<boolean>;
 }
 
@@ -102,12 +106,13 @@ const OBJECTIONS = {
   },
 } as const satisfies Record<Objection | "unrouted" | "keyed", unknown>;
 
+/** Validates the arguments, and offers the answer to its session until it is stored or refused. */
 export async function answerPrompt(
   sessions: ServedSessions,
   given: { readonly id: unknown; readonly step: unknown; readonly value: unknown },
   options: unknown,
 ): Promise<void> {
-  const fields = fieldsOf("answer", options, ["user", "key", "promptId", "turn"]);
+  const fields = requireOptions("answer", options, ["user", "key", "promptId", "turn"]);
   const id = requireText("session's id", given.id);
   const step = requireText("step", given.step);
   const { key: name, turn } = fields;
@@ -138,13 +143,14 @@ export async function answerPrompt(
 }
 
 /**
- * Offers the answer to a cached copy that may be stale. The answer's write detects that, or else a
- * read does if there is no write.
+ * Offers the answer to a cached copy of the session without reading the store first. The copy may
+ * be stale, so the result counts only once the answer's write, or else a read, has shown that it
+ * was current.
  */
 async function offerToCached(
   session: ServerSession,
   request: Request,
-): Promise<Attempt | undefined> {
+): Promise<PendingWrite | undefined> {
   const confirm = session.assumeCurrent();
   const attempt = await offer(session, request).catch(async (error: unknown) => {
     if (await confirm()) throw error;
@@ -157,12 +163,12 @@ async function offerToCached(
  * Validates an answer and starts storing it. It returns before the write completes, so that the
  * session can leave memory with that same write.
  */
-async function offer(session: ServerSession, request: Request): Promise<Attempt | undefined> {
+async function offer(session: ServerSession, request: Request): Promise<PendingWrite | undefined> {
   const { served, time } = session.context;
   const where = { protocol: served.name, step: request.step };
   const ticket = ticketOf(session, request);
   const isStored = (): boolean => {
-    if (isRefused(session.manifest, ticket)) throw objection("late", where);
+    if (isRefused(session.manifest, ticket)) throw refusalError("late", where);
     return session.manifest.inbox?.tickets.includes(ticket) === true;
   };
   if (isStored()) return { stored: Promise.resolve(true) };
@@ -181,8 +187,12 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
   const isEffect =
     found === "late" && slot !== undefined && (await mayBeEffect(session, protocol, slot));
   const target = isEffect ? slot : found;
-  if (typeof target === "string") throw objection(target, where);
-  const accepted = { ...reply, ...(await checked(protocol, openAt(target, at), request)), at };
+  if (typeof target === "string") throw refusalError(target, where);
+  const accepted = {
+    ...reply,
+    ...(await validateAnswer(protocol, openAt(target, at), request)),
+    at,
+  };
   const storing = isEffect ? session.answerLate(slot, accepted) : session.answer(accepted);
   const judged = storing.then((outcome) => {
     // If the answer became late in the meantime, offer it again, so that it is handled as a late
@@ -190,7 +200,7 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
     if (outcome === undefined || outcome === "late") return false;
     // Another call has answered the choice, so retry: the step's own prompt may be about to open.
     if (outcome === "closed" && target.step !== request.step) return false;
-    if (outcome !== "stored") throw objection(outcome, where);
+    if (outcome !== "stored") throw refusalError(outcome, where);
     // Check again, since this may repeat an earlier call that was refused as too late.
     return isStored();
   });
@@ -201,7 +211,7 @@ async function offer(session: ServerSession, request: Request): Promise<Attempt 
  * Suppresses the unhandled-rejection warning, because the caller attaches its handler a moment
  * later.
  */
-function handledLater(stored: Promise<boolean>): Attempt {
+function handledLater(stored: Promise<boolean>): PendingWrite {
   stored.catch(() => undefined);
   return { stored };
 }
@@ -251,7 +261,7 @@ function versionFor({ manifest, context }: ServerSession, { step, key }: Request
   const roles = ownParties(manifest).flatMap((party) => party.roles);
   if (key !== undefined && roles.some((role) => askedOf(served, role).includes(step)))
     return served;
-  throw objection("ended", { protocol: served.name });
+  throw refusalError("ended", { protocol: served.name });
 }
 
 /** Returns the slots at which this user may answer the step, and throws if there are none. */
@@ -274,8 +284,8 @@ function slotsFor(
   const [first] = slots;
   if (first === undefined)
     throw [...all, ...openPrompts(manifest)].some((slot) => branchSteps(slot.step).includes(step))
-      ? objection("keyed", { protocol: protocol.name, step })
-      : neverAsked(context.served, step, all);
+      ? refusalError("keyed", { protocol: protocol.name, step })
+      : neverAskedError(context.served, step, all);
   const own = slots.filter((slot) => assigneeAt(manifest, slot)?.owner === owner);
   if (own.length > 0) return own.map(({ party, role }) => ({ party, role, step }));
   const hasUser = assigneeAt(manifest, first) !== undefined;
@@ -291,7 +301,7 @@ function slotsFor(
   });
 }
 
-function neverAsked(served: AnyProtocol, step: string, asked: readonly Slot[]): ProtocolError {
+function neverAskedError(served: AnyProtocol, step: string, asked: readonly Slot[]): ProtocolError {
   const scripts = versionsOf(served).flatMap((version) => Object.values(version.scripts));
   const steps = [...new Set(asked.map((slot) => JSON.stringify(slot.step)))];
   const fault = {
@@ -307,19 +317,25 @@ function neverAsked(served: AnyProtocol, step: string, asked: readonly Slot[]): 
     : new ProtocolError({ code: "InvalidInput", ...fault });
 }
 
-async function checked(
+/**
+ * Validates the answer's value. If the answer names a branch of the choice that `target` asks, that
+ * branch must be open and the value must fit its first message.
+ */
+async function validateAnswer(
   protocol: AnyProtocol,
   target: Slot | StoredPrompt,
   { step, value }: Request,
 ): Promise<CheckedAnswer> {
-  if (!("call" in target) || target.step === step) return fitted(protocol, target, value);
+  if (!("call" in target) || target.step === step)
+    return validateAgainstSchema(protocol, target, value);
   const { party, role } = target;
   const where = { protocol: protocol.name, role, step };
-  if (lacksRoutes(target)) throw objection("unrouted", where);
+  if (lacksRoutes(target)) throw refusalError("unrouted", where);
   const route = routeTo(target, step);
   if (route === undefined)
     throw closedBranch(labelOf({ party, role, step }), branchesOf(target) ?? [], where);
-  if (route.payload === "asked") return fitted(protocol, { party, role, step }, value);
+  if (route.payload === "asked")
+    return validateAgainstSchema(protocol, { party, role, step }, value);
   requireNoValue(route.payload === "empty", value, where);
   return drive(acceptAnswer({}, undefined, where));
 }
@@ -328,7 +344,7 @@ async function checked(
  * Validates an answer against its prompt's schema. An early answer must fit one of the schemas that
  * its step may have.
  */
-async function fitted(
+async function validateAgainstSchema(
   { name, scripts }: AnyProtocol,
   target: Slot | StoredPrompt,
   value: unknown,
@@ -353,6 +369,6 @@ async function fitted(
   throw failure;
 }
 
-function objection(name: keyof typeof OBJECTIONS, where: ErrorPlace): ProtocolError {
+function refusalError(name: keyof typeof OBJECTIONS, where: ErrorPlace): ProtocolError {
   return new ProtocolError({ code: "InvalidState", ...OBJECTIONS[name], where });
 }

@@ -25,6 +25,7 @@ export function unknownSession(id: string): ProtocolError {
   });
 }
 
+/** Returns the error for a call whose write may or may not have reached the store. */
 export function unconfirmed(method: WritingMethod, when: string, cause?: unknown): ProtocolError {
   return new ProtocolError({
     code: "Storage",
@@ -50,7 +51,7 @@ export function quoted(text: string): string {
  * Returns an options object after rejecting unknown fields. A misspelt filter must not reveal
  * everybody's prompts.
  */
-export function fieldsOf(
+export function requireOptions(
   method: string,
   given: unknown,
   names: readonly string[],
@@ -89,6 +90,10 @@ export function requireRole(served: AnyProtocol, given: unknown): string {
   );
 }
 
+/**
+ * Returns the hash of a user's id, by which the server compares users. Throws if the user has no
+ * id.
+ */
 export function requireOwner(name: string, user: unknown): string {
   const { owner, hasId } = ownershipOf(user);
   if (owner !== undefined && hasId) return owner;

@@ -22,6 +22,10 @@ const REFUSALS: Readonly<
   },
 };
 
+/**
+ * Deletes an ended session. Returns false if there is no such session, and throws if it cannot be
+ * deleted yet.
+ */
 export async function forgetSession(sessions: ServedSessions, given: unknown): Promise<boolean> {
   const id = requireText("session's id", given);
   const outcome = await sessions.lookUp(id, async (rowId) => {

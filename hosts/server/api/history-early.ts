@@ -24,7 +24,7 @@ export async function earlyEntry(
   answer: StoredAnswer,
   epochMs = 1000,
 ): Promise<ServedEntry | undefined> {
-  const parsed = await valueOf(scripts, answer);
+  const parsed = await parseAnswer(scripts, answer);
   if (parsed === undefined) return undefined;
   const { role, step, party, at, turn = (askedAt(manifest, answer)?.turn ?? -1) + 1 } = answer;
   const sender = senderOf(manifest, answer);
@@ -41,7 +41,7 @@ export async function earlyEntry(
 }
 
 /** Parses an answer with the first of its step's schemas that accepts it. */
-async function valueOf(
+async function parseAnswer(
   scripts: ScriptsByRole,
   { role, step, value }: StoredAnswer,
 ): Promise<Extract<Parsed, { readonly value: unknown }> | undefined> {

@@ -29,7 +29,8 @@ export function rolesOfUser({ start, seats }: Manifest, owner: string): readonly
 
 /**
  * Returns a function that finds the user on whose behalf an event was written, given its role in
- * the outermost session.
+ * the outermost session. If the role has been reassigned, each event belongs to the user who had
+ * the role at that point.
  */
 export function sendersIn({
   record: { users: clients },

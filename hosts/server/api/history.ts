@@ -17,7 +17,7 @@ import { ownParties } from "../state/manifest.ts";
 import { isEarly } from "../state/inbox.ts";
 import type { StoredSession } from "../store/session-store.ts";
 import {
-  fieldsOf,
+  requireOptions,
   quoted,
   requireOwner,
   requireRole,
@@ -29,6 +29,10 @@ import { rolesOfUser, sendersIn } from "./history-users.ts";
 import type { ServedEntry } from "./history-users.ts";
 import { readSession, storedLedger, unsealer } from "./stored-messages.ts";
 
+/**
+ * Returns the messages that the filter's user or role may see, followed by its answers that are
+ * still waiting for their steps.
+ */
 export async function historyOf(
   { served, time }: ServiceContext,
   sessions: ServedSessions,
@@ -36,7 +40,7 @@ export async function historyOf(
   filter: unknown,
 ): Promise<readonly ServedEntry[]> {
   const id = requireText("session's id", given);
-  const fields = fieldsOf("history", filter, ["user", "role"]);
+  const fields = requireOptions("history", filter, ["user", "role"]);
   // Reject a `user` that is present but empty, so that a request without a login cannot get every
   // message.
   const owner = "user" in fields ? requireOwner("the user", fields["user"]) : undefined;
@@ -83,7 +87,7 @@ async function sentMessages(
     ...reading,
     ledger,
     session,
-    viewers: isShown && playersOf(session).filter(isShown),
+    viewers: isShown && allViewers(session).filter(isShown),
     host: {
       // A manifest from an earlier release has no step counts, so the server's parties are not
       // listed as having any.
@@ -112,7 +116,7 @@ export function unreadHistory(when: string): ProtocolError {
   });
 }
 
-function playersOf({ participants }: Session): readonly Viewer[] {
+function allViewers({ participants }: Session): readonly Viewer[] {
   return Object.keys(participants).flatMap((role) =>
     membersOf(participants, role).map((device) => ({ role, device })),
   );

@@ -6,7 +6,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { SERVER } from "../../wire/roles.ts";
 import {
   afterWrite,
-  fieldsOf,
+  requireOptions,
   invalidArgument,
   reasonText,
   requireText,
@@ -21,7 +21,7 @@ export async function leaveSession(
   givenId: unknown,
   options: unknown,
 ): Promise<void> {
-  const { user, reason } = fieldsOf("leave", options, ["user", "reason"]);
+  const { user, reason } = requireOptions("leave", options, ["user", "reason"]);
   const id = requireText("session's id", givenId);
   const text = reason ?? "its user has left";
   if (typeof text !== "string")

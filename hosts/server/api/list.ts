@@ -1,6 +1,6 @@
 /** `service.prompts` and `service.list`, which read from the store without waking any session. */
 import {
-  fieldsOf,
+  requireOptions,
   invalidArgument,
   optionalText,
   requireOwner,
@@ -27,14 +27,15 @@ interface Filter {
 
 const COMMON = ["id", "user", "limit", "after"];
 
+/** Lists a page of the open prompts that match a filter, oldest first. */
 export async function listPrompts(
   context: ServiceContext,
   sessions: ServedSessions,
   given: unknown,
 ): Promise<readonly ServedPrompt[]> {
   const { served, time } = context;
-  const fields = fieldsOf("prompts", given, [...COMMON, "role"]);
-  const filter = filterOf(fields);
+  const fields = requireOptions("prompts", given, [...COMMON, "role"]);
+  const filter = parseFilter(fields);
   const role = optionalText("role", fields["role"]);
   const { id, owner, limit } = filter;
   const after = storedIdOf(filter.after ?? "");
@@ -55,8 +56,8 @@ export async function listPrompts(
       .toSorted((one, other) => (one.id < other.id ? -1 : 1))
       .map((prompt) => shownPrompt(context, rowId, manifest, prompt));
   if (id === undefined)
-    return collect(sessions, promptList(owner, role), { limit, after }, promptsOf);
-  const row = await find(sessions, id);
+    return collectPage(sessions, promptList(owner, role), { limit, after }, promptsOf);
+  const row = await findManifest(sessions, id);
   return row === undefined ? [] : promptsOf(row).slice(0, limit);
 }
 
@@ -70,13 +71,14 @@ export async function listActive(sessions: ServedSessions): Promise<readonly Ope
     .map(([, session]) => session);
 }
 
+/** Lists a page of the sessions that match a filter, with their params, users and outcomes. */
 export async function listSessions(
   context: ServiceContext,
   sessions: ServedSessions,
   given: unknown,
 ): Promise<readonly ListedSession[]> {
-  const fields = fieldsOf("list", given, [...COMMON, "ended"]);
-  const { id, owner, limit, after } = filterOf(fields);
+  const fields = requireOptions("list", given, [...COMMON, "ended"]);
+  const { id, owner, limit, after } = parseFilter(fields);
   const { ended } = fields;
   if (ended !== undefined && typeof ended !== "boolean")
     throw invalidArgument("the option ended is invalid", "Pass true or false");
@@ -87,12 +89,13 @@ export async function listSessions(
     if (!ownersOf(row.manifest).includes(owner)) return [];
     return [withoutCauses(await entryOf(context, sessions, row))];
   };
-  if (id !== undefined) return after === undefined ? entriesOf(await find(sessions, id)) : [];
-  const last = after === undefined ? undefined : await find(sessions, after);
+  if (id !== undefined)
+    return after === undefined ? entriesOf(await findManifest(sessions, id)) : [];
+  const last = after === undefined ? undefined : await findManifest(sessions, after);
   if (after !== undefined && last === undefined) throw unknownSession(after);
   const range = { limit, after: last && sessionPlace(last.id, last.manifest), isReversed: ended };
   await sessions.store.indexEarlier();
-  return collect(sessions, sessionList(ended === true, owner), range, entriesOf);
+  return collectPage(sessions, sessionList(ended === true, owner), range, entriesOf);
 }
 
 async function entryOf(
@@ -112,7 +115,7 @@ async function entryOf(
  * Validates a filter. An `id` or `user` that is present but empty is an error, so that a request
  * without a login cannot get everybody's entries.
  */
-function filterOf(fields: Readonly<Record<string, unknown>>): Filter {
+function parseFilter(fields: Readonly<Record<string, unknown>>): Filter {
   const { id, user, after, limit = Infinity } = fields;
   if (typeof limit !== "number" || limit < 1 || Math.floor(limit) !== limit)
     throw invalidArgument("the option limit is invalid", "Pass a whole number, at least 1");
@@ -124,7 +127,7 @@ function filterOf(fields: Readonly<Record<string, unknown>>): Filter {
   };
 }
 
-function find(sessions: ServedSessions, id: string): Promise<ManifestRow | undefined> {
+function findManifest(sessions: ServedSessions, id: string): Promise<ManifestRow | undefined> {
   return sessions.lookUp(id, (rowId) => sessions.store.manifest(rowId));
 }
 
@@ -132,7 +135,7 @@ function find(sessions: ServedSessions, id: string): Promise<ManifestRow | undef
  * Collects a page of a list. The index only finds candidates, and each manifest decides what is
  * listed. Items must not reference their manifest, which may be large.
  */
-async function collect<Item>(
+async function collectPage<Item>(
   sessions: ServedSessions,
   list: string,
   range: Pick<Filter, "limit" | "after"> & { readonly isReversed?: boolean | undefined },

@@ -3,7 +3,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ProtocolErrorInit } from "../../../dsl/errors/errors.ts";
 import {
   afterWrite,
-  fieldsOf,
+  requireOptions,
   requireOwner,
   requireRole,
   requireText,
@@ -50,7 +50,7 @@ export async function reassignRoles(
   givenId: unknown,
   options: unknown,
 ): Promise<void> {
-  const fields = fieldsOf("reassign", options, ["from", "to", "role"]);
+  const fields = requireOptions("reassign", options, ["from", "to", "role"]);
   const id = requireText("session's id", givenId);
   const from = requireOwner('the "from" user', fields["from"]);
   const name = 'the "to" user';

@@ -7,7 +7,13 @@ import { Notifier } from "../../../runtime/time/notifier.ts";
 import { isSignal } from "../../../runtime/time/signals.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { secondAfter } from "../../wire/seconds.ts";
-import { fieldsOf, invalidArgument, quoted, requireText, unknownSession } from "./arguments.ts";
+import {
+  requireOptions,
+  invalidArgument,
+  quoted,
+  requireText,
+  unknownSession,
+} from "./arguments.ts";
 import type { ServiceContext } from "../options/context.ts";
 import { CLOSED } from "../store/session-store.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
@@ -23,11 +29,11 @@ export async function resultOf(
   options: unknown,
 ): Promise<unknown> {
   const id = requireText("session's id", given);
-  const { signal } = fieldsOf("result", options, ["signal"]);
+  const { signal } = requireOptions("result", options, ["signal"]);
   if (signal !== undefined && !isSignal(signal))
     throw invalidArgument("the option signal is invalid", "Pass an AbortSignal");
   const manifest = await sessions.lookUp(id, (rowId) =>
-    lastManifest(context, sessions, rowId, signal),
+    awaitFinalManifest(context, sessions, rowId, signal),
   );
   if (manifest === undefined) throw unknownSession(id);
   const outcome = outcomeOf(manifest, context.served.name, context.served.scripts);
@@ -44,7 +50,7 @@ export async function resultOf(
  * Waits for the manifest that decides the session's outcome. Once the session has been found, the
  * wait survives store failures.
  */
-async function lastManifest(
+async function awaitFinalManifest(
   { time }: ServiceContext,
   sessions: ServedSessions,
   id: string,
@@ -55,7 +61,7 @@ async function lastManifest(
     version: 0,
     isStale: false,
   };
-  const hear = (version: number, manifest?: Manifest): void => {
+  const onWrite = (version: number, manifest?: Manifest): void => {
     // Read again after any different version, since a lower one may mean that the session was
     // deleted.
     if (manifest === undefined) seen.isStale ||= version !== seen.version;
@@ -63,7 +69,7 @@ async function lastManifest(
     if (manifest !== undefined && isDecided(manifest)) seen.last ??= manifest;
     changes.notify();
   };
-  const stop = sessions.watchers.add(id, hear);
+  const stop = sessions.watchers.add(id, onWrite);
   try {
     for (; seen.last === undefined; seen.isStale = false) {
       const row = await sessions.store.manifest(id).catch((error: unknown) => {
@@ -74,7 +80,7 @@ async function lastManifest(
       });
       if (row === undefined) break;
       if (row !== "failed" && isDecided(row.manifest)) return row.manifest;
-      if (row !== "failed") hear(row.version, row.manifest);
+      if (row !== "failed") onWrite(row.version, row.manifest);
       if (sessions.watchers.isClosed) throw new ProtocolError(CLOSED);
       const epoch = row === "failed" ? secondAfter(time, RETRY_SECONDS) : Infinity;
       const hasNews = (): boolean => seen.isStale || seen.last !== undefined;

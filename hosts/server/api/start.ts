@@ -1,6 +1,7 @@
 /**
  * `service.start`: creates a session under an id that the application chooses, unless it already
- * exists.
+ * exists. Each named user either answers prompts for a role that the server plays, or connects as a
+ * client to the session's *room*, which waits until all such roles are taken.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -17,7 +18,7 @@ import { SERVER } from "../../wire/roles.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import {
   afterWrite,
-  fieldsOf,
+  requireOptions,
   invalidArgument,
   quoted,
   requireOwner,
@@ -49,43 +50,47 @@ export async function startSession(
   sessions: ServedSessions,
   options: unknown,
 ): Promise<void> {
-  const { id, params = {}, users = {} } = fieldsOf("start", options, ["id", "params", "users"]);
+  const {
+    id,
+    params = {},
+    users = {},
+  } = requireOptions("start", options, ["id", "params", "users"]);
   refuseVetoes(context);
   const request = {
     id: requireText("session's id", id),
     params,
     fingerprint: toHex(labelled("aura/web/start/v1", canonicalText(params))),
-    users: assigneesOf(context, users),
+    users: parseAssignees(context, users),
   };
-  if (await attempt(context, sessions, request, false)) return;
+  if (await tryCreate(context, sessions, request, false)) return;
   try {
-    while (!(await attempt(context, sessions, request, true)));
+    while (!(await tryCreate(context, sessions, request, true)));
   } catch (error) {
     throw afterWrite("start", error);
   }
 }
 
 /** Tries to create the session. Returns false if a concurrent call has taken the id or the room. */
-async function attempt(
+async function tryCreate(
   context: ServiceContext,
   sessions: ServedSessions,
   request: Request,
   isRepeated: boolean,
 ): Promise<boolean> {
   const id = startedId(request.id);
-  const earlier = startOf((await sessions.store.manifest(id))?.manifest);
+  const earlier = originalStart((await sessions.store.manifest(id))?.manifest);
   if (earlier !== undefined) return requireSame(context, earlier, request).then(() => true);
   if (
     (await sessions.lookUpMade(request.id, (rowId) => sessions.store.manifest(rowId))) !== undefined
   )
     throw invalidArgument("the server has given this id to another session", "Pass another id");
-  const start = { ...request, params: await encoded(context, request.params) };
-  const room = await roomOf(context, start);
+  const start = { ...request, params: await encodeStartParams(context, request.params) };
+  const room = await newRoom(context, start);
   requireFeasible(context, start, room);
   if (room !== undefined && isRepeated && ((await sessions.find("room", room.name)) ?? id) !== id)
     throw roomTaken(room.name);
   const outcome = await sessions.create(id, context.served, {
-    manifest: (key) => ({ ...ownRoles(context, start, key), seats: [], room }),
+    manifest: (key) => ({ ...assignServerParties(context, start, key), seats: [], room }),
     // Return before the write completes, so that the session can leave memory with that same write.
     store: (session, secret) => ({ stored: session.start(secret) }),
   });
@@ -94,7 +99,7 @@ async function attempt(
 }
 
 /** Returns a session's start arguments with their original owners, ignoring later reassignments. */
-function startOf(manifest: Manifest | undefined): Start | undefined {
+function originalStart(manifest: Manifest | undefined): Start | undefined {
   if (manifest?.start === undefined) return undefined;
   const users = manifest.start.users.map((user) => ({
     ...user,
@@ -125,8 +130,12 @@ function refuseVetoes({ served, roles }: ServiceContext): void {
     );
 }
 
-function assigneesOf({ served, roles }: ServiceContext, given: unknown): readonly Assignee[] {
-  const users = fieldsOf("users", given, Object.keys(served.roles));
+/**
+ * Validates the `users` option, and returns one entry for each single role's user and each family
+ * member.
+ */
+function parseAssignees({ served, roles }: ServiceContext, given: unknown): readonly Assignee[] {
+  const users = requireOptions("users", given, Object.keys(served.roles));
   return Object.entries(served.roles).flatMap(([role, kind]) => {
     const name = `users.${role}`;
     const named = users[role];
@@ -154,7 +163,7 @@ function assigneesOf({ served, roles }: ServiceContext, given: unknown): readonl
  * Assigns a server party to each user whose role the server plays. If the server has no single
  * role, its first member is the party `"server"`.
  */
-function ownRoles(
+function assignServerParties(
   { served, roles }: ServiceContext,
   start: Start,
   key: ServerKey,
@@ -174,7 +183,7 @@ function ownRoles(
 }
 
 /** Returns the room for the clients' roles, or `undefined` if the server plays every role. */
-async function roomOf(
+async function newRoom(
   { served, roles, settings, time, seconds }: ServiceContext,
   { id: name, params, users }: Start,
 ): Promise<Room | undefined> {
@@ -229,7 +238,10 @@ function requireFeasible({ served }: ServiceContext, start: Start, room: Room | 
   }
 }
 
-async function encoded({ served }: ServiceContext, params: unknown): Promise<string> {
+/**
+ * Encodes the params as hex. Throws `InvalidInput` with the schema's issues if they are invalid.
+ */
+async function encodeStartParams({ served }: ServiceContext, params: unknown): Promise<string> {
   try {
     return toHex(encodeParams(served, params));
   } catch (error) {
@@ -250,7 +262,7 @@ async function requireSame(context: ServiceContext, start: Start, request: Reque
     users.map(({ role, owner }) => `${role} ${owner}`).toSorted();
   const hasSameParams =
     start.fingerprint === request.fingerprint ||
-    start.params === (await encoded(context, request.params));
+    start.params === (await encodeStartParams(context, request.params));
   if (hasSameParams && sameValue(cast(start), cast(request))) return;
   throw new ProtocolError({
     code: "InvalidInput",

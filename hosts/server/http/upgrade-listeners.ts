@@ -12,23 +12,27 @@ import type { Duplex } from "node:stream";
 
 export type Upgrade = (request: IncomingMessage, stream: Duplex, head: Buffer) => void;
 
-type Taking = "hidden" | "taken" | "unwanted";
+/**
+ * The outcome of offering an upgrade: ours and `hidden` from the other listeners, `taken` but
+ * passed to them too, or `unwanted`.
+ */
+type UpgradeOutcome = "hidden" | "taken" | "unwanted";
 
-interface Taker {
-  readonly take: (...upgrade: Parameters<Upgrade>) => Taking;
+interface UpgradeHandler {
+  readonly take: (...upgrade: Parameters<Upgrade>) => UpgradeOutcome;
   /** Called for an upgrade that is not ours if the server has no other listener. */
   readonly onUnwanted: (stream: Duplex) => void;
 }
 
 export class UpgradeListeners {
   readonly #server: EventEmitter;
-  readonly #taker: Taker;
-  readonly #takings = new WeakMap<IncomingMessage, Taking>();
+  readonly #taker: UpgradeHandler;
+  readonly #outcomes = new WeakMap<IncomingMessage, UpgradeOutcome>();
   readonly #wrappers = new WeakSet<object>();
   #isAttached = false;
   #mayHide = false;
 
-  constructor(server: EventEmitter, taker: Taker) {
+  constructor(server: EventEmitter, taker: UpgradeHandler) {
     this.#server = server;
     this.#taker = taker;
   }
@@ -52,7 +56,7 @@ export class UpgradeListeners {
   detach(): void {
     this.#isAttached = false;
     this.#server.off("newListener", this.#onChange).off("removeListener", this.#onChange);
-    this.#server.off("upgrade", this.#own);
+    this.#server.off("upgrade", this.#ownListener);
   }
 
   /**
@@ -63,7 +67,7 @@ export class UpgradeListeners {
     if (event === "upgrade") void Promise.resolve().then(() => this.#isAttached && this.#arrange());
   };
 
-  readonly #own: Upgrade = (request, stream, head) => {
+  readonly #ownListener: Upgrade = (request, stream, head) => {
     if (
       this.#take(request, stream, head) === "unwanted" &&
       this.#server.listenerCount("upgrade") === 1
@@ -72,14 +76,14 @@ export class UpgradeListeners {
   };
 
   /**
-   * Wraps the other listeners, and registers `#own` only if there is no wrapper. Hono refuses an
-   * unknown path only if it is the sole listener.
+   * Wraps the other listeners, and adds our own only if no wrapper would see the upgrades. We avoid
+   * being an extra listener, because Hono refuses an unknown path only if it is the sole one.
    */
   #arrange(): void {
     const server = this.#server;
     const others = server
       .rawListeners("upgrade")
-      .filter((each): each is Upgrade => each !== this.#own);
+      .filter((each): each is Upgrade => each !== this.#ownListener);
     const wrapped = others.map((each) =>
       "listener" in each || !this.#mayHide ? each : this.#wrap(each),
     );
@@ -87,8 +91,9 @@ export class UpgradeListeners {
       server.removeAllListeners("upgrade");
       for (const each of wrapped) server.on("upgrade", each);
     }
-    if (wrapped.some((each) => this.#wrappers.has(each))) server.off("upgrade", this.#own);
-    else if (!server.listeners("upgrade").includes(this.#own)) server.on("upgrade", this.#own);
+    if (wrapped.some((each) => this.#wrappers.has(each))) server.off("upgrade", this.#ownListener);
+    else if (!server.listeners("upgrade").includes(this.#ownListener))
+      server.on("upgrade", this.#ownListener);
   }
 
   #wrap(listener: Upgrade): Upgrade {
@@ -98,9 +103,10 @@ export class UpgradeListeners {
     return Object.assign(wrapper, { listener });
   }
 
-  #take(...upgrade: Parameters<Upgrade>): Taking {
-    const taking = this.#takings.get(upgrade[0]) ?? this.#taker.take(...upgrade);
-    this.#takings.set(upgrade[0], taking);
+  /** Offers an upgrade to the taker once, however many wrappers see it, and returns the outcome. */
+  #take(...upgrade: Parameters<Upgrade>): UpgradeOutcome {
+    const taking = this.#outcomes.get(upgrade[0]) ?? this.#taker.take(...upgrade);
+    this.#outcomes.set(upgrade[0], taking);
     return taking;
   }
 }

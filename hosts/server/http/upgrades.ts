@@ -21,6 +21,7 @@ interface Route {
   readonly isClosing: () => boolean;
 }
 
+/** The routes of each HTTP server, shared among all copies of this package in the process. */
 const routers = acrossCopies(
   "routers.1",
   new WeakMap<
@@ -82,7 +83,7 @@ export function route(
     const all = new Map<string, Route>();
     return { routes: all, listeners: dispatcher(server, all) };
   });
-  const name = `${subprotocol} ${path === undefined ? "" : requested(path)}`;
+  const name = `${subprotocol} ${path === undefined ? "" : normalizePath(path)}`;
   if (routes.get(name)?.isClosing() === false)
     throw new ProtocolError({
       code: "InvalidState",
@@ -97,7 +98,7 @@ export function route(
 }
 
 /** Normalizes a path to the form that a client sends, without a query. */
-function requested(path: string): string {
+function normalizePath(path: string): string {
   return new URL(`http://host${path}`).pathname;
 }
 

@@ -55,6 +55,10 @@ function mayAsk(node: ScriptNode, script: Script): boolean {
   return asks(node) || Object.values(node).some(isPassed) || takesOptionalAction(node, [script]);
 }
 
+/**
+ * Lists the matching steps of a script and of its calls, each with its dotted path and the answer
+ * that it expects.
+ */
 function stepsIn(
   script: Script,
   prefix: string,

@@ -78,7 +78,7 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
     origins: new Origins(settings.origins),
     unsealed,
     limits: limitsOf(settings),
-    seconds: secondsOf(settings, time),
+    seconds: durationsInSeconds(settings, time),
     hasEffects: (version) =>
       getOrMake(effects, version, () =>
         mayHaveEffects({ ...served, scripts: version.scripts }, settings),
@@ -172,7 +172,7 @@ function limitsOf({ limits: given, store }: Settings): ServiceContext["limits"] 
   return { ...limits, ...cache };
 }
 
-function secondsOf(settings: Settings, time: TimeSource): ServiceContext["seconds"] {
+function durationsInSeconds(settings: Settings, time: TimeSource): ServiceContext["seconds"] {
   const { handshakeTimeout = 10, closeTimeout = 10, lease = 10 } = settings;
   const { retention = "30d", roomTimeout = "1h" } = settings;
   const isImmediate = closeTimeout === 0 || closeTimeout === "0s";

@@ -35,7 +35,7 @@ export class Origins {
     if (origin === undefined) return true;
     if (this.#isAllowed !== undefined)
       return origin !== "null" && Boolean(await this.#isAllowed(origin));
-    if (cookie !== undefined && !this.#hasWarned && !isOwn(origin, headers)) {
+    if (cookie !== undefined && !this.#hasWarned && !isSameOrigin(origin, headers)) {
       this.#hasWarned = true;
       process.emitWarning(
         `A page of another origin (${printable(origin.slice(0, MAX_SHOWN))}) connected with a cookie. If authenticate reads cookies, that page can act as its visitor. Pass serve the origins of your own pages, as in origins: ["https://shop.example"].`,
@@ -50,17 +50,17 @@ export class Origins {
  * Returns true if the origin is the server's own. Forwarding headers count, because a proxy may
  * have replaced `Host`, and a page can set none of them.
  */
-function isOwn(origin: string, headers: IncomingMessage["headers"]): boolean {
+function isSameOrigin(origin: string, headers: IncomingMessage["headers"]): boolean {
   const hosts = [
     headers.host,
     String(headers["x-forwarded-host"] ?? "").split(",")[0],
     /\bhost="?([^";,]+)/i.exec(headers.forwarded ?? "")?.[1],
   ];
-  return hosts.some((host = "") => originOf(`${origin.split(":")[0]}://${host}`) === origin);
+  return hosts.some((host = "") => normalizeOrigin(`${origin.split(":")[0]}://${host}`) === origin);
 }
 
 function listedOrigin(entry: unknown, at: number): string {
-  const origin = typeof entry === "string" ? originOf(entry) : undefined;
+  const origin = typeof entry === "string" ? normalizeOrigin(entry) : undefined;
   if (origin === undefined) throw invalid(`origins[${at}] is not the origin of a page`);
   return origin;
 }
@@ -69,7 +69,7 @@ function listedOrigin(entry: unknown, at: number): string {
  * Normalizes an origin to the form that a browser sends. `URL.origin` is not used, since it is
  * opaque for an app's own scheme such as `capacitor:`.
  */
-function originOf(text: string): string | undefined {
+function normalizeOrigin(text: string): string | undefined {
   if (!/^(?!wss?:)[\w+.-]+:\/\/[^/*?#@,]+\/?$/i.test(text.trim()) || !URL.canParse(text))
     return undefined;
   const { protocol, host } = new URL(text);

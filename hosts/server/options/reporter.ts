@@ -20,6 +20,7 @@ export class Reporter {
   readonly #onError: Settings["onError"];
   /** The number of callbacks that have not returned yet. */
   #running = 0;
+  /** Notifies each time that a callback has settled. */
   readonly returns = new Notifier();
   readonly #invoke: (callback: () => unknown) => unknown;
 
@@ -39,7 +40,8 @@ export class Reporter {
    */
   error(failure: unknown, client?: Client, isRoutine = false): void {
     const onError = this.#onError;
-    if (onError === undefined) return void (isRoutine || warn(described(failure, client)));
+    if (onError === undefined)
+      return void (isRoutine || warn(withSessionInMessage(failure, client)));
     const report = (): unknown => {
       try {
         return onError(failure, client && forLoggers(client));
@@ -87,7 +89,7 @@ export class Reporter {
  * Adds the session's id and the cause to an error's message, since Node prints only the message of
  * a warning.
  */
-function described(failure: unknown, client: Client | undefined): unknown {
+function withSessionInMessage(failure: unknown, client: Client | undefined): unknown {
   if (client === undefined) return failure;
   const session = `Session ${printable(JSON.stringify(client.id ?? client.session))}`;
   if (!(failure instanceof ProtocolError))

@@ -1,6 +1,8 @@
 /**
- * Warns about unencrypted messages that are not addressed to a client. Its types hide them, but it
- * can read them, because each client gets every event of its session.
+ * Warns the developer about messages that a client can read although the protocol does not send
+ * them to it. Each client gets every event of its session, so only sealing (encryption to the
+ * receiver) keeps a message between other parties private. The generated types hide such messages,
+ * which makes the leak easy to miss.
  */
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -19,7 +21,8 @@ interface Part {
 
 export class UnsealedSteps {
   readonly #served: AnyProtocol;
-  readonly #named = new Set<string>();
+  /** The steps that have been warned about, as a version's digest and a step's path. */
+  readonly #warnedSteps = new Set<string>();
 
   constructor(served: AnyProtocol) {
     this.#served = served;
@@ -31,11 +34,11 @@ export class UnsealedSteps {
   warn(version: AnyProtocol, roles: readonly string[], isInRoom: boolean): void {
     const isEarlier = version.digest !== this.#served.digest;
     const keyOf = (path: string): string => `${version.digest} ${path}`;
-    const paths = exposedTo(version, roles, isInRoom).filter(
-      (path) => !this.#named.has(keyOf(path)),
+    const paths = stepsLeakedTo(version, roles, isInRoom).filter(
+      (path) => !this.#warnedSteps.has(keyOf(path)),
     );
     if (paths.length === 0) return;
-    for (const path of paths) this.#named.add(keyOf(path));
+    for (const path of paths) this.#warnedSteps.add(keyOf(path));
     const name = isEarlier
       ? `${version.name}, version ${version.digest.slice(0, 8)}`
       : version.name;
@@ -49,33 +52,46 @@ export class UnsealedSteps {
   }
 }
 
-function exposedTo(
+/**
+ * Returns the paths of the unencrypted messages that a client with these roles neither sends nor
+ * receives.
+ *
+ * In a room (a session of several clients), a family has other members, whose copies of a step are
+ * not meant for this client. A family's step is therefore safe only if each member receives all of
+ * its messages.
+ */
+function stepsLeakedTo(
   version: AnyProtocol,
   roles: readonly string[],
   isInRoom: boolean,
 ): readonly string[] {
-  const sent = new Set<string>();
-  const known = new Set<string>();
+  const unencrypted = new Set<string>();
+  const intended = new Set<string>();
   for (const [role, script] of Object.entries(version.scripts)) {
     const hasOtherMembers = isInRoom && version.roles[role] === "many";
-    for (const { path, node, isPerMember } of partsOf(script, "", false)) {
-      if (hasClearPayload(node)) sent.add(path);
-      const getsAll = isWait(node) && !("addressed" in node) && !isPerMember;
-      if (roles.includes(role) && (getsAll || !hasOtherMembers)) known.add(path);
+    for (const { path, node, isPerMember } of messageSteps(script, "", false)) {
+      if (hasClearPayload(node)) unencrypted.add(path);
+      const receivesEveryCopy = isWait(node) && !("addressed" in node) && !isPerMember;
+      if (roles.includes(role) && (receivesEveryCopy || !hasOtherMembers)) intended.add(path);
     }
   }
-  return [...sent].filter((path) => !known.has(path));
+  return [...unencrypted].filter((path) => !intended.has(path));
 }
 
-function partsOf({ steps }: Script, prefix: string, isPerMember: boolean): readonly Part[] {
+/** Lists the sends and receives of a script, including those inside its calls. */
+function messageSteps({ steps }: Script, prefix: string, isPerMember: boolean): readonly Part[] {
   return allNodes(steps).flatMap((node) => {
     const path = `${prefix}${node.label}`;
     if (node.instruction === "RunSubProtocol")
-      return partsOf(node.script, `${path}.`, isPerMember || node.each !== undefined);
+      return messageSteps(node.script, `${path}.`, isPerMember || node.each !== undefined);
     return isEventWrite(node) || isWait(node) ? { path, node, isPerMember } : [];
   });
 }
 
+/**
+ * Returns true if the node sends application data unencrypted. Empty messages carry none, and nor
+ * do pins, which only list the events that count.
+ */
 function hasClearPayload(node: ScriptNode): boolean {
   return (
     isEventWrite(node) &&

@@ -1,6 +1,7 @@
 /**
  * The registry of a service's sessions. It tracks those in memory, and finds, loads and creates
- * those in its store.
+ * those in its store. Its `id` is a session's row id in the store, to which `lookUp` translates the
+ * ids that the application uses.
  */
 import { isError } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -25,7 +26,7 @@ import { startedId } from "../store/session-row.ts";
 import type { ManifestRow, Revision } from "../store/session-row.ts";
 import { CLOSED } from "../store/session-store.ts";
 import type { SessionRecord, SessionStore } from "../store/session-store.ts";
-import { listed } from "../views.ts";
+import { toListEntry } from "../views.ts";
 import { SessionCache } from "./session-cache.ts";
 import { KeyedQueue } from "./keyed-queue.ts";
 import { SessionWatchers } from "./watchers.ts";
@@ -35,6 +36,7 @@ interface NewSession<Result> {
   readonly manifest: (
     key: ServerKey,
   ) => Pick<Manifest, "serverRoles" | "seats" | "room" | "start"> | undefined;
+  /** Writes the new session, and returns the result of `create`. */
   readonly store: (session: ServerSession, sealingSecret?: Uint8Array) => Result | Promise<Result>;
 }
 
@@ -53,24 +55,26 @@ export class ServedSessions {
    */
   readonly resident = new Map<string, ServerSession>();
   readonly cache: SessionCache;
+  /** Notifies when a session leaves memory, so that a shutdown can check whether any is left. */
   readonly changes = new Notifier();
   readonly watchers = new SessionWatchers();
   readonly store: SessionStore;
   readonly #context: ServiceContext;
   readonly #loads = new KeyedQueue();
-  readonly #quiet = new Map<string, number>();
+  /** The time until which each error message is not reported again. */
+  readonly #mutedUntil = new Map<string, number>();
   /** The new sessions that have not been written yet. */
   readonly #unstored = new Set<ServerSession>();
   #isClosing = false;
 
   /** @param keeping the database, or for an in-memory service its server key */
-  constructor(context: ServiceContext, keeping: DatabaseLocation | ServerKey) {
+  constructor(context: ServiceContext, databaseOrKey: DatabaseLocation | ServerKey) {
     this.#context = context;
     this.cache = new SessionCache(context);
     this.store =
-      "signing" in keeping
-        ? new MemoryStore(context, keeping)
-        : new DatabaseStore(context, keeping, {
+      "signing" in databaseOrKey
+        ? new MemoryStore(context, databaseOrKey)
+        : new DatabaseStore(context, databaseOrKey, {
             onWrite: (id, version) => {
               (this.resident.get(id) ?? this.cache.get(id))?.hear(version);
               this.watchers.tell(id, version);
@@ -82,7 +86,7 @@ export class ServedSessions {
             },
             watched: () =>
               new Set([...this.resident.keys(), ...this.cache.ids, ...this.watchers.ids]),
-            onDue: (id) => this.#attend(id),
+            onDue: (id) => this.#wake(id),
             onError: (error) => this.reportSeldom(error),
           });
   }
@@ -91,6 +95,7 @@ export class ServedSessions {
     return this.store.keys.some(({ publicKey }) => publicKey === hex);
   }
 
+  /** Counts the open sessions of a user, given the hash of the user's id. */
   async countOf(owner: string): Promise<number> {
     const own = [...this.resident.values()].filter(({ manifest }) =>
       manifest.seats.some((seat) => seat.owner === owner),
@@ -109,7 +114,7 @@ export class ServedSessions {
   listed({ id, manifest: stored, users = new Map() }: ManifestRow): OpenSession {
     const stall = stallOf(stored, this.#context.served);
     const manifest = { ...stored, stall, ...this.resident.get(id)?.activity };
-    return listed(id, manifest, users, this.#context.time.epoch());
+    return toListEntry(id, manifest, users, this.#context.time.epoch());
   }
 
   /**
@@ -166,7 +171,7 @@ export class ServedSessions {
   async create<Result>(
     id: string,
     protocol: AnyProtocol,
-    making: NewSession<Result>,
+    newSession: NewSession<Result>,
   ): Promise<Result | "full" | undefined> {
     const { time, roles, limits, nextOrder } = this.#context;
     const order = nextOrder();
@@ -177,7 +182,7 @@ export class ServedSessions {
     // Recount before refusing, since other processes may have ended sessions.
     if (isFull()) await this.store.recount();
     const record = await this.store.create(id);
-    const own = record && making.manifest(record.key);
+    const own = record && newSession.manifest(record.key);
     const rival = this.resident.get(id);
     if (record === undefined || own === undefined || rival !== undefined)
       return rival?.refreshed().then(() => undefined);
@@ -198,15 +203,20 @@ export class ServedSessions {
     };
     const session = this.#add(record, manifest);
     this.#unstored.add(session);
-    return session.use(() => making.store(session, secret), true);
+    return session.use(() => newSession.store(session, secret), true);
   }
 
+  /**
+   * Reports an error to `onError`, unless the same message was reported in the last
+   * `QUIET_SECONDS`.
+   */
   reportSeldom(error: unknown): void {
     const { reporter, time } = this.#context;
     const text = isError(error) ? error.message : "";
-    for (const [each, until] of this.#quiet) if (until <= time.epoch()) this.#quiet.delete(each);
-    if (this.#quiet.has(text)) return;
-    this.#quiet.set(text, time.epoch() + QUIET_SECONDS);
+    for (const [each, until] of this.#mutedUntil)
+      if (until <= time.epoch()) this.#mutedUntil.delete(each);
+    if (this.#mutedUntil.has(text)) return;
+    this.#mutedUntil.set(text, time.epoch() + QUIET_SECONDS);
     reporter.error(error);
   }
 
@@ -221,10 +231,12 @@ export class ServedSessions {
     if (this.#isClosing) throw new ProtocolError(CLOSED);
   }
 
-  #attend(id: string): Promise<unknown> {
+  /** Loads a session that is due, and starts its pending work. */
+  #wake(id: string): Promise<unknown> {
     return this.use(id, (session) => session.attend());
   }
 
+  /** Moves a session from the cache back into use, if it is cached. */
   #revive(id: string): ServerSession | undefined {
     const session = this.cache.get(id);
     if (session === undefined) return undefined;
@@ -234,6 +246,9 @@ export class ServedSessions {
     return session;
   }
 
+  /**
+   * Returns a session's cached copy if that is current, or else reads the session from the store.
+   */
   async #load(id: string): Promise<ServerSession | undefined> {
     const cached = this.cache.get(id);
     if (cached !== undefined && (await cached.isCurrent())) this.#revive(id);
@@ -254,6 +269,7 @@ export class ServedSessions {
     }
   }
 
+  /** Creates the in-memory copy of a new or loaded session, and registers it. */
   #add(record: SessionRecord, first: Manifest | Revision): ServerSession {
     const { id } = record;
     this.cache.get(id)?.drop();
@@ -276,7 +292,7 @@ export class ServedSessions {
         this.cache.add(id, session);
       },
       // Ignore a failure here: the sweeper will wake the session and report the error.
-      onOvertaken: () => void this.#attend(id).catch(() => undefined),
+      onOvertaken: () => void this.#wake(id).catch(() => undefined),
       onGone: () => {
         this.#unstored.delete(session);
         this.resident.delete(id);

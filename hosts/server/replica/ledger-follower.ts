@@ -1,6 +1,7 @@
 /**
- * Keeps an in-memory ledger in step with a session's stored log, and appends the ledger's own new
- * events to that log.
+ * Keeps an in-memory ledger, which validates and indexes events, in step with a session's log,
+ * which is the list of events in the store. It also appends the ledger's own new events to that
+ * log.
  */
 import { assumeSigned } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
@@ -15,7 +16,7 @@ import { withoutCrashes } from "../state/stall.ts";
 import type { SessionReplica } from "./session-replica.ts";
 
 /** Lets running roles hold an event back, and notifies them of each one that is delivered. */
-interface Reader {
+interface EventGate {
   readonly mustWait: (event: SignedEvent) => boolean;
   readonly onEvent: () => void;
 }
@@ -46,18 +47,20 @@ export class LedgerFollower {
 
   /** True if the log has events that the ledger lacks. */
   get isBehind(): boolean {
-    return this.#replica.events.slice(this.#count).some((event) => !this.party.knows(event));
+    return this.#replica.events
+      .slice(this.#followedCount)
+      .some((event) => !this.party.knows(event));
   }
 
   /** Adds the log's new events to the ledger, up to the first that the reader holds back. */
-  follow(reader?: Reader): PartyLedger {
+  follow(reader?: EventGate): PartyLedger {
     const { party } = this;
     const { events, hasStreams } = this.#replica;
     if (hasStreams) party.dropPassed();
-    for (const event of events.slice(this.#count)) {
+    for (const event of events.slice(this.#followedCount)) {
       const isKnown = party.knows(event);
       if (!isKnown && reader?.mustWait(event) === true) break;
-      this.#position = { count: this.#count + 1, replacedAt: this.#replacedAt };
+      this.#position = { count: this.#followedCount + 1, replacedAt: this.#compactedAt };
       if (isKnown) continue;
       if (reader === undefined) this.#restore(event);
       else if (party.receive([event])) reader.onEvent();
@@ -66,8 +69,9 @@ export class LedgerFollower {
   }
 
   /**
-   * Adds the log's events to the ledger, holding back other parties' events from the first abort
-   * that arrived after `save` began.
+   * Rebuilds the ledger for roles that resume after the application's `save` has begun. The result
+   * may already be saved, so they must not see an abort that came later. From the first such abort
+   * on, other parties' newer events are left out.
    */
   followUntilAbort(): void {
     const { draft, events } = this.#replica;
@@ -88,12 +92,12 @@ export class LedgerFollower {
    * The number of log events already followed. It is 0 after a compaction, so that the log is read
    * from its start again.
    */
-  get #count(): number {
+  get #followedCount(): number {
     const { count, replacedAt } = this.#position;
-    return replacedAt === this.#replacedAt ? count : 0;
+    return replacedAt === this.#compactedAt ? count : 0;
   }
 
-  get #replacedAt(): number {
+  get #compactedAt(): number {
     return this.#replica.manifest.dropped?.version ?? 0;
   }
 

@@ -1,6 +1,7 @@
 /**
- * Tracks whether this process's lease on a session is valid, and holds the roles' timers back while
- * it is not. `state/lease.ts` has the rules of the stored lease.
+ * Tracks whether this process holds a session's lease, the time-limited right to run its roles, and
+ * holds the roles' timers back while it does not. `state/lease.ts` has the rules of the stored
+ * lease.
  */
 import { exactReadings, nowOf } from "../../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -56,6 +57,7 @@ export class SessionLease {
     this.end = undefined;
   }
 
+  /** Fires the timers that came due while the lease was not valid. */
   runDeferred(): void {
     for (const run of this.#deferred) if (this.isValid && this.#deferred.delete(run)) run();
   }

@@ -1,4 +1,12 @@
-/** A served session's ledger in this process. It admits the clients' events, and decides when the roles see them. */
+/**
+ * Validates the events that a session's clients send, adds them to the stored log, and decides when
+ * the server's roles see them.
+ *
+ * Storing an event and showing it to the roles are separate, because the roles must sometimes lag
+ * (see `Intake`). The events are held in an in-memory ledger that follows the log, and what they
+ * imply, such as a client having finished, is recorded in the manifest. A *seat* is a client's
+ * entry there.
+ */
 import { fromHex } from "../../../runtime/crypto/hash.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
@@ -27,9 +35,9 @@ import type { SessionContext } from "./session-context.ts";
 import type { SessionReplica } from "./session-replica.ts";
 
 /**
- * Which new events the running roles may see. Without the lease they see none, since another
- * process may have taken over. During `save` they see no abort, since they would undo work that may
- * be saved.
+ * Which new events the running roles may see. It is `none` while this process lacks the lease (the
+ * right to run them), since another process may have taken over. It is `noAborts` during the
+ * application's `save`, since an abort would make them undo work whose result may be saved.
  */
 export type Intake = "all" | "noAborts" | "none";
 
@@ -40,39 +48,53 @@ interface SessionLedgerOptions {
   readonly intake: () => Intake | undefined;
   /** Called when the roles receive an event that arrived through another process. */
   readonly onForwarded: () => void;
+  /**
+   * Called to end a client's part in the session, because it sent invalid events or its role
+   * failed.
+   */
   readonly onEnd: (seat: string, ending: Ending) => void;
 }
 
 export class SessionLedger {
   readonly #options: SessionLedgerOptions;
-  /** The roles' ledger. It is created on first use, because that replays every event. */
-  #main: LedgerFollower | undefined;
   /**
-   * A second ledger that admits clients' events once the roles' ledger has had to hold one back.
-   * The roles then get those events from the log.
+   * The ledger that the server's roles read. It is created on first use, because that replays every
+   * event.
    */
-  #ahead: LedgerFollower | undefined;
-  /** The clients' frames that are waiting for the lease. */
-  readonly #queue: (readonly [seat: string, frame: Frame<"events">])[] = [];
+  #rolesLedger: LedgerFollower | undefined;
+  /**
+   * A second ledger with all events, created once the roles' ledger has had to hold one back. A
+   * client's next events depend on the held one, so they can be validated only here. The roles get
+   * them later from the log.
+   */
+  #admissionLedger: LedgerFollower | undefined;
+  /**
+   * The clients' frames that arrived while this process's lease was not valid. `catchUp` admits
+   * them.
+   */
+  readonly #queuedFrames: (readonly [seat: string, frame: Frame<"events">])[] = [];
 
   constructor(options: SessionLedgerOptions) {
     this.#options = options;
   }
 
+  /** The roles' ledger, with every logged event that they may see. */
   get ledger(): Ledger {
-    return this.#follow().ledger;
+    return this.#syncRolesLedger().ledger;
   }
 
   /** The number of events per party that the roles have. */
   get counts(): Readonly<Record<string, number>> {
     const { replica } = this.#options;
-    const known = replica.allEvents.filter((event) => this.#main?.party.knows(event) === true);
+    const known = replica.allEvents.filter(
+      (event) => this.#rolesLedger?.party.knows(event) === true,
+    );
     return countsOf(known, replica.manifest.dropped?.counts);
   }
 
   /** True if there are events that the roles have not seen yet. */
   get isBehind(): boolean {
-    return this.#queue.length > 0 || this.#main?.isBehind === true;
+    return this.#queuedFrames.length > 0 || this.#rolesLedger?.isBehind === true;
   }
 
   get isAborted(): boolean {
@@ -97,8 +119,9 @@ export class SessionLedger {
   }
 
   /**
-   * Returns true if no client of an open room has a step left. An offline client can still fetch
-   * its result after the room has closed.
+   * Returns true if the session is an open room (it has several clients) in which no client has a
+   * step left. The room can then close, and an offline client can still fetch its result
+   * afterwards.
    */
   areStepsOver(ledger: Ledger = this.ledger): boolean {
     const { replica, context } = this.#options;
@@ -119,9 +142,9 @@ export class SessionLedger {
    */
   forRoles(): Ledger {
     if (!isSaving(this.#options.replica.draft)) return this.ledger;
-    this.#main = this.#newFollower();
-    this.#main.followUntilAbort();
-    return this.#main.party.ledger;
+    this.#rolesLedger = this.#newFollower();
+    this.#rolesLedger.followUntilAbort();
+    return this.#rolesLedger.party.ledger;
   }
 
   /** Writes the opening event of a session that has no client to write it. */
@@ -132,15 +155,15 @@ export class SessionLedger {
     const roster = { parties, params: fromHex(params), nonce: device.random(16) };
     const session = sessionOf(context.served, ledger, roster);
     announce({ session, device, ledger, time: context.time });
-    this.#noteEvents(session, ledger);
+    this.#recordNewEvents(session, ledger);
   }
 
   /** Admits or queues a client's events. Returns false if the frame is invalid. */
   receive(seat: string, frame: Frame<"events">): boolean {
     if (frame.events.length === 0 && !frame.isDone) return true;
-    if (this.#queue.length === 0 && this.#options.intake() !== "none")
+    if (this.#queuedFrames.length === 0 && this.#options.intake() !== "none")
       return this.#admit(seat, frame);
-    this.#queue.push([seat, frame]);
+    this.#queuedFrames.push([seat, frame]);
     return true;
   }
 
@@ -148,8 +171,8 @@ export class SessionLedger {
   catchUp(): void {
     const { intake, onEnd } = this.#options;
     if (intake() === "none") return;
-    if (intake() !== undefined) this.#follow();
-    for (const [seat, frame] of this.#queue.splice(0))
+    if (intake() !== undefined) this.#syncRolesLedger();
+    for (const [seat, frame] of this.#queuedFrames.splice(0))
       if (!this.#admit(seat, frame))
         onEnd(seat, { reason: "Rejected", why: "the client sent an invalid message" });
   }
@@ -158,13 +181,20 @@ export class SessionLedger {
     return new LedgerFollower(this.#options.replica, this.#options.context.serverKey);
   }
 
-  #follow(): PartyLedger {
+  /**
+   * Brings the roles' ledger up to date with the log, as far as their intake allows, and returns
+   * it.
+   */
+  #syncRolesLedger(): PartyLedger {
     const { intake, onForwarded: onEvent } = this.#options;
-    this.#main ??= this.#newFollower();
-    return this.#main.follow(intake() && { mustWait: (event) => this.#mustWait(event), onEvent });
+    this.#rolesLedger ??= this.#newFollower();
+    return this.#rolesLedger.follow(
+      intake() && { mustWait: (event) => this.#isHeldBack(event), onEvent },
+    );
   }
 
-  #mustWait(event: SignedEvent): boolean {
+  /** Returns true if the roles may not see this event yet. */
+  #isHeldBack(event: SignedEvent): boolean {
     const { intake, replica } = this.#options;
     return (
       intake() === "none" || (intake() === "noAborts" && isRecord("aborted", event, replica.draft))
@@ -172,36 +202,45 @@ export class SessionLedger {
   }
 
   /**
-   * Returns the ledger that should admit these events. A second one is used if needed, so that an
-   * abort which waits for `save` does not block the other clients.
+   * Returns the ledger on which to validate these events: the roles' own, unless it lags or must
+   * hold one of them back. An abort that waits for `save` then does not block the other clients.
    */
-  #admitting(events: readonly SignedEvent[]): PartyLedger {
-    if (this.#ahead !== undefined) return this.#ahead.follow();
-    const main = this.#follow();
-    if (this.#main?.isBehind !== true && !events.some((each) => this.#mustWait(each))) return main;
-    const ahead = (this.#ahead = this.#newFollower()).follow();
+  #ledgerForAdmission(events: readonly SignedEvent[]): PartyLedger {
+    if (this.#admissionLedger !== undefined) return this.#admissionLedger.follow();
+    const main = this.#syncRolesLedger();
+    if (this.#rolesLedger?.isBehind !== true && !events.some((each) => this.#isHeldBack(each)))
+      return main;
+    const ahead = (this.#admissionLedger = this.#newFollower()).follow();
     // Copy the events that are not stored yet, which the log lacks.
     for (const { hash, bytes } of main.events)
       if (ahead.ledger.get(hash) === undefined) ahead.restore(bytes);
     return ahead;
   }
 
+  /**
+   * Validates the events in a frame from the client `id`, and appends them to the log. Then records
+   * in the manifest whether the client has finished or aborted, and whether the session is over.
+   *
+   * Returns false if the client must be expelled: it sent events before its room was full, or
+   * events that are invalid, another party's, or a second version of a step.
+   */
   #admit(id: string, frame: Frame<"events">): boolean {
     const { replica, context, onEnd } = this.#options;
     const seat = replica.draft.seats.find((each) => each.id === id);
     if (isGathering(replica.manifest)) return frame.events.length === 0;
-    // Events that a client sent before it disconnected still count. After any other ending, they
-    // are ignored.
+    // Still accept events from a client that has merely disconnected. If its seat or the session
+    // has ended for any other reason, ignore them.
     const { reason = "Disconnected" } = seat?.ending ?? replica.draft.ending ?? {};
     if (seat === undefined || reason !== "Disconnected") return true;
     const events = readEvents(frame.events);
-    const party = this.#admitting(events);
-    const isOwn = events.filter(({ author }) => author === id).length === frame.events.length;
+    const party = this.#ledgerForAdmission(events);
+    const isAllByClient =
+      events.filter(({ author }) => author === id).length === frame.events.length;
     const known = party.events.length;
-    const isValid = isOwn && !hasSecondVersion(party, events) && party.receive(events);
+    const isValid = isAllByClient && !equivocates(party, events) && party.receive(events);
     const { session, ledger } = party;
     if (session === undefined) return isValid;
-    if (party.events.length > known) this.#noteEvents(session, ledger);
+    if (party.events.length > known) this.#recordNewEvents(session, ledger);
     const ends = seat.roles.map((role) => recordsIn(ledger, session.id).endOf(role, id));
     const ended = ends.filter((end) => end.hasEnded);
     if (isValid && frame.isDone && ended.length === 0)
@@ -216,7 +255,11 @@ export class SessionLedger {
     return isValid;
   }
 
-  #noteEvents(opened: NonNullable<PartyLedger["session"]>, ledger: Ledger): void {
+  /**
+   * Records in the manifest that new events have arrived, which opens the session and wakes its
+   * roles. If the server plays no role, a client's abort is also stored as the session's error.
+   */
+  #recordNewEvents(opened: NonNullable<PartyLedger["session"]>, ledger: Ledger): void {
     const { replica, context } = this.#options;
     const { protocol, time } = context;
     const { id: session } = opened;
@@ -240,7 +283,7 @@ export class SessionLedger {
  * Returns true if the events equivocate, by giving a second version of a step. Clients do not
  * confirm each other's events, so the server must accept only the first.
  */
-function hasSecondVersion(party: PartyLedger, events: readonly SignedEvent[]): boolean {
+function equivocates(party: PartyLedger, events: readonly SignedEvent[]): boolean {
   const firsts = new Map<string, string>();
   return events.some(({ session, step, iteration, author, hash }) => {
     if (party.ledger.get(hash) !== undefined) return false;

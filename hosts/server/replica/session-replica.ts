@@ -1,7 +1,8 @@
 /**
- * This process's copy of a session's manifest, events and secrets, with optimistic concurrency
- * control. Changes are committed together, and only if no other process has written since the last
- * read. Otherwise they are applied again to the newer manifest.
+ * This process's copy of a session's manifest (its stored state), events and secrets, with
+ * optimistic concurrency control. Changes collect in a *draft* and are committed together, but only
+ * if no other process has written since the last read. Otherwise they are applied again to the
+ * newer manifest.
  */
 import { CONTINUED } from "../../../runtime/event/continued.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
@@ -46,8 +47,8 @@ export class SessionReplica {
   readonly events: SignedEvent[] = [];
   readonly secrets = new SessionSecrets(() => this.touch());
   /**
-   * True if the protocol has a stream, whose old segments may be dropped. In any other protocol a
-   * client could fake segments to evade its byte limit.
+   * True if the protocol has a stream: an unbounded loop, whose finished segments may be dropped
+   * from the log. In any other protocol a client could fake segments to evade its byte limit.
    */
   readonly hasStreams: boolean;
   /** The manifest as last stored, or the initial one until the first write. */
@@ -75,7 +76,7 @@ export class SessionReplica {
     this.#options = options;
     this.hasStreams = Object.values(options.context.protocol?.scripts ?? {}).some(hasStream);
     this.manifest = this.draft = "manifest" in first ? first.manifest : first;
-    if ("manifest" in first) this.#take(first);
+    if ("manifest" in first) this.#adoptRevision(first);
   }
 
   get status(): Report["replica"] {
@@ -108,6 +109,7 @@ export class SessionReplica {
     return [...this.events, ...this.#unstored];
   }
 
+  /** Applies a change to the draft, and keeps it to apply again after a write conflict. */
   update(change: Change): void {
     const draft = change(this.draft);
     if (draft === this.draft || this.#isClosed()) return;
@@ -132,7 +134,7 @@ export class SessionReplica {
 
   /** Writes the draft, if it has changes and no read or write is under way. */
   commit(): void {
-    if (this.status === "dirty") void this.#run(() => this.#write());
+    if (this.status === "dirty") void this.#runIo(() => this.#write());
   }
 
   /**
@@ -140,7 +142,7 @@ export class SessionReplica {
    * first.
    */
   flushed(): Promise<boolean> {
-    return this.#until(this.#writes);
+    return this.#awaitDone(this.#writes);
   }
 
   /**
@@ -154,8 +156,8 @@ export class SessionReplica {
     this.#reads.wanted += 1;
     // Read only if no write is pending. A write also shows whether the copy is current, and reads
     // must not starve it.
-    if (this.status === "clean") void this.#run(() => this.#read());
-    return this.#until(this.#reads);
+    if (this.status === "clean") void this.#runIo(() => this.#read());
+    return this.#awaitDone(this.#reads);
   }
 
   /**
@@ -175,7 +177,11 @@ export class SessionReplica {
     this.#progress.notify();
   }
 
-  async #until(counter: { readonly wanted: number; readonly done: number }): Promise<boolean> {
+  /**
+   * Resolves with true once the reads or writes requested so far are done, or with false if the
+   * replica closes first.
+   */
+  async #awaitDone(counter: { readonly wanted: number; readonly done: number }): Promise<boolean> {
     const { wanted } = counter;
     await waitUntil(() => counter.done >= wanted || this.#isClosed(), this.#progress);
     return counter.done >= wanted;
@@ -185,7 +191,11 @@ export class SessionReplica {
     return this.#io === "closed";
   }
 
-  async #run(first: () => Promise<void>): Promise<void> {
+  /**
+   * Performs a read or write, and then any reads requested meanwhile. After a store error, it keeps
+   * trying to read.
+   */
+  async #runIo(first: () => Promise<void>): Promise<void> {
     if (this.#isClosed()) return;
     this.#io = "busy";
     for (let call = first; !this.#isClosed(); call = () => this.#read())
@@ -208,6 +218,10 @@ export class SessionReplica {
     await waitUntil(() => this.#isClosed(), { watch: this.#progress.watch, deadline });
   }
 
+  /**
+   * Reads what other processes have written, and applies the pending changes on top. Drops this
+   * copy if it cannot be reconciled with the store.
+   */
   async #read(): Promise<void> {
     const { record, onGone, onRead } = this.#options;
     const { wanted } = this.#reads;
@@ -220,13 +234,17 @@ export class SessionReplica {
       const isForeign =
         this.version === 0 && news.manifest.seats[0]?.id !== this.manifest.seats[0]?.id;
       if (this.#isSpeculative || isForeign) return onGone();
-      this.#take(news);
+      this.#adoptRevision(news);
     }
     onRead(this.manifest, news !== "current");
     this.#reads.done = wanted;
     this.#progress.notify();
   }
 
+  /**
+   * Writes the draft with the new events and secrets. After a conflict it reads the newer version
+   * instead, or drops a copy that is new or speculative.
+   */
   async #write(): Promise<void> {
     const { context, record, refusal, onGone, onWritten } = this.#options;
     const covered = {
@@ -249,7 +267,7 @@ export class SessionReplica {
     if (!isWritten) return before === undefined || this.#isSpeculative ? onGone() : this.#read();
     this.#isWriting = this.#isSpeculative = false;
     this.#changes = this.#changes.slice(covered.changes);
-    this.#take(revision);
+    this.#adoptRevision(revision);
     if (erasesSecrets) this.secrets.forgetWaste();
     this.#writes.done = covered.writes;
     this.#reads.done = covered.reads;
@@ -258,10 +276,14 @@ export class SessionReplica {
     if (manifest.dropped?.version === version) await record.truncate(version);
   }
 
+  /**
+   * Builds the next write. It normally appends to the log, but replaces the log if enough old
+   * stream segments can be dropped.
+   */
   #nextRevision(): Revision {
     const { draft } = this;
     const version = this.version + 1;
-    const passed = this.#passed();
+    const passed = this.#obsoleteSegments();
     const gone = passed.size === 0 ? [] : this.events.filter(({ session }) => passed.has(session));
     // Compaction rewrites the whole log, so do it only once a third of the events can go.
     const isReplaced = gone.length * 3 > this.events.length;
@@ -281,13 +303,18 @@ export class SessionReplica {
     };
   }
 
-  #passed(): ReadonlySet<string> {
+  /**
+   * Returns the session ids of the stream segments that no role needs any more. It looks only once
+   * after a role has left a segment, and never during `save`.
+   */
+  #obsoleteSegments(): ReadonlySet<string> {
     const isDue = this.#mayDrop && this.hasStreams && this.draft.saved === undefined;
     this.#mayDrop = false;
     return isDue ? obsoleteSessions(this.events) : new Set();
   }
 
-  #take({ version, manifest, events, secrets }: Revision): void {
+  /** Adopts a revision that was read or written, and rebuilds the draft on top of it. */
+  #adoptRevision({ version, manifest, events, secrets }: Revision): void {
     const isReplaced = (manifest.dropped?.version ?? 0) > this.version;
     if (isReplaced) {
       this.events.length = 0;

@@ -1,4 +1,8 @@
-/** Calls the application's `inputs`, `actions` and `save` for one run of a session's roles, once for all parties. */
+/**
+ * Calls the application's `inputs`, `actions` and `save` for one run of a session's roles, once for
+ * all parties. If `inputs` or `actions` fails while a client waits for a new session, the session
+ * ends. If a stored session is being woken, it *stalls* instead: it is kept, and tried again later.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
@@ -46,7 +50,8 @@ export class ApplicationCalls {
   /** True if `inputs` or `actions` has returned a promise. See `PlayingRoles.hasAsyncOption`. */
   hasAsyncOption = false;
   readonly #scope: RunScope;
-  readonly #made = new Map<string, Promise<unknown>>();
+  /** The results of the `inputs` and `actions` functions, so that each is called once. */
+  readonly #optionResults = new Map<string, Promise<unknown>>();
 
   constructor(scope: RunScope) {
     const { before, context } = (this.#scope = scope);
@@ -78,7 +83,7 @@ export class ApplicationCalls {
     const option = this.#scope.context.settings[name];
     if (typeof option !== "function") return option;
     const call = (): Promise<unknown> =>
-      getOrMake(this.#made, name, async (): Promise<unknown> => {
+      getOrMake(this.#optionResults, name, async (): Promise<unknown> => {
         const value: unknown = Reflect.apply(option, undefined, [caller.client]);
         this.hasAsyncOption ||= isPromise(value);
         return value;
@@ -127,6 +132,10 @@ export class ApplicationCalls {
     }
   }
 
+  /**
+   * Calls `inputs` or `actions` for a new session, and stops waiting if the session is cancelled or
+   * aborted.
+   */
   #callToBegin(call: () => Promise<unknown>, caller: Caller): Promise<unknown> {
     const { ledger } = this.#scope;
     const { client, cancelling } = caller;
@@ -190,10 +199,11 @@ export class ApplicationCalls {
 }
 
 /**
- * Returns the error that is reported instead of calling `onOrphan` while `save` is in doubt, so
- * that no handler undoes a step of a saved result.
+ * Returns the error that is reported instead of calling `onOrphan` when an interrupted `save` may
+ * or may not have succeeded. An orphan handler would otherwise undo a side effect that the saved
+ * result relies on.
  */
-export function doubtfulOrphan({ session, role, step, idempotencyKey }: Orphan): ProtocolError {
+export function saveInDoubtError({ session, role, step, idempotencyKey }: Orphan): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
     reason: "OutcomeUnknown",

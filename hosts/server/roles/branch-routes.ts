@@ -1,4 +1,8 @@
-/** Describes the open branches of a choice's prompt, so that any process can check an answer without running the role. */
+/**
+ * Describes the open branches of a choice's prompt as *routes*, each leading from the choice to a
+ * branch's first message. They are stored with the prompt, so that any process can check an answer
+ * without running the role.
+ */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { isEventWrite } from "../../../dsl/projection/script.ts";
 import { nodeOf } from "../../../runtime/interpreter/frames.ts";
@@ -18,6 +22,10 @@ export function routesOf({ step, state }: Question): readonly Route[] | undefine
   return step.purpose === "branch" ? routesFrom(state, state) : undefined;
 }
 
+/**
+ * Lists the routes from the choice at `place`, descending into a branch that begins with another
+ * prompted choice.
+ */
 function routesFrom(place: Place, state: InterpreterState): readonly Route[] {
   const choice = nodeOf(place.frames)?.label ?? "";
   return openBranches(place, state.session).flatMap((branch): readonly Route[] => {

@@ -22,6 +22,7 @@ export class CallerContext {
     this.#resource = new AsyncResource("aura.session");
   }
 
+  /** Wraps a task so that each of its steps, and its cleanup, runs in the captured context. */
   *#within<Result>(task: Task<Result>): Task<Result> {
     const steps: Iterator<Pause, Result, void> = task;
     try {

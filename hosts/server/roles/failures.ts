@@ -31,7 +31,10 @@ export function isRoutine(failure: unknown): boolean {
   );
 }
 
-/** Returns true if a family member's error also fails the lead party, which then reports it. */
+/**
+ * Returns true if a family member's error also fails the lead party, which plays the server's
+ * single roles and then reports the error itself.
+ */
 export function reachesLead(failure: unknown): boolean {
   return failure instanceof ProtocolError && ["Aborted", "Infeasible"].includes(failure.code);
 }

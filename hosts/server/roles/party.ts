@@ -1,6 +1,10 @@
 /**
  * Runs one of the server's parties in a session, on its own `SessionHost`, and reports its errors
- * and orphans.
+ * and orphans (side effects that no result accounts for).
+ *
+ * The *lead* party, `"server"`, calls `save` and decides the outcome. Any others are family
+ * members. If a stored session's roles cannot be resumed, the session *stalls*: it is kept, and
+ * tried again later.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -35,7 +39,7 @@ import { withCause, withError, withPromptNamed } from "../state/outcome.ts";
 import { withJoined } from "../state/progress.ts";
 import { isExpendable, withoutStall } from "../state/stall.ts";
 import type { Client } from "../views.ts";
-import { doubtfulOrphan } from "./application.ts";
+import { saveInDoubtError } from "./application.ts";
 import type { ApplicationCalls, Caller } from "./application.ts";
 import { deviceOf } from "./devices.ts";
 import { isRoutine, reachesLead, resumeFailure, thrownBy } from "./failures.ts";
@@ -51,13 +55,16 @@ export interface PartyScope extends RunScope {
 
 /**
  * How a party stopped: with an ending that the ledger may not record, with a failure to resume, or
- * `undefined` if the ledger tells all.
+ * `undefined` if the ledger records its end.
  */
 export type PartyEnd = Ending | ResumeFailure | undefined;
 
-type Invited = Invitation<unknown, Participants, unknown, unknown>;
+type AnyInvitation = Invitation<unknown, Participants, unknown, unknown>;
 
-const GIVEN_UP: Ending = { reason: "Cancelled", why: "it was stalled, and has been cancelled" };
+const CANCELLED_WHILE_STALLED: Ending = {
+  reason: "Cancelled",
+  why: "it was stalled, and has been cancelled",
+};
 const NOT_STARTED: Ending = { reason: "ActionFailed", why: "it could not start its role" };
 const NOT_SAVED: Ending = { reason: "SaveFailed", why: "it could not save the result" };
 
@@ -71,7 +78,7 @@ export class ServerParty {
   /** The party's progress. It is `returned` once its scripts have their result. */
   #stage: "joining" | "joined" | "returned" | "stopped" = "joining";
   /** The options with which the party's roles were started. */
-  #joined: object | undefined;
+  #joinOptions: object | undefined;
   #lastError: unknown;
 
   constructor(id: string, scope: PartyScope, hosting: Hosting) {
@@ -162,6 +169,10 @@ export class ServerParty {
     await this.reporter.idle();
   }
 
+  /**
+   * Checks that the session's opening event matches the manifest, and then joins it and runs the
+   * roles to their end.
+   */
   async #playSteps(): Promise<PartyEnd> {
     const { context, replica, events, backlog, client, before, off } = this.#scope;
     const { served, protocol = served } = context;
@@ -183,8 +194,10 @@ export class ServerParty {
     if (!sameValue({ ...participants }, expected) || pace !== undefined || digest !== before.digest)
       return { reason: "Rejected", why: "it does not match the client's greeting" };
     replica.update(withJoined);
-    if (before.lastTry === "report") return this.#abort(invitation, GIVEN_UP);
-    return this.#join(invitation, client).catch((error: unknown) => this.#fail(error, invitation));
+    if (before.lastTry === "report") return this.#abort(invitation, CANCELLED_WHILE_STALLED);
+    return this.#join(invitation, client).catch((error: unknown) =>
+      this.#handleFailure(error, invitation),
+    );
   }
 
   /** Rejoins the session if a role that has ended still has steps to undo. */
@@ -207,6 +220,7 @@ export class ServerParty {
     return undefined;
   }
 
+  /** Settles the side effects in the journals of roles that have ended, and reports any error. */
   async #settle(): Promise<void> {
     const { client, off } = this.#scope;
     await this.host.settlement.settleIfOver(client?.session ?? "").catch((error: unknown) => {
@@ -214,7 +228,8 @@ export class ServerParty {
     });
   }
 
-  async #join(invitation: Invited, client: Client): Promise<undefined> {
+  /** Gets the application's `inputs` and `actions`, and runs the roles with them. */
+  async #join(invitation: AnyInvitation, client: Client): Promise<undefined> {
     const { application, abandoned, off } = this.#scope;
     const isLead = this.id === SERVER;
     const caller: Caller = {
@@ -239,11 +254,11 @@ export class ServerParty {
    * Joins the session and awaits its result. A pending cancellation is applied only after joining,
    * because a role that joins with an aborted signal gets no actions, and so no `undo`.
    */
-  async #run(invitation: Invited, options: object): Promise<void> {
+  async #run(invitation: AnyInvitation, options: object): Promise<void> {
     const { replica, before } = this.#scope;
     const { signal } = this.#cancelling;
     const run = joinOn(this.host, invitation, { ...options, progress: this.progress });
-    this.#joined = options;
+    this.#joinOptions = options;
     this.#stage = "joined";
     if (!before.isDone) replica.update(withoutStall);
     const cancel = (): void => {
@@ -255,7 +270,12 @@ export class ServerParty {
     await run.result;
   }
 
-  async #fail(failure: unknown, invitation: Invited): Promise<PartyEnd> {
+  /**
+   * Handles the roles' failure. Returns a `ResumeFailure` if the session should stall. Otherwise it
+   * reports the error, makes sure that a stored session has an abort record, and returns any ending
+   * that the clients must be told.
+   */
+  async #handleFailure(failure: unknown, invitation: AnyInvitation): Promise<PartyEnd> {
     const { context, replica, events, application, off } = this.#scope;
     if (off.aborted) return undefined;
     const hasRecord = events.hasEnded(this.id);
@@ -276,7 +296,7 @@ export class ServerParty {
    * Returns a client's abort as the session's ending, for use when the server's roles could not
    * even be resumed.
    */
-  #peersAbort({ session }: Invited): Ending | undefined {
+  #peersAbort({ session }: AnyInvitation): Ending | undefined {
     const { events, ledger } = this.#scope;
     if (this.#stage !== "joining" || !events.isAborted) return undefined;
     const [cause] = ledger
@@ -304,7 +324,7 @@ export class ServerParty {
    * Returns true if a failure should stall the session for another attempt. A cancelled role needs
    * one only if it may have steps to undo.
    */
-  async #needsAnotherAttempt(invitation: Invited): Promise<boolean> {
+  async #needsAnotherAttempt(invitation: AnyInvitation): Promise<boolean> {
     if (
       !this.#scope.application.isWoken ||
       this.#stage === "returned" ||
@@ -318,7 +338,7 @@ export class ServerParty {
    * Returns true if the session may be stalled instead of ended. An optional role's abort does not
    * rule that out, since the server's roles may still complete.
    */
-  #mayStall({ session }: Invited): boolean {
+  #mayStall({ session }: AnyInvitation): boolean {
     const { context, replica, ledger } = this.#scope;
     const { draft } = replica;
     const { scripts } = context.protocol ?? context.served;
@@ -338,9 +358,9 @@ export class ServerParty {
    * Writes the roles' abort record. Without it they could still resume, and so would report no
    * orphans.
    */
-  async #abort(invitation: Invited, ending: Ending): Promise<undefined> {
+  async #abort(invitation: AnyInvitation, ending: Ending): Promise<undefined> {
     this.cancel(ending);
-    const options = this.#joined ?? { signal: this.#cancelling.signal };
+    const options = this.#joinOptions ?? { signal: this.#cancelling.signal };
     await this.#run(invitation, options).catch(() => undefined);
   }
 
@@ -348,12 +368,16 @@ export class ServerParty {
    * Returns true if the roles are running and nothing has failed. An orphan that arises then, such
    * as one from a race's losing block, cannot be part of a saved result.
    */
-  #isOnCourse(): boolean {
+  #isRunningWithoutFailure(): boolean {
     const { application, events, before } = this.#scope;
     if (this.#stage === "joining" || this.#stage === "stopped" || before.isDone) return false;
     return application.save !== "failed" && !this.#cancelling.signal.aborted && !events.isAborted;
   }
 
+  /**
+   * Adds a message that a role has counted to the manifest's tally, from which `service.history` is
+   * built.
+   */
   #storeCount(count: Count): void {
     const { replica, ledger } = this.#scope;
     replica.update((manifest) => {
@@ -362,6 +386,10 @@ export class ServerParty {
     });
   }
 
+  /**
+   * Returns the host's `onOrphan`. While an interrupted `save` may have succeeded, orphans that its
+   * result could include go to `onError` instead, so that the application does not undo them.
+   */
   #orphanHandler(): HostOptions["onOrphan"] {
     const { context, application, client } = this.#scope;
     const { onOrphan } = context.settings;
@@ -373,8 +401,8 @@ export class ServerParty {
     if (!application.isSaveInDoubt) return handler;
     const onError = (error: unknown): void => this.reporter.error(error, client);
     return (orphan) => {
-      if (application.isSaveInDoubt && (orphan.resumes || !this.#isOnCourse()))
-        return void (orphan.once && onError(doubtfulOrphan(orphan)));
+      if (application.isSaveInDoubt && (orphan.resumes || !this.#isRunningWithoutFailure()))
+        return void (orphan.once && onError(saveInDoubtError(orphan)));
       return handler === undefined ? void reportOrphan(orphan, { onError }) : handler(orphan);
     };
   }

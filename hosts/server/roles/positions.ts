@@ -30,10 +30,15 @@ export class RolePositions {
     );
   }
 
+  /** Remembers the roles' current positions, for `hasMoved`. */
   mark(): void {
     this.#marked = statesOf([...this.#positions.values()]);
   }
 
+  /**
+   * Returns true if the role may still reach this step, judging by its own position and those of
+   * the server's single roles.
+   */
   mayBeAsked({ party, role, step, turn }: Slot): boolean {
     const { ledger, before, client } = this.#scope;
     if (recordsIn(ledger, before.session ?? "").endOf(role, party).hasEnded) return false;

@@ -1,6 +1,11 @@
 /**
- * Connects the running roles to the stored inbox in the lease holder: it stores the prompts that
- * they open, and delivers the stored answers to them.
+ * Connects the running roles to the session's stored inbox, to which any process can add answers.
+ * It stores the prompts that the roles open, and delivers the stored answers to them. It runs only
+ * in the process that holds the lease.
+ *
+ * A prompt is identified by its `call`, the idempotency key of its action, and an answer by its
+ * `ticket`. An *early* answer waits for its prompt to open. An answer that no prompt will take is
+ * marked *unused*, to be undone or reported.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Prompt } from "../../../dsl/application/prompt.ts";
@@ -37,7 +42,12 @@ import {
 } from "../state/inbox.ts";
 import type { Amendment } from "../state/inbox.ts";
 import { placeAt, secondOf } from "../state/lists.ts";
-import { awaitsHandOver, handedOver, hasOpenTenure, leftBehind } from "../state/reassignments.ts";
+import {
+  awaitsHandOver,
+  completeHandovers,
+  hasPendingHandover,
+  formerUsersEarlyTickets,
+} from "../state/reassignments.ts";
 import { askedSteps } from "../options/asked-steps.ts";
 import { routesOf } from "./branch-routes.ts";
 import { RolePositions } from "./positions.ts";
@@ -47,7 +57,7 @@ import type { RunScope } from "./run-scope.ts";
  * The fields of an action's context that are not stored with a prompt. `device` is among them,
  * because it holds the inputs of all the server's roles.
  */
-const UNSTORED = new Set(["device", "entropy", "signal", "account", "epoch", "cast"]);
+const UNSTORED_FIELDS = new Set(["device", "entropy", "signal", "account", "epoch", "cast"]);
 /** The longest time that overdue timers are held back while the roles process an earlier answer. */
 const HOLD_SECONDS = 30;
 
@@ -62,10 +72,15 @@ export class SessionPrompts {
   /** The tickets of the answers that are being delivered to a role. */
   readonly #delivering = new Set<string>();
   /**
-   * The range of deadlines that are held back. It runs from the arrival of the earliest answer
-   * taken since the roles were last idle, to the moment when the last one was taken.
+   * The range of deadlines that may not fire yet. When roles run late, an answer that arrived in
+   * time must first become a message, or the wait for that message would time out. The range runs
+   * from the earliest such answer's arrival to the latest delivery, and is cleared once the roles
+   * are idle.
    */
-  #held: { readonly from: number; readonly to: number; readonly cancel: () => void } | undefined;
+  #heldDeadlines:
+    | { readonly from: number; readonly to: number; readonly cancel: () => void }
+    | undefined;
+  /** The step of the answer that was delivered last. */
   #lastStep: string | undefined;
 
   /** @param open returns the open prompts of the running roles */
@@ -91,15 +106,15 @@ export class SessionPrompts {
     const { draft } = this.#scope.replica;
     if (!takesAnswers(draft) || !this.isInUse) return false;
     const stored = openPrompts(draft);
-    const live = this.#live();
+    const live = this.#livePrompts();
     const isSame = stored.length === live.size && stored.every(({ call }) => live.has(call));
     return (
       !isSame ||
-      this.#amendments().size > 0 ||
+      this.#promptCorrections().size > 0 ||
       pendingAnswers(draft).length > 0 ||
-      hasOpenTenure(draft) ||
-      leftBehind(draft).length > 0 ||
-      this.#stranded().length > 0
+      hasPendingHandover(draft) ||
+      formerUsersEarlyTickets(draft).length > 0 ||
+      this.#unreachableEarlyAnswers().length > 0
     );
   }
 
@@ -110,13 +125,13 @@ export class SessionPrompts {
   precedes(deadline: number): boolean {
     const { draft } = this.#scope.replica;
     if (!takesAnswers(draft)) return false;
-    this.#holdForEarly(deadline);
+    this.#holdForEarlyAnswer(deadline);
     // Include early answers while a prompt has just opened, since it may take one of them.
     const answers =
-      this.#unstored().length > 0
+      this.#unstoredPrompts().length > 0
         ? (draft.inbox?.answers ?? [])
         : pendingAnswers(draft).filter((answer) => !isFollowing(answer));
-    return answers.some(({ at }) => at <= deadline) || this.#holds(deadline);
+    return answers.some(({ at }) => at <= deadline) || this.#isDeadlineHeld(deadline);
   }
 
   /**
@@ -127,21 +142,24 @@ export class SessionPrompts {
   update(activity: Activity, until: number): void {
     const { replica, context, events, off } = this.#scope;
     if (!takesAnswers(replica.draft) || activity === "advancing") return;
-    const live = this.#live();
+    const live = this.#livePrompts();
     const closed = this.#storedCalls().filter((call) => !live.has(call));
-    if (closed.length > 0) this.#change((inbox) => withClosedCalls(inbox, closed));
-    const former = leftBehind(replica.draft);
+    if (closed.length > 0) this.#changeInbox((inbox) => withClosedCalls(inbox, closed));
+    const former = formerUsersEarlyTickets(replica.draft);
     this.#markUnused(former);
     // Mark a former user's answers as refused, so that a new user who repeats one of their keys is
     // not told that it was stored.
-    if (former.length > 0) this.#change((inbox) => refusing(inbox, former));
-    for (const [call, prompt] of this.#unstored()) this.#store(call, prompt);
-    const amendments = this.#amendments();
-    if (amendments.size > 0) this.#change((inbox) => withAmendments(inbox, amendments));
-    this.#markUnused([...this.#stranded(), ...this.#cutOff(activity)]);
+    if (former.length > 0) this.#changeInbox((inbox) => refusing(inbox, former));
+    for (const [call, prompt] of this.#unstoredPrompts()) this.#store(call, prompt);
+    const amendments = this.#promptCorrections();
+    if (amendments.size > 0) this.#changeInbox((inbox) => withAmendments(inbox, amendments));
+    this.#markUnused([
+      ...this.#unreachableEarlyAnswers(),
+      ...this.#unreachedBranchAnswers(activity),
+    ]);
     if (activity === "idle") this.release();
-    if (hasOpenTenure(replica.draft) && !isSending(activity) && !off.aborted)
-      replica.update(handedOver(replica.draft, events.counts));
+    if (hasPendingHandover(replica.draft) && !isSending(activity) && !off.aborted)
+      replica.update(completeHandovers(replica.draft, events.counts));
     const pending = pendingAnswers(replica.draft).filter(
       (answer) => answer.at <= until && !awaitsHandOver(replica.draft, answer),
     );
@@ -157,18 +175,19 @@ export class SessionPrompts {
 
   /** Releases the timers that were held back while the roles processed an answer. */
   release(): void {
-    this.#held?.cancel();
-    this.#held = undefined;
+    this.#heldDeadlines?.cancel();
+    this.#heldDeadlines = undefined;
     this.positions.mark();
   }
 
   /**
-   * Holds a deadline back for an early answer to a step with a date. A step reached after its date
-   * ends at once, so its prompt must open first. Several such steps can share a deadline, so the
-   * hold is renewed whenever a role has moved.
+   * Holds a deadline back if an early answer to a step with an `until` date arrived before it.
+   * Roles that run late would otherwise reach that step after its date, and end it without opening
+   * the prompt that takes the answer. Several such steps can share a deadline, so the hold is
+   * renewed whenever a role has moved.
    */
-  #holdForEarly(deadline: number): void {
-    if (this.#holds(deadline) || !this.positions.hasMoved) return;
+  #holdForEarlyAnswer(deadline: number): void {
+    if (this.#isDeadlineHeld(deadline) || !this.positions.hasMoved) return;
     const { replica, context } = this.#scope;
     const isDated = ({ role, step }: StoredAnswer): boolean => {
       const script = context.protocol?.scripts[role];
@@ -177,30 +196,31 @@ export class SessionPrompts {
     const early = replica.draft.inbox?.answers.find(
       (answer) => isEarly(answer) && answer.at <= deadline && isDated(answer),
     );
-    if (early !== undefined) this.#hold(early.at);
+    if (early !== undefined) this.#holdDeadlinesSince(early.at);
   }
 
-  #holds(deadline: number): boolean {
-    const { from = Infinity, to = 0 } = this.#held ?? {};
+  #isDeadlineHeld(deadline: number): boolean {
+    const { from = Infinity, to = 0 } = this.#heldDeadlines ?? {};
     return from <= deadline && deadline <= to;
   }
 
-  #hold(answeredAt: number): void {
+  /** Holds back the deadlines from `answeredAt` until now, for at most `HOLD_SECONDS`. */
+  #holdDeadlinesSince(answeredAt: number): void {
     const { context, off, onChange } = this.#scope;
-    const from = Math.min(answeredAt, this.#held?.from ?? answeredAt);
+    const from = Math.min(answeredAt, this.#heldDeadlines?.from ?? answeredAt);
     const to = nowOf(context.time);
     if (off.aborted) return;
-    this.#held?.cancel();
+    this.#heldDeadlines?.cancel();
     const cancel = context.time.at(to + HOLD_SECONDS, () => (this.release(), onChange()));
-    this.#held = { from, to, cancel };
+    this.#heldDeadlines = { from, to, cancel };
   }
 
   /**
    * Returns the corrections to stored prompts, by call: deadlines that a stall extended, dates that
    * a race set, and routes that a deployment or an upgrade changed.
    */
-  #amendments(): ReadonlyMap<string, Amendment> {
-    const live = this.#live();
+  #promptCorrections(): ReadonlyMap<string, Amendment> {
+    const live = this.#livePrompts();
     return new Map(
       openPrompts(this.#scope.replica.draft).flatMap((stored) => {
         const prompt = live.get(stored.call);
@@ -224,10 +244,10 @@ export class SessionPrompts {
   }
 
   /**
-   * Returns the tickets of answers that came with a choice, and whose role has taken that choice
-   * without reaching their prompt.
+   * Returns the tickets of answers that named a branch, and so answered a choice too, if the role
+   * has taken the choice's answer but will not open the branch's prompt.
    */
-  #cutOff(activity: Activity): readonly string[] {
+  #unreachedBranchAnswers(activity: Activity): readonly string[] {
     const { draft } = this.#scope.replica;
     const pending = pendingAnswers(draft);
     return pending
@@ -244,7 +264,7 @@ export class SessionPrompts {
   }
 
   /** Returns the tickets of early answers whose steps cannot be reached any more. */
-  #stranded(): readonly string[] {
+  #unreachableEarlyAnswers(): readonly string[] {
     const { answers = [] } = this.#scope.replica.draft.inbox ?? {};
     return answers
       .filter((answer) => isEarly(answer) && !this.positions.mayBeAsked(answer))
@@ -257,12 +277,14 @@ export class SessionPrompts {
     return [...openPrompts(draft), ...pendingAnswers(draft)].flatMap(({ call }) => call ?? []);
   }
 
-  #unstored(): readonly (readonly [call: string, prompt: Prompt])[] {
+  /** Returns the roles' open prompts that the inbox lacks. */
+  #unstoredPrompts(): readonly (readonly [call: string, prompt: Prompt])[] {
     const stored = new Set(this.#storedCalls());
-    return [...this.#live()].filter(([call]) => !stored.has(call));
+    return [...this.#livePrompts()].filter(([call]) => !stored.has(call));
   }
 
-  #live(): ReadonlyMap<string, Prompt> {
+  /** Returns the running roles' open prompts, by call. */
+  #livePrompts(): ReadonlyMap<string, Prompt> {
     const callOf = (prompt: Prompt): string =>
       questionOf(prompt)?.idempotencyKey ?? String(fieldOf(prompt.context, "idempotencyKey"));
     return new Map(this.#open().map((prompt) => [callOf(prompt), prompt]));
@@ -272,16 +294,20 @@ export class SessionPrompts {
    * Changes the inbox, unless the roles have been stopped. Stopping closes their prompts only in
    * this process, not in the store.
    */
-  #change(change: (inbox: Inbox) => Inbox): void {
+  #changeInbox(change: (inbox: Inbox) => Inbox): void {
     const { replica, off } = this.#scope;
     if (!off.aborted) replica.update(holderChange(replica.draft, change));
   }
 
   #markUnused(tickets: readonly string[]): void {
     if (tickets.length > 0)
-      this.#change((inbox) => withUnused(inbox, ({ ticket }) => tickets.includes(ticket)));
+      this.#changeInbox((inbox) => withUnused(inbox, ({ ticket }) => tickets.includes(ticket)));
   }
 
+  /**
+   * Adds a newly opened prompt to the inbox, with all that another process needs to show it and to
+   * check an answer.
+   */
   #store(call: string, prompt: Prompt): void {
     const { protocol, settings, nextOrder } = this.#scope.context;
     const { role, step } = prompt;
@@ -304,16 +330,20 @@ export class SessionPrompts {
       ...datesOf(prompt),
       notice: settings.onPrompt && { at: 0, failures: 0 },
     };
-    const fields = this.#fieldsOf(prompt);
-    this.#change((inbox) => withPrompt(inbox, stored, fields));
+    const fields = this.#serializeContext(prompt);
+    this.#changeInbox((inbox) => withPrompt(inbox, stored, fields));
     // Count the time until the write as server lateness, since nobody can answer before it.
     void this.#scope.replica.flushed().then(this.#lateness.begin());
   }
 
-  #fieldsOf({ context, role, step }: Prompt): readonly (readonly [string, string])[] {
+  /**
+   * Serializes the fields of a prompt's context. A field that is not plain data is left out and
+   * reported.
+   */
+  #serializeContext({ context, role, step }: Prompt): readonly (readonly [string, string])[] {
     const { reporter, served } = this.#scope.context;
     return Object.keys(context ?? {}).flatMap((name) => {
-      if (UNSTORED.has(name)) return [];
+      if (UNSTORED_FIELDS.has(name)) return [];
       const snapshot = snapshotOf(fieldOf(context, name));
       if (typeof snapshot === "string") return [[name, snapshot] as const];
       reporter.error(
@@ -335,16 +365,16 @@ export class SessionPrompts {
   #deliver(answer: StoredAnswer, live: ReadonlyMap<string, Prompt>): void {
     const { ticket, call = "", step, value, reading, at } = answer;
     const { replica, onChange } = this.#scope;
-    // Deliver only an answer that is stored or speculative, since otherwise another process may
-    // still store a competing one.
+    // Deliver only an answer that is stored, or whose write would discard these roles if it lost a
+    // conflict. Otherwise the role could act on it while another process stores a competing answer.
     const isCertain =
       replica.isSpeculating || replica.manifest.inbox?.tickets.includes(ticket) === true;
     const prompt = live.get(call);
     if (prompt === undefined || !isCertain || this.#delivering.has(ticket)) return;
     const end = (change: (inbox: Inbox) => Inbox): void => {
-      this.#hold(at);
+      this.#holdDeadlinesSince(at);
       this.#delivering.delete(ticket);
-      this.#change(change);
+      this.#changeInbox(change);
       onChange();
     };
     this.#delivering.add(ticket);
@@ -381,6 +411,10 @@ function mayHaveDate(script: Script, path: readonly string[]): boolean {
     .some(({ until, interrupts }) => (until ?? interrupts) !== undefined);
 }
 
+/**
+ * Returns a stored prompt's deadline, extended if a failed step has paused the session's timers
+ * since the prompt opened.
+ */
 function deadlineAfterStall({ id, deadline }: StoredPrompt, prompt: Prompt): number | undefined {
   const last = questionOf(prompt)?.env.timeline.stalls.periods.at(-1);
   if (deadline === undefined || last === undefined || last[2] < secondOf(id)) return deadline;

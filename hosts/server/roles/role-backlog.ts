@@ -1,4 +1,8 @@
-/** Keeps the server's roles from acting or timing out while they lack input that the session already has, and counts that time as lateness. */
+/**
+ * Keeps the server's roles from acting or timing out while they lack input that the session already
+ * has. The time for which they are blocked is recorded as the server's *lateness*, which extends
+ * the deadlines that it would otherwise use up.
+ */
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import type { Lateness } from "../../../runtime/wait/lateness.ts";
@@ -25,6 +29,10 @@ export class RoleBacklog implements Backlog {
     this.lateness = options.lateness;
   }
 
+  /**
+   * Returns true if the roles must wait, because they are blocked or clients' messages are unread.
+   * Blocking begins a period of lateness.
+   */
   isUnread(): boolean {
     const { clients, isBlocked } = this.#options;
     if (!isBlocked()) return clients.isUnread();
@@ -32,6 +40,10 @@ export class RoleBacklog implements Backlog {
     return true;
   }
 
+  /**
+   * Returns true if this deadline must not fire yet, and remembers it so that `release` wakes the
+   * roles later.
+   */
   readonly holds = (deadline: number): boolean => {
     const isHeld = this.#options.precedes(deadline);
     if (isHeld) this.#heldDeadlines.add(deadline);

@@ -1,9 +1,11 @@
 /**
- * One run of a session's roles in this process. It executes the transition's commands, and reports
- * the roles' state.
+ * One run of a session's roles in this process. It executes the commands of the session's state
+ * machine, and reports the roles' state to it.
  *
  * The *lead* party plays the server's single roles, and decides the outcome. Each member of a
- * family is a separate party, which follows the lead as a client does.
+ * family is a separate party, which follows the lead as a client does. A *departure* is a member's
+ * call of `service.leave`. *Lateness* is time in which the roles could have run but did not, and
+ * extends deadlines.
  */
 import { setMaxListeners } from "node:events";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -114,7 +116,8 @@ export class RoleRunner {
     const { context, replica, before } = this.#scope;
     const state = this.#state;
     const { isActing, hasActed } = this;
-    if (state.stage === "playing" || state.stage === "cancelled") return this.#playing(state.stage);
+    if (state.stage === "playing" || state.stage === "cancelled")
+      return this.#playingReport(state.stage);
     if (state.stage === "failed")
       return { stage: "failed", isActing, hasActed, cause: state.failure.message, before };
     const hasJournal = context.store.isDurable && !replica.secrets.isEmpty;
@@ -123,7 +126,7 @@ export class RoleRunner {
       stage: state.stage,
       isActing,
       hasActed,
-      end: replica.draft.isDone ? undefined : this.#end(state.ending),
+      end: replica.draft.isDone ? undefined : this.#endReport(state.ending),
       debt: hasJournal ? { since: state.at, cause } : undefined,
     };
   }
@@ -162,7 +165,7 @@ export class RoleRunner {
    * only under a valid lease.
    */
   exchange(): void {
-    this.#followUsers();
+    this.#applyReassignments();
     this.#shared.timeline.stalls.retries = this.#scope.replica.manifest.retries ?? 0;
     if (this.#state.stage === "playing" && !this.#parties.some((party) => party.isReplaying)) {
       this.#endOutage();
@@ -190,6 +193,10 @@ export class RoleRunner {
     for (const settlement of this.settlements) settlement.markStored();
   }
 
+  /**
+   * Cancels the roles. Does nothing while a stored session's `save` is pending, since the result
+   * may already be saved.
+   */
   cancel(ending: Ending): void {
     const { time, seconds } = this.#scope.context;
     if (this.#state.stage !== "playing" || this.#application.isSavePending) return;
@@ -242,7 +249,7 @@ export class RoleRunner {
    * Applies reassignments to the `client` object in place, because the application's actions keep a
    * reference to it.
    */
-  #followUsers(): void {
+  #applyReassignments(): void {
     const { context, replica, ledger, client } = this.#scope;
     const { length } = replica.manifest.reassignments ?? [];
     if (client === undefined || length === this.#reassignments) return;
@@ -252,6 +259,7 @@ export class RoleRunner {
     Object.assign(client.users ?? {}, users);
   }
 
+  /** Runs all parties to their end, and records whether they finished or could not be resumed. */
   async #play(): Promise<void> {
     const { context, replica, off, onChange } = this.#scope;
     const end = await this.#playAll();
@@ -305,7 +313,8 @@ export class RoleRunner {
     }, client);
   }
 
-  #playing(stage: "playing" | "cancelled"): PlayingRoles {
+  /** Builds the report of roles that are still running. */
+  #playingReport(stage: "playing" | "cancelled"): PlayingRoles {
     const { replica, events } = this.#scope;
     const { save, isSavePending } = this.#application;
     const pauses = this.#pauses();
@@ -327,7 +336,7 @@ export class RoleRunner {
       outages: this.#backlog.lateness.outages,
       hasAsyncOption: this.#application.hasAsyncOption,
       hang: this.#shared.timeline.stall,
-      stalls: this.#stalls(activity),
+      stalls: this.#stallReport(activity),
       stallPeriods: this.#shared.timeline.stalls.periods,
       hasLeadCompleted: replica.draft.result !== undefined && this.#recordedEnd() === "completed",
     };
@@ -340,11 +349,19 @@ export class RoleRunner {
     return activity === "idle" && pauses.length === 0 ? "working" : activity;
   }
 
+  /**
+   * Returns the time of the roles' next timer, or `Infinity` while a failed step has paused the
+   * timers.
+   */
   #firstTimer(): number {
     return this.#shared.timeline.stalls.isStalled ? Infinity : firstTimer(this.#pauses());
   }
 
-  #stalls(activity: Activity): PlayingRoles["stalls"] {
+  /**
+   * Returns the failed steps that wait for `service.retry`, or `undefined` while a role is still
+   * replaying or sending.
+   */
+  #stallReport(activity: Activity): PlayingRoles["stalls"] {
     const { failures, retries, isStalled } = this.#shared.timeline.stalls;
     const isUnknown = isSending(activity) || this.#parties.some((party) => party.isReplaying);
     return isUnknown ? undefined : { failures, retries, isStalled };
@@ -379,7 +396,7 @@ export class RoleRunner {
     );
   }
 
-  #end(ending: Ending | undefined): RolesEnd {
+  #endReport(ending: Ending | undefined): RolesEnd {
     const { events, before } = this.#scope;
     return {
       ending,
@@ -396,6 +413,10 @@ export class RoleRunner {
     return session && serverEnd({ ledger, session, hosting: this.#lead.host.hosting });
   }
 
+  /**
+   * Returns the settings of a party's `SessionHost`: how the outcome is decided and, with a store,
+   * how its journal is flushed.
+   */
   #hosting(party: string): Hosting {
     const { context, replica, before, callerContext } = this.#scope;
     const shared = this.#shared;

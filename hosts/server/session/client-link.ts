@@ -38,7 +38,7 @@ export interface ClientLinkOptions {
 }
 
 /** The session state that a client is sent along with the events. */
-export interface Progress {
+export interface SessionStatus {
   readonly roster: () => Frame<"roster"> | undefined;
   readonly isDone: boolean;
   readonly isOver: boolean;
@@ -63,7 +63,7 @@ export class ClientLink {
   /** The number of the session's events that have been processed for this client. */
   #seen = 0;
   /** The version of the last log compaction that this link has seen. */
-  #replacedAt: number | undefined;
+  #compactedAt: number | undefined;
   #bytes = 0;
   #storedBytes = 0;
   #hasRoster = false;
@@ -113,16 +113,21 @@ export class ClientLink {
     this.#link.attach((frame) => this.#send({ ...frame, ...this.#status() }), have);
   }
 
+  /**
+   * Sends the client the other parties' new events and any change of status, and acknowledges its
+   * own events.
+   * @param events the session's whole stored log
+   */
   update(
     events: readonly SignedEvent[],
-    { roster, isDone, isOver, dropped, stalls }: Progress,
+    { roster, isDone, isOver, dropped, stalls }: SessionStatus,
   ): void {
     const { id } = this.#options;
     const link = this.#link;
     const frame = this.#hasRoster || !this.isConnected ? undefined : roster();
     if (frame !== undefined) this.#send(frame);
     this.#hasRoster ||= frame !== undefined;
-    if (dropped !== undefined && dropped.version !== this.#replacedAt) {
+    if (dropped !== undefined && dropped.version !== this.#compactedAt) {
       const { [id]: own = 0, ...others } = dropped.counts;
       link.rebase(
         Object.values(others).reduce((sum, count) => sum + count, 0),
@@ -134,7 +139,7 @@ export class ClientLink {
       this.#seen = 0;
       this.#bytes = 0;
       this.#storedBytes = 0;
-      this.#replacedAt = dropped.version;
+      this.#compactedAt = dropped.version;
     }
     const added = events.slice(this.#seen);
     const own = added.filter(({ author }) => author === id);
@@ -195,6 +200,10 @@ export class ClientLink {
     this.#socket?.send(writeFrame(frame));
   }
 
+  /**
+   * Counts bytes against the client's limit. If that is exceeded, it expels the client and returns
+   * false.
+   */
   #charge(bytes: number): boolean {
     const { maxBytes, onEnd } = this.#options;
     if ((this.#bytes += bytes) <= maxBytes) return true;

@@ -1,6 +1,7 @@
 /**
- * Runs an inbox's callbacks in the lease holder: `onPrompt` for each open prompt, and `undo` or
- * `onOrphan` for each unused answer. Each is retried until it succeeds.
+ * Runs the callbacks of a session's inbox, in the process that holds its lease: `onPrompt` for each
+ * open prompt, and `undo` or `onOrphan` for each answer that no prompt took. A pending callback is
+ * stored as the item's `notice`, and is retried until it succeeds.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { stallPause } from "../../../runtime/session/host/stall.ts";
@@ -31,7 +32,7 @@ export class InboxNotices {
    * none starts twice.
    */
   #begun: ReadonlySet<string> = new Set();
-  #attempts = 0;
+  #runningCount = 0;
   /**
    * The functions that cancel the running callbacks' timeouts. Absent once the session has left
    * memory.
@@ -44,7 +45,7 @@ export class InboxNotices {
   }
 
   get isBusy(): boolean {
-    return this.#attempts > 0;
+    return this.#runningCount > 0;
   }
 
   /**
@@ -67,7 +68,7 @@ export class InboxNotices {
 
   /** Returns true if an answer at this slot may represent a side effect. This needs no lease. */
   mayBeOnce(slot: Slot): Promise<boolean> {
-    return this.#unused.mayBeOnce(slot, (...given) => this.#call(slot, ...given));
+    return this.#unused.mayBeOnce(slot, (...given) => this.#callWithTimeout(slot, ...given));
   }
 
   stop(): void {
@@ -75,15 +76,19 @@ export class InboxNotices {
     this.#timers = undefined;
   }
 
+  /**
+   * Runs an item's callback once. On success it clears the notice, and on failure it schedules the
+   * next attempt with backoff.
+   */
   async #attempt(item: Item, { failures }: Notice): Promise<void> {
     const { replica, context, onChange } = this.#copy;
     const { time, reporter, store } = context;
     const last: { name: CallbackName } = { name: "actions" };
     // Start no callback after the session has left memory, because another copy takes over.
     const call: Call = async (name, callback) =>
-      this.#timers && this.#call(item, (last.name = name), callback);
+      this.#timers && this.#callWithTimeout(item, (last.name = name), callback);
     let next: Notice | undefined;
-    this.#attempts += 1;
+    this.#runningCount += 1;
     try {
       if ("ticket" in item) await this.#unused.settle(item, call);
       else if (isInTime(time.epoch(), item.until))
@@ -95,7 +100,7 @@ export class InboxNotices {
       const cause = `${last.name} has failed for an answer that no prompt took, at '${item.step}': ${causeOf(error)}`;
       next = { at, failures: failures + 1, ...("ticket" in item && { cause }) };
     }
-    this.#attempts -= 1;
+    this.#runningCount -= 1;
     const isLastAttempt = !store.isDurable && failures + 1 >= PRESETS.memory.undoAttempts;
     replica.update(
       holderChange(replica.draft, (inbox) => withNotice(inbox, item, next, isLastAttempt)),
@@ -103,7 +108,11 @@ export class InboxNotices {
     onChange();
   }
 
-  async #call({ role, step }: Slot, ...[name, callback]: Parameters<Call>): Promise<unknown> {
+  /** Calls an application function, and rejects if it exceeds its time limit. */
+  async #callWithTimeout(
+    { role, step }: Slot,
+    ...[name, callback]: Parameters<Call>
+  ): Promise<unknown> {
     const { id, time, served } = this.#copy.context;
     const seconds = name === "undo" ? UNDO_SECONDS : CALLBACK_SECONDS;
     const timeout = new AbortController();

@@ -1,7 +1,7 @@
 /**
- * The operations on a session that is loaded in this process. Each changes the manifest, and the
- * session's driver does the rest. A stored session can be loaded in several processes: each serves
- * its own connections, and the lease holder runs the roles.
+ * The operations on a session that is loaded in this process. Each changes the manifest (the
+ * session's stored state), and the session's driver does the rest. A stored session can be loaded
+ * in several processes: each serves its own connections, and the lease holder runs the roles.
  *
  * An operation resolves with `undefined` or false if the session leaves memory before its change is
  * stored.
@@ -18,26 +18,26 @@ import type { SessionReplica } from "../replica/session-replica.ts";
 import { SEALING_SECRET, deviceOf } from "../roles/devices.ts";
 import { deliveredTime, obstacleOf } from "../state/deletion.ts";
 import type { Obstacle } from "../state/deletion.ts";
-import { neededTime } from "../state/due-times.ts";
-import { entered, gathered, reclaimed } from "../state/gathering.ts";
+import { nextWorkTime } from "../state/due-times.ts";
+import { withClientSeated, advanceGathering, withSeatReclaimed } from "../state/gathering.ts";
 import type { Entrant } from "../state/gathering.ts";
 import { assigneeAt, hasLeft, isOverdue, withSeat } from "../state/manifest.ts";
 import type { Ending, Manifest, Seat, Slot } from "../state/manifest.ts";
 import { labelOf, wasCompletedBy03 } from "../state/inbox.ts";
 import type { CheckedReply, Objection } from "../state/inbox.ts";
-import { claimed, dueTime, isHolder, needingRoles, withLease } from "../state/lease.ts";
-import { reassigned } from "../state/reassignments.ts";
+import { withLeaseIfDue, dueTime, isHolder, withRolesWoken, withLease } from "../state/lease.ts";
+import { withReassignment } from "../state/reassignments.ts";
 import type { ReassignRefusal, Transfer } from "../state/reassignments.ts";
 import type { Refusal } from "../state/refusals.ts";
 import {
-  answered,
-  answeredLate,
-  cancelled,
-  endedBy,
-  retried,
+  applyAnswer,
+  applyLateAnswer,
+  applyCancel,
+  withSessionEnded,
+  applyRetry,
   withDepartures,
 } from "../state/requests.ts";
-import { retriedBy, storedStall } from "../state/stall.ts";
+import { withRetryBy, storedStall } from "../state/stall.ts";
 import { isAtRest } from "../state/transition.ts";
 import type { Revision } from "../store/session-row.ts";
 import type { SessionRecord, StoredSession } from "../store/session-store.ts";
@@ -47,7 +47,7 @@ import { SessionDriver } from "./session-driver.ts";
 import type { DriverOptions } from "./session-driver.ts";
 
 /** The longest time that a call waits for the roles to reach their next prompts. */
-const REST_SECONDS = 2;
+const PROMPT_WAIT_SECONDS = 2;
 /** The longest time that `forget` waits for an ended session's callbacks to finish. */
 const SETTLE_SECONDS = 3;
 const SHUTDOWN: Ending = { reason: "ServerClosing", why: "it is shutting down" };
@@ -164,7 +164,7 @@ export class ServerSession {
     }
     void this.create(sealingSecret);
     driver.followLease(this.#replica.draft, "assumed");
-    return this.#storedAndRested();
+    return this.#awaitWriteAndPrompts();
   }
 
   /**
@@ -175,14 +175,14 @@ export class ServerSession {
     const { context } = this;
     const { replica, lease, clients, residency } = this.#driver;
     if (!this.isResident) return undefined;
-    const objection = this.#attempt<Objection>((manifest) => answered(manifest, reply));
+    const objection = this.#applyRefusable<Objection>((manifest) => applyAnswer(manifest, reply));
     const isFree = (replica.draft.lease ?? replica.draft.stall) === undefined;
     if (isFree && replica.isCollecting && residency === "resident" && !clients.report.isConnected) {
-      replica.update((manifest) => claimed(manifest, context, nowOf(context.time)));
+      replica.update((manifest) => withLeaseIfDue(manifest, context, nowOf(context.time)));
       this.#driver.followLease(replica.draft, "assumed");
       if (lease.claim === "assumed") replica.speculate();
     }
-    return (await this.#storedAndRested()) ? (objection() ?? "stored") : undefined;
+    return (await this.#awaitWriteAndPrompts()) ? (objection() ?? "stored") : undefined;
   }
 
   /** Returns true if an answer at this slot may represent a side effect. */
@@ -199,8 +199,8 @@ export class ServerSession {
     // For a session completed by version 0.3, refuse a second answer as that version did, without
     // reporting an orphan.
     if (wasCompletedBy03(this.manifest) && isSent && (reply.turn ?? 0) === 0) return "ended";
-    const objection = this.#attempt<Objection>((manifest) =>
-      answeredLate(manifest, slot, reply, this.context),
+    const objection = this.#applyRefusable<Objection>((manifest) =>
+      applyLateAnswer(manifest, slot, reply, this.context),
     );
     return (await this.#replica.flushed()) ? (objection() ?? "stored") : undefined;
   }
@@ -210,34 +210,38 @@ export class ServerSession {
     const { time } = this.context;
     const driver = this.#driver;
     driver.onChange();
-    return driver.until((report) => isAtRest(report, nowOf(time)), secondAfter(time, REST_SECONDS));
+    return driver.until(
+      (report) => isAtRest(report, nowOf(time)),
+      secondAfter(time, PROMPT_WAIT_SECONDS),
+    );
   }
 
   /** Runs the roles, so that they update the stored prompts. */
   async wake(): Promise<void> {
-    this.#replica.update((manifest) => needingRoles(manifest, this.#now()));
+    this.#replica.update((manifest) => withRolesWoken(manifest, this.#now()));
     if (await this.#replica.flushed()) await this.rested();
   }
 
-  /** Seats a client in the room. */
+  /** Adds a client to the session's room, which begins the session if that fills it. */
   async enter(entrant: Entrant): Promise<Refusal | "seated" | undefined> {
     const { context } = this;
-    const gather = (manifest: Manifest): Manifest => gathered(manifest, context, this.#now());
+    const gather = (manifest: Manifest): Manifest =>
+      advanceGathering(manifest, context, this.#now());
     // Catch up first, since the room's deadline may have passed while no process had it loaded.
     this.#replica.update(gather);
-    const refusal = this.#attempt<Refusal>((manifest) => {
-      const next = entered(gather(manifest), entrant, this.#now());
+    const refusal = this.#applyRefusable<Refusal>((manifest) => {
+      const next = withClientSeated(gather(manifest), entrant, this.#now());
       return isManifest(next) ? gather(next) : next;
     });
     return (await this.#replica.flushed()) ? (refusal() ?? "seated") : undefined;
   }
 
   /**
-   * Returns a borrowed seat to its original client. Resolves with true if that client now has the
-   * seat.
+   * Returns a client's place in a room to it, after another client of the same user has borrowed
+   * it. Resolves with true if the client now has the place.
    */
   async reclaim(token: string): Promise<boolean | undefined> {
-    this.#replica.update((manifest) => reclaimed(manifest, token));
+    this.#replica.update((manifest) => withSeatReclaimed(manifest, token));
     if (!(await this.#replica.flushed())) return undefined;
     return this.manifest.seats.some((seat) => seat.token === token);
   }
@@ -252,12 +256,16 @@ export class ServerSession {
     return this.#replica.flushed();
   }
 
+  /**
+   * Connects a client's socket to the session.
+   * @param have the number of events that the client has already received
+   */
   attach(socket: WebSocket, token: string, have: number, isResumed: boolean): void {
     if (this.isResident) this.#driver.clients.attach(socket, token, have, isResumed);
     else socket.close();
     // Retry a stalled session when a client connects, since a deployment may have removed the
     // cause.
-    this.#replica.update(retriedBy(this.manifest.stall?.earliest ?? Infinity));
+    this.#replica.update(withRetryBy(this.manifest.stall?.earliest ?? Infinity));
   }
 
   /**
@@ -325,8 +333,8 @@ export class ServerSession {
    * running.
    */
   async cancel(why: string): Promise<boolean | undefined> {
-    const refusal = this.#attempt<"tooLate">((manifest) =>
-      cancelled(manifest, why, this.context, this.#now()),
+    const refusal = this.#applyRefusable<"tooLate">((manifest) =>
+      applyCancel(manifest, why, this.context, this.#now()),
     );
     return (await this.#replica.flushed()) ? refusal() === undefined : undefined;
   }
@@ -361,14 +369,19 @@ export class ServerSession {
 
   async reassign(users: Omit<Transfer, "at">): Promise<"stored" | ReassignRefusal | undefined> {
     const transfer = { ...users, at: this.#now() };
-    const hindrance = this.#attempt<ReassignRefusal>((manifest) => reassigned(manifest, transfer));
-    return (await this.#storedAndRested()) ? (hindrance() ?? "stored") : undefined;
+    const hindrance = this.#applyRefusable<ReassignRefusal>((manifest) =>
+      withReassignment(manifest, transfer),
+    );
+    return (await this.#awaitWriteAndPrompts()) ? (hindrance() ?? "stored") : undefined;
   }
 
-  /** Retries a stalled session. Resolves with true if it was stalled. */
+  /**
+   * Retries a session that is stalled, meaning that it waits for another attempt after a failure.
+   * Resolves with true if it was stalled.
+   */
   async retry(): Promise<boolean | undefined> {
     const { draft } = this.#replica;
-    this.#replica.update((manifest) => retried(manifest, this.#now()));
+    this.#replica.update((manifest) => applyRetry(manifest, this.#now()));
     return (await this.attend()) ? storedStall(draft) !== undefined : undefined;
   }
 
@@ -387,7 +400,7 @@ export class ServerSession {
         if (obstacle === undefined) return !report.clients.isConnected;
         // Keep waiting if the next attempt is due soon, since a retry or a cancellation may be
         // about to end the stall.
-        if (obstacle.kind === "stalled") return neededTime(report.stored, context) > deadline;
+        if (obstacle.kind === "stalled") return nextWorkTime(report.stored, context) > deadline;
         return obstacle.kind === "open";
       }, deadline);
       const deliveredAt = Math.min(
@@ -450,7 +463,9 @@ export class ServerSession {
    * Applies a change that may be refused, and returns a getter for the refusal. Read it only after
    * the write, because a conflict applies the change again.
    */
-  #attempt<Refused>(change: (manifest: Manifest) => Manifest | Refused): () => Refused | undefined {
+  #applyRefusable<Refused>(
+    change: (manifest: Manifest) => Manifest | Refused,
+  ): () => Refused | undefined {
     let refused: Refused | undefined;
     this.#driver.request((manifest) => {
       const next = change(manifest);
@@ -464,14 +479,14 @@ export class ServerSession {
    * Waits for the write and then for the roles' next prompts, so that the page shown after a form
    * submission finds them.
    */
-  async #storedAndRested(): Promise<boolean> {
+  async #awaitWriteAndPrompts(): Promise<boolean> {
     const isStored = await this.#replica.flushed();
     if (isStored && isHolder(this.manifest, this.context)) await this.rested();
     return isStored;
   }
 
   #end(ending: Ending): void {
-    this.#driver.request((manifest) => endedBy(manifest, ending, this.#now()));
+    this.#driver.request((manifest) => withSessionEnded(manifest, ending, this.#now()));
   }
 
   #now(): number {

@@ -1,4 +1,7 @@
-/** Manages the connections of a session's clients to this process. */
+/**
+ * Manages the connections of a session's clients to this process. Each client has a *seat* in the
+ * stored manifest, where this file records whether it is online, so that every process can tell.
+ */
 import type { WebSocket } from "ws";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { fromHex } from "../../../runtime/crypto/hash.ts";
@@ -13,7 +16,7 @@ import { ENDLESS_SECONDS, RESUME_SECONDS } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 import { stallStatusOf } from "../state/stall.ts";
 import { ClientLink } from "./client-link.ts";
-import type { Progress } from "./client-link.ts";
+import type { SessionStatus } from "./client-link.ts";
 import type { SessionContext } from "../replica/session-context.ts";
 import { NEVER, hasFinished, isGathering, withEnding, withSeat } from "../state/manifest.ts";
 import type { Ending, Manifest, Seat } from "../state/manifest.ts";
@@ -32,7 +35,7 @@ interface SessionClientsOptions {
 
 const MAX_STEP_LENGTH = 200;
 const MAX_DRIFT_SECONDS = 5;
-const SET_BACK: Ending = {
+const STORE_ROLLED_BACK: Ending = {
   reason: "ServerRestarted",
   why: "its store has lost events, as after a restore from a backup",
 };
@@ -64,6 +67,10 @@ export class SessionClients {
     };
   }
 
+  /**
+   * Connects a socket to the seat with this token and sends the events after the first `have`, or
+   * else refuses the client.
+   */
   attach(socket: WebSocket, token: string, have: number, isResumed: boolean): void {
     const { context, replica } = this.#options;
     const { manifest } = replica;
@@ -73,23 +80,26 @@ export class SessionClients {
     if (refusal !== undefined) return refuse(socket, refusal);
     if (socket.readyState !== socket.OPEN) return this.#markAway(seat.id);
     const link = this.#links.get(seat.id) ?? this.#add(seat, isResumed);
-    link.update(replica.events, this.#progress(manifest));
+    link.update(replica.events, this.#statusForClients(manifest));
     // The client has more events than the store, which must have been rolled back. Continuing would
     // equivocate by signing other events for the same steps.
-    const isSetBack = context.store.isDurable && have > link.offered;
-    if (isSetBack && manifest.room === undefined) replica.update(withEnding(SET_BACK));
-    else if (isSetBack) replica.update(withSeat(seat.id, { ending: SET_BACK }));
-    if (isSetBack) return refuse(socket, ended(SET_BACK, true));
+    const isRolledBack = context.store.isDurable && have > link.offered;
+    if (isRolledBack && manifest.room === undefined) replica.update(withEnding(STORE_ROLLED_BACK));
+    else if (isRolledBack) replica.update(withSeat(seat.id, { ending: STORE_ROLLED_BACK }));
+    if (isRolledBack) return refuse(socket, ended(STORE_ROLLED_BACK, true));
     link.attach(socket, have, this.#welcome(manifest, seat));
-    link.update(replica.events, this.#progress(manifest));
+    link.update(replica.events, this.#statusForClients(manifest));
   }
 
-  /** Sends each client the newly stored events, and records which clients are online. */
+  /**
+   * Sends each client the newly stored events, and records which clients are online. Disconnects
+   * clients that are silent, or whose session or seat has ended.
+   */
   update(): void {
     const { context, replica } = this.#options;
     const { manifest } = replica;
     const now = context.time.epoch();
-    const progress = this.#progress(manifest);
+    const progress = this.#statusForClients(manifest);
     const needsAbort = needsAbortRecord(manifest, context);
     const isAborting = needsAbort && !manifest.isDone && manifest.stall === undefined;
     const sendsAll = needsAbort || context.store.isDurable;
@@ -158,6 +168,7 @@ export class SessionClients {
     this.#markAway(id);
   }
 
+  /** Records that a client that has not finished is offline, from now or from `awayAt`. */
   #markAway(id: string, awayAt = this.#options.context.time.epoch()): void {
     const { replica } = this.#options;
     const seat = replica.draft.seats.find((each) => each.id === id);
@@ -166,6 +177,10 @@ export class SessionClients {
     if (isNews) replica.update(withSeat(id, { awayAt }));
   }
 
+  /**
+   * Records that a client is online. While a room fills or a stream runs, that record expires
+   * unless it is renewed, in case this process dies.
+   */
   #markPresent(id: string, now: number, isRenewalDue: boolean): void {
     const { replica } = this.#options;
     const seat = replica.draft.seats.find((each) => each.id === id);
@@ -177,8 +192,8 @@ export class SessionClients {
   }
 
   /**
-   * Records the wait that a client reports. Once the server's roles have ended, only the clients
-   * know what a room is waiting for.
+   * Records the wait that a client reports, and returns true if it has changed. Once the server's
+   * roles have ended, only the clients know what their session is waiting for.
    */
   #noteWait(id: string, waiting: Frame<"events">["waiting"]): boolean {
     const { context, replica } = this.#options;
@@ -197,7 +212,7 @@ export class SessionClients {
     return true;
   }
 
-  #progress(manifest: Manifest): Progress {
+  #statusForClients(manifest: Manifest): SessionStatus {
     const { room, session, seats } = manifest;
     const params = session === undefined ? undefined : room?.params;
     const { publicKey } = this.#options.context.key.signing;

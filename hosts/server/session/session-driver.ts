@@ -1,6 +1,7 @@
 /**
- * Runs one session's state machine in this process. After each change it builds a report, calls
- * `transition`, and executes the resulting commands.
+ * Runs one session's state machine in this process. After each change it describes the in-memory
+ * state in a `Report`, passes that and the manifest to the pure function `transition`, and executes
+ * the resulting commands, such as starting the roles or writing to the store.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { EFFECT_OF_CANCEL, stalledError } from "../../../runtime/session/host/stall.ts";
@@ -18,14 +19,14 @@ import type { SessionCopy } from "../roles/run-scope.ts";
 import { RoleRunner } from "../roles/runner.ts";
 import type { Change, Ending, Manifest, Stall } from "../state/manifest.ts";
 import { pendingAnswers } from "../state/inbox.ts";
-import { dueTime, isHolder, needingRoles, released } from "../state/lease.ts";
+import { dueTime, isHolder, withRolesWoken, withLeaseReleased } from "../state/lease.ts";
 import { phaseOf } from "../state/phase.ts";
 import { hasActed } from "../state/progress.ts";
 import { ended } from "../state/refusals.ts";
 import type { Refusal } from "../state/refusals.ts";
 import type { Report } from "../state/report.ts";
 import { withSeatEnded } from "../state/requests.ts";
-import { isNewCulprit, isStalled, newFailures } from "../state/stall.ts";
+import { isNewCrashLoop, isStalled, newFailures } from "../state/stall.ts";
 import { maySuspend, transition } from "../state/transition.ts";
 import type { Command } from "../state/transition.ts";
 import type { Revision } from "../store/session-row.ts";
@@ -60,6 +61,10 @@ export class SessionDriver implements SessionCopy {
   /** The running roles. Set only while this process runs them. */
   roles: RoleRunner | undefined;
   readonly callerContext = new CallerContext();
+  /**
+   * Where this copy is: in use (`resident`), shutting down (`closing`), making its last write
+   * (`leaving`), idle with suspended roles (`cached`), or discarded (`gone`).
+   */
   residency: Report["residency"] | "cached" | "gone" = "resident";
   /** The number of calls in progress, which keep the session in memory. */
   calls = 0;
@@ -71,7 +76,7 @@ export class SessionDriver implements SessionCopy {
    * Roles that are kept in memory without the lease. They are discarded as soon as another process
    * writes.
    */
-  #suspended: RoleRunner | undefined;
+  #suspendedRoles: RoleRunner | undefined;
   #step: "none" | "scheduled" | "running" = "none";
   #timer: { readonly at: number; readonly cancel: () => void } | undefined;
 
@@ -96,7 +101,7 @@ export class SessionDriver implements SessionCopy {
     }));
     // Suspended roles need no write when their timer fires, because the session is then due and the
     // store wakes it.
-    this.lease = new SessionLease(context, () => void (this.#suspended ?? replica.touch()));
+    this.lease = new SessionLease(context, () => void (this.#suspendedRoles ?? replica.touch()));
     this.events = new SessionLedger({
       context,
       replica,
@@ -186,10 +191,10 @@ export class SessionDriver implements SessionCopy {
    */
   followLease(manifest: Manifest, claim: "assumed" | "stored"): void {
     this.lease.follow(manifest, claim);
-    if (this.#suspended === undefined || !this.lease.isValid) return;
+    if (this.#suspendedRoles === undefined || !this.lease.isValid) return;
     if (this.residency !== "resident") return this.#stopSuspended();
-    this.roles = this.#suspended;
-    this.#suspended = undefined;
+    this.roles = this.#suspendedRoles;
+    this.#suspendedRoles = undefined;
     this.roles.unsuspend();
   }
 
@@ -205,6 +210,10 @@ export class SessionDriver implements SessionCopy {
     this.#unload(this.#options.onGone);
   }
 
+  /**
+   * Takes one step of the state machine: delivers input, computes the transition, and performs its
+   * commands.
+   */
   #takeStep(): void {
     const { context, replica, residency } = this;
     if (residency === "gone") return;
@@ -285,17 +294,21 @@ export class SessionDriver implements SessionCopy {
     }
   }
 
+  /** Releases the lease in the draft, so that any process may run the roles next. */
   #release(): void {
     const { context, replica } = this;
     const { version, draft } = replica;
     replica.update((latest) => {
-      const manifest = released(latest, draft, context);
+      const manifest = withLeaseReleased(latest, draft, context);
       // After a write conflict, mark the roles as due, since the other write may have brought them
       // input.
-      return replica.version === version ? manifest : needingRoles(manifest, context.time.epoch());
+      return replica.version === version
+        ? manifest
+        : withRolesWoken(manifest, context.time.epoch());
     });
   }
 
+  /** Makes the last write, and then caches the session with its roles suspended, or drops it. */
   async #leave(suspendsRoles: boolean): Promise<void> {
     const { replica } = this;
     this.residency = "leaving";
@@ -304,21 +317,21 @@ export class SessionDriver implements SessionCopy {
     this.clients.handOver();
     replica.commit();
     if (await replica.flushed()) this.clients.update();
-    if (this.#suspended !== undefined) return this.#cache();
+    if (this.#suspendedRoles !== undefined) return this.#cache();
     this.drop();
     const hasAnswer = !isStalled(replica.manifest) && pendingAnswers(replica.manifest).length > 0;
     if (hasAnswer && this.lease.claim === "stored") this.#options.onOvertaken();
   }
 
   #suspend(): void {
-    this.#suspended = this.roles;
+    this.#suspendedRoles = this.roles;
     this.roles = undefined;
     this.lease.suspend();
   }
 
   #stopSuspended(): void {
-    this.#suspended?.stop();
-    this.#suspended = undefined;
+    this.#suspendedRoles?.stop();
+    this.#suspendedRoles = undefined;
   }
 
   #cache(): void {
@@ -330,7 +343,7 @@ export class SessionDriver implements SessionCopy {
   /** Drops a cached copy that has lost its roles, or that has a change, which it cannot write. */
   #checkCached(): void {
     this.#step = "none";
-    if (this.#suspended === undefined || this.replica.status === "dirty") this.drop();
+    if (this.#suspendedRoles === undefined || this.replica.status === "dirty") this.drop();
     this.#steps.notify();
   }
 
@@ -359,7 +372,7 @@ export class SessionDriver implements SessionCopy {
     this.followLease(manifest, "stored");
     this.#options.onWritten(this.replica.version, manifest);
     if (this.residency === "resident") this.clients.update();
-    if (isNewCulprit(manifest, before)) this.#reportStall(manifest);
+    if (isNewCrashLoop(manifest, before)) this.#reportStall(manifest);
     for (const failure of newFailures(manifest, before))
       this.#reportStall(manifest, this.roles?.thrownAt.get(failure.step), failure);
   }
@@ -384,6 +397,10 @@ export class SessionDriver implements SessionCopy {
     this.drop();
   }
 
+  /**
+   * Tells `onError` that the session is stalled: it cannot continue until a later attempt or
+   * `service.retry` succeeds.
+   */
   #reportStall(
     manifest: Manifest,
     cause?: unknown,
@@ -413,6 +430,10 @@ export class SessionDriver implements SessionCopy {
     return ending && { ...ended(ending, this.hasActed), hasFailed: this.#cannotComplete() };
   }
 
+  /**
+   * Returns true if the server's roles certainly have not completed and never will, so that clients
+   * can be told that the session has failed.
+   */
   #cannotComplete(): boolean {
     const { draft } = this.replica;
     const { serverRoles, saved, isSaved, isDone, lease } = draft;

@@ -1,6 +1,7 @@
 /**
- * Passes an answer that no prompt took to its step's `undo`, or to `onOrphan`. This does not
- * require running the roles.
+ * Passes a stored answer that no prompt took to its step's `undo`, or to `onOrphan`. Such an answer
+ * may stand for a side effect, such as a payment whose webhook came too late. This does not require
+ * running the roles.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -75,14 +76,14 @@ export class UnusedAnswers {
     return new ProtocolError({
       code: "Aborted",
       reason: "Orphaned",
-      what: `the undo of a late answer failed, in ${this.#nameOf(answer)}`,
+      what: `the undo of a late answer failed, in ${this.#describeSession(answer)}`,
       todo: "See this error's cause. Until the undo succeeds, it is called again, or the answer goes to onOrphan",
       where: { protocol: this.#copy.context.served.name, role: answer.role, step: answer.step },
       cause,
     });
   }
 
-  #nameOf({ key }: StoredAnswer): string {
+  #describeSession({ key }: StoredAnswer): string {
     const { replica, context } = this.#copy;
     const session = `session ${JSON.stringify(replica.manifest.start?.id ?? context.id)}`;
     return printable(key === undefined ? session : `${session} (key ${JSON.stringify(key)})`);
@@ -148,6 +149,10 @@ export class UnusedAnswers {
     }
   }
 
+  /**
+   * Rebuilds as much of an action's context as is known without the role, for an `undo` that is
+   * written in the choreography.
+   */
   async #inlineFields(answer: StoredAnswer, call: Call): Promise<Facts> {
     const { party: self, step, key: idempotencyKey, turn, value } = answer;
     const { session, params, participants } = this.client ?? {};
@@ -161,6 +166,10 @@ export class UnusedAnswers {
     };
   }
 
+  /**
+   * Passes the answer to `onOrphan`, or to `onError` if there is no such handler or the session
+   * never began.
+   */
   #report(answer: StoredAnswer, once: boolean): unknown {
     const { replica, context, events } = this.#copy;
     const { client } = this;
@@ -174,7 +183,7 @@ export class UnusedAnswers {
     const error = new ProtocolError({
       code: "Aborted",
       reason: "Orphaned",
-      what: `${this.#nameOf(answer)} has stored an answer that no prompt took`,
+      what: `${this.#describeSession(answer)} has stored an answer that no prompt took`,
       todo: "Settle it with its sender. This error's field orphan has the answer, and onOrphan gets those of sessions that have begun",
       where: { protocol: context.served.name, role: answer.role, step: answer.step },
     });

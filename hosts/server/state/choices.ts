@@ -1,18 +1,22 @@
-/** Lets an answer to a branch's first message also answer the choice that leads to it. */
+/**
+ * Lets an answer to a branch's first message also answer the choice that leads to it. A choice's
+ * step is labelled with its branches, as in `Approve | Reject`, and its prompt stores a *route* to
+ * each open branch's first message.
+ */
 import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { snapshotOf } from "../../../runtime/value/snapshot.ts";
 import type { Route, Slot, StoredAnswer, StoredPrompt } from "./manifest.ts";
 
 type Choice = Slot & Pick<StoredPrompt, "routes">;
 
-const BAR = " | ";
+const BRANCH_SEPARATOR = " | ";
 
 /**
  * Returns the first steps of a choice's branches, with their call path. Empty for a step that is
  * not a choice.
  */
 export function branchSteps(step: string): readonly string[] {
-  return namesIn(step).map((name) => callsOf(step) + name);
+  return branchNames(step).map((name) => callPath(step) + name);
 }
 
 /**
@@ -20,7 +24,8 @@ export function branchSteps(step: string): readonly string[] {
  * stored by version 0.3 shows all branches until its role runs again.
  */
 export function branchesOf({ step, routes }: StoredPrompt): readonly string[] | undefined {
-  const names = routes?.flatMap(({ decisions: [first] }) => first?.branch ?? []) ?? namesIn(step);
+  const names =
+    routes?.flatMap(({ decisions: [first] }) => first?.branch ?? []) ?? branchNames(step);
   return names.length === 0 ? undefined : [...new Set(names)];
 }
 
@@ -32,7 +37,7 @@ export function openAt<Target extends Choice>(prompt: Target, now: number): Targ
 
 /** Returns true for a choice's prompt that version 0.3 stored, which has no routes. */
 export function lacksRoutes({ step, routes }: StoredPrompt): boolean {
-  return routes === undefined && step.includes(BAR);
+  return routes === undefined && step.includes(BRANCH_SEPARATOR);
 }
 
 /**
@@ -47,7 +52,7 @@ export function leadsTo(prompt: Choice, { party, role, step }: Slot): boolean {
 /** Returns the shortest route from a choice to a step. Nested choices can give several. */
 export function routeTo({ step: choice, routes = [] }: Choice, step: string): Route | undefined {
   return routes
-    .filter(({ decisions }) => callsOf(choice) + (decisions.at(-1)?.branch ?? "") === step)
+    .filter(({ decisions }) => callPath(choice) + (decisions.at(-1)?.branch ?? "") === step)
     .toSorted((one, other) => one.decisions.length - other.decisions.length)[0];
 }
 
@@ -63,7 +68,7 @@ export function answersAlong(
   const { party, role, call } = prompt;
   const { ticket, key, at } = message;
   const decided = route.decisions.map(({ choice, branch }) => ({
-    step: callsOf(prompt.step) + choice,
+    step: callPath(prompt.step) + choice,
     value: String(snapshotOf(branch)),
   }));
   const all = route.payload === "asked" ? [...decided, message] : decided;
@@ -77,11 +82,13 @@ export function answersAlong(
   }));
 }
 
-function namesIn(step: string): readonly string[] {
-  return step.includes(BAR) ? step.slice(callsOf(step).length).split(BAR) : [];
+function branchNames(step: string): readonly string[] {
+  return step.includes(BRANCH_SEPARATOR)
+    ? step.slice(callPath(step).length).split(BRANCH_SEPARATOR)
+    : [];
 }
 
 /** Returns a step's call path, including the trailing dot. */
-function callsOf(step: string): string {
+function callPath(step: string): string {
   return step.slice(0, step.lastIndexOf(".") + 1);
 }

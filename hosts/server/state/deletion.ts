@@ -1,5 +1,5 @@
 /** Decides when `service.forget` may delete a session. */
-import { lapseTime, reportTime } from "./due-times.ts";
+import { silenceTimeoutTime, conclusionTime } from "./due-times.ts";
 import { hasFinished, isOpen } from "./manifest.ts";
 import type { Manifest } from "./manifest.ts";
 import { isSettled } from "./lease.ts";
@@ -19,6 +19,7 @@ export type Obstacle =
 /** The time after which other processes have seen a write, even if they only poll. */
 const DELIVERY_SECONDS = 2;
 
+/** Returns why the session cannot be deleted yet, or `undefined` if it can. */
 export function obstacleOf(report: Report, terms: Terms): Obstacle | undefined {
   const { stored: manifest, replica, roles, isNotifying } = report;
   if (storedStall(manifest) !== undefined) return { kind: "stalled" };
@@ -26,8 +27,8 @@ export function obstacleOf(report: Report, terms: Terms): Obstacle | undefined {
   if (isNotifying || roles?.isActing === true) return { kind: "unsettled" };
   if (awaitsClient(manifest)) {
     const until = Math.min(
-      reportTime(manifest, terms),
-      lapseTime(manifest, terms, report.clients.heardAt),
+      conclusionTime(manifest, terms),
+      silenceTimeoutTime(manifest, terms, report.clients.heardAt),
     );
     if (Number.isFinite(until)) return { kind: "client", until };
   }

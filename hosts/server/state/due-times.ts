@@ -1,6 +1,10 @@
 /**
- * Computes from a manifest when its session next needs attention. Times are in seconds, and
- * `Infinity` means never.
+ * Computes from a session's stored state when a process must next act on it: to run its roles, to
+ * stop waiting for absent clients, or to run its callbacks. Times are in seconds, and `Infinity`
+ * means never.
+ *
+ * A *seat* is one client's record, and a *room* is a session of several clients. A seat `isDurable`
+ * if its client stores its session in a folder, and so can return after any absence.
  */
 import { RESUME_SECONDS } from "../../wire/web-frames.ts";
 import { hasFinished, isGathering, isOpen } from "./manifest.ts";
@@ -19,59 +23,66 @@ const FINISH_SECONDS = 3600;
  * The time that the server's roles get to end on their own once every client has left. The last
  * client waits this long for their decision.
  */
-const ALONE_SECONDS = 3;
+const AFTER_CLIENTS_SECONDS = 3;
 
-/** Returns the time from which a lease holder has work to do for the session. */
-export function neededTime(manifest: Manifest, terms: Terms): number {
+/**
+ * Returns the time from which the process that runs the session has work to do. A session that is
+ * stalled after a failure needs nothing before its next attempt.
+ */
+export function nextWorkTime(manifest: Manifest, terms: Terms): number {
   return (
     manifest.stall?.retryAt ??
     Math.min(
       manifest.wake ?? Infinity,
-      reportTime(manifest, terms),
-      desertedTime(manifest, terms),
+      conclusionTime(manifest, terms),
+      streamDesertionTime(manifest, terms),
       noticeTime(manifest),
     )
   );
 }
 
 /**
- * Returns when a session with a stream ends because a required client, or every client, has been
- * gone too long.
+ * Returns when a session with a stream (an unbounded loop, which has no final deadline) ends
+ * because a required client, or every client, has been offline too long.
  */
-export function desertedTime(manifest: Manifest, { seconds, store }: Terms): number {
+export function streamDesertionTime(manifest: Manifest, { seconds, store }: Terms): number {
   const { stream, seats, activeAt } = manifest;
   if (stream === undefined || !isOpen(manifest) || manifest.saved !== undefined) return Infinity;
   if (seats.length === 0 || manifest.failures !== undefined) return Infinity;
-  const patience = Math.max(stream.patience, RESUME_SECONDS);
+  const graceSeconds = Math.max(stream.patience, RESUME_SECONDS);
   const isRunning = store.isDurable && !manifest.isDone;
   const goneAt = ({ id, ending, isDurable, awayAt = activeAt }: Seat): number => {
     if (ending !== undefined) return Math.min(awayAt, activeAt) + RESUME_SECONDS;
-    // A client with a folder can be waited for, since any step that needs it has its own deadline.
-    // Only back-pressure has none, and then `wake` is unset.
+    // A required client that can resume may stay away while the roles have a timer, since the step
+    // that needs it will time out by itself. `wake` is unset only when they wait for it without a
+    // deadline, under back-pressure.
     const mayCatchUp = isDurable && stream.required.includes(id) && manifest.wake !== undefined;
     if (isRunning && (stream.isScheduled === true || mayCatchUp)) return Infinity;
-    return awayAt + (isDurable ? Math.max(patience, seconds.retention) : patience);
+    return awayAt + (isDurable ? Math.max(graceSeconds, seconds.retention) : graceSeconds);
   };
   const awaited = seats.filter(({ isDone }) => isDone !== true);
   if (awaited.length === 0 && manifest.isAborted === true) return Infinity;
   if (awaited.length === 0)
     return (
-      Math.max(activeAt, ...seats.map(({ abortedAt = Infinity }) => abortedAt)) + ALONE_SECONDS
+      Math.max(activeAt, ...seats.map(({ abortedAt = Infinity }) => abortedAt)) +
+      AFTER_CLIENTS_SECONDS
     );
   const required = awaited.filter(({ id }) => stream.required.includes(id));
   return Math.min(Math.max(...awaited.map(goneAt)), ...required.map(goneAt));
 }
 
 /**
- * Returns when the session ends unless a client sends something.
+ * Returns when the session ends because its clients have not opened it or have fallen silent. With
+ * a store, only the opening has such a limit.
  * @param heardAt the time of the last client message in this process
  */
-export function lapseTime(manifest: Manifest, terms: Terms, heardAt: number): number {
+export function silenceTimeoutTime(manifest: Manifest, terms: Terms, heardAt: number): number {
   const { room, isOpened, since, overAt = Infinity, ending } = manifest;
   if (ending !== undefined) return Infinity;
-  if (terms.store.isDurable) return isOpened === true ? Infinity : reportTime(manifest, terms);
+  if (terms.store.isDurable) return isOpened === true ? Infinity : conclusionTime(manifest, terms);
   if (manifest.start !== undefined) {
-    // A started session is bounded by its own deadlines, with or without clients.
+    // A session from `service.start` needs no limit while its room fills or the server's roles run,
+    // since both have their own deadlines.
     if (isGathering(manifest) || (isOpened === true && !manifest.isDone) || !room) return Infinity;
     return Math.min(Math.max(heardAt, manifest.activeAt) + RESUME_SECONDS, overAt + FINISH_SECONDS);
   }
@@ -81,9 +92,9 @@ export function lapseTime(manifest: Manifest, terms: Terms, heardAt: number): nu
 
 /**
  * Returns when the session stops waiting for its clients' last events, and runs its final
- * callbacks.
+ * callbacks, such as `onReceipt`. 0 means at once.
  */
-export function reportTime(manifest: Manifest, { store, seconds }: Terms): number {
+export function conclusionTime(manifest: Manifest, { store, seconds }: Terms): number {
   const { room, activeAt, overAt } = manifest;
   const phase = phaseOf(manifest);
   if (phase === "gathering" || phase === "stalled" || phase === "ended") return Infinity;
@@ -96,8 +107,9 @@ export function reportTime(manifest: Manifest, { store, seconds }: Terms): numbe
   const awaited = manifest.seats.filter((seat) => !hasFinished(seat));
   if (awaited.length === 0) return 0;
   if (overAt === undefined) {
-    // No server role limits this room's duration, so limit the clients' silence. A client without a
-    // folder cannot return after a long absence.
+    // The server's roles have ended but the clients still have steps, so no server timer will end
+    // this room. End it once the clients have been silent for the protocol's longest duration, or
+    // sooner if all are offline and none can resume.
     const goneAt = awaited.map(({ isDurable, awayAt = Infinity }) =>
       isDurable ? Infinity : awayAt,
     );
@@ -105,6 +117,6 @@ export function reportTime(manifest: Manifest, { store, seconds }: Terms): numbe
     return Math.min(Math.max(activeAt, ...goneAt), activeAt + silence) + RESUME_SECONDS;
   }
   const lastAway = Math.max(...awaited.map(({ awayAt = Infinity }) => awayAt));
-  const patience = manifest.isAborted === true ? 0 : RESUME_SECONDS;
-  return Math.min(lastAway + patience, overAt + FINISH_SECONDS);
+  const graceSeconds = manifest.isAborted === true ? 0 : RESUME_SECONDS;
+  return Math.min(lastAway + graceSeconds, overAt + FINISH_SECONDS);
 }

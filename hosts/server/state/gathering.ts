@@ -1,4 +1,8 @@
-/** The rules by which a room fills, from its first client until its session begins. */
+/**
+ * The rules by which a room, a named session of several clients, fills until it can begin. Each
+ * client takes a *seat*, whose `owner` is the hash of its user's id. A seat `isDurable` if its
+ * client stores its session in a folder, and so can return after a reload.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { fromHex, toHex } from "../../../runtime/crypto/hash.ts";
@@ -43,7 +47,11 @@ const NO_PARAMS: Ending = {
 };
 
 /** Seats a client in the room, or returns why it cannot enter. */
-export function entered(manifest: Manifest, entrant: Entrant, now: number): Manifest | Refusal {
+export function withClientSeated(
+  manifest: Manifest,
+  entrant: Entrant,
+  now: number,
+): Manifest | Refusal {
   const { seat, digest, params } = entrant;
   const seated = manifest.seats.find(({ token }) => token === seat.token);
   if (seated !== undefined) return seated.owner === seat.owner ? manifest : refusals.OTHER_USER;
@@ -53,24 +61,28 @@ export function entered(manifest: Manifest, entrant: Entrant, now: number): Mani
     return refusals.TOO_MANY_OF_USER;
   const { sizes } = manifest.room;
   const fullRole = (seats: readonly Seat[]): string | undefined =>
-    sizes.find(({ role, max }) => seat.roles.includes(role) && players(seats, role).length >= max)
-      ?.role;
+    sizes.find(
+      ({ role, max }) => seat.roles.includes(role) && seatsWithRole(seats, role).length >= max,
+    )?.role;
   // Find an offline seat to replace, since a page without a folder returns from a reload as a new
   // client.
   const earlier = manifest.seats.find((other) => isAway(other, now) && mayReplace(seat, other));
   const isReplaced = seat.owner !== undefined || fullRole(manifest.seats) !== undefined;
-  const rest = without(manifest, (other) => isReplaced && other === earlier);
+  const rest = withoutSeats(manifest, (other) => isReplaced && other === earlier);
   const taken = fullRole(rest.seats);
   if (taken !== undefined) return refusals.roleTaken(taken);
   const own = rest.seats.filter(({ owner }) => owner !== undefined && owner === seat.owner);
-  const twice = seat.roles.find((role) => players(own, role).length > 0);
+  const twice = seat.roles.find((role) => seatsWithRole(own, role).length > 0);
   if (twice !== undefined) return refusals.alreadyMember(twice);
   if (rest.seats.some(({ key }) => key === seat.key)) return refusals.INVALID_GREETING;
   if (digest !== manifest.digest) return { ...refusals.ROOM_VERSION, digest: manifest.digest };
   const keepsParams = params === undefined || params === (manifest.room.params ?? params);
   const agreed = (keepsParams ? manifest : rest).room?.params ?? params;
   if (params !== undefined && params !== agreed) return refusals.OTHER_PARAMS;
-  const seats = [...rest.seats, isReplaced && earlier ? heirOf(earlier, seat, keepsParams) : seat];
+  const seats = [
+    ...rest.seats,
+    isReplaced && earlier ? replacementSeat(earlier, seat, keepsParams) : seat,
+  ];
   return { ...rest, room: { ...manifest.room, params: agreed }, seats };
 }
 
@@ -88,11 +100,11 @@ function isInvited({ start, room }: Manifest, { roles, owner }: Seat): boolean {
 }
 
 /**
- * Returns the seat of a client that replaces the same user's earlier one. The room keeps its params
- * unless the client passes others. If it does keep them, a client without a folder only borrows the
- * seat of one with a folder.
+ * Returns the seat of a client that replaces the same user's earlier one. If the earlier client can
+ * resume and the new one cannot, the seat is only borrowed, and the earlier client may reclaim it.
+ * That is ruled out if the new client has changed the room's params.
  */
-function heirOf(earlier: Seat, seat: Seat, keepsParams: boolean): Seat {
+function replacementSeat(earlier: Seat, seat: Seat, keepsParams: boolean): Seat {
   const { token, isDurable, formerTokens = [] } = earlier;
   const lender = isDurable ? earlier : earlier.displaced;
   return {
@@ -116,7 +128,7 @@ export function seatOf(seats: readonly Seat[], token: string): Seat | undefined 
 }
 
 /** Gives a borrowed seat back to the client with this token, unless the session has begun. */
-export function reclaimed(manifest: Manifest, token: string): Manifest {
+export function withSeatReclaimed(manifest: Manifest, token: string): Manifest {
   const isLent = ({ displaced }: Seat): boolean => displaced?.token === token;
   if (!isGathering(manifest)) return manifest;
   return withSeats(
@@ -128,19 +140,23 @@ export function reclaimed(manifest: Manifest, token: string): Manifest {
 /**
  * Frees the seats of clients that will not return, and begins or ends the session if it is time.
  */
-export function gathered(given: Manifest, venue: Venue, now: number): Manifest {
+export function advanceGathering(given: Manifest, venue: Venue, now: number): Manifest {
   if (given.room === undefined || !isGathering(given)) return given;
-  const manifest = vacated(given, (seat) => seat.ending !== undefined || lapseTime(seat) <= now);
+  const manifest = withSeatsVacated(
+    given,
+    (seat) => seat.ending !== undefined || seatExpiryTime(seat) <= now,
+  );
   const { sizes, deadline } = given.room;
   if (manifest.seats.length === 0 && manifest.start === undefined)
     return withEnding({ reason: "Disconnected", why: "everyone left the room" })(manifest);
   // Do not begin with an offline client that has no folder, since it may be gone for good.
-  const ready = vacated(manifest, (seat) => !seat.isDurable && isAway(seat, now));
+  const ready = withSeatsVacated(manifest, (seat) => !seat.isDurable && isAway(seat, now));
   const lacking = (bound: "min" | "max"): readonly string[] =>
-    sizes.filter((size) => players(ready.seats, size.role).length < size[bound]).map(roleOf);
+    sizes.filter((size) => seatsWithRole(ready.seats, size.role).length < size[bound]).map(roleOf);
   const { protocol, serverKey } = venue;
   const missing = lacking(now < deadline ? "max" : "min");
-  if (missing.length === 0 && protocol !== undefined) return begun(ready, protocol, serverKey, now);
+  if (missing.length === 0 && protocol !== undefined)
+    return withSessionBegun(ready, protocol, serverKey, now);
   if (now < deadline) return manifest;
   return withEnding({
     code: "Aborted",
@@ -149,17 +165,21 @@ export function gathered(given: Manifest, venue: Venue, now: number): Manifest {
   })(manifest);
 }
 
-/** Returns the next time at which `gathered` may change the manifest. */
+/** Returns the next time at which `advanceGathering` may change the manifest. */
 export function gatheringTime({ room, seats }: Manifest): number {
-  return Math.min(room?.deadline ?? Infinity, ...seats.map(lapseTime));
+  return Math.min(room?.deadline ?? Infinity, ...seats.map(seatExpiryTime));
 }
 
 /** Returns the roles that can take more clients. */
 export function vacancies({ room, seats }: Manifest): readonly string[] {
   const sizes = room?.sizes ?? [];
-  return sizes.filter(({ role, max }) => players(seats, role).length < max).map(roleOf);
+  return sizes.filter(({ role, max }) => seatsWithRole(seats, role).length < max).map(roleOf);
 }
 
+/**
+ * Lists the session's parties that have a role, the server's and the clients', with their public
+ * keys.
+ */
 export function partiesOf(manifest: Manifest, serverKey: Uint8Array): Roster["parties"] {
   const keys = { key: toHex(serverKey), sealingKey: manifest.sealingKey };
   return [...ownParties(manifest).map((party) => ({ ...keys, ...party })), ...manifest.seats]
@@ -172,7 +192,11 @@ export function partiesOf(manifest: Manifest, serverKey: Uint8Array): Roster["pa
     }));
 }
 
-function begun(
+/**
+ * Begins a full room's session by fixing its parties and params, which determine its id. Ends the
+ * room if nobody has passed the params that it needs.
+ */
+function withSessionBegun(
   manifest: Manifest,
   protocol: AnyProtocol,
   serverKey: Uint8Array,
@@ -220,12 +244,16 @@ function paramsOf({ params }: Room, protocol: AnyProtocol): Uint8Array {
   return params === undefined ? encodeParams(protocol, {}) : fromHex(params);
 }
 
-function vacated(manifest: Manifest, isGone: (seat: Seat) => boolean): Manifest {
+/**
+ * Removes the matching seats. A borrowed one goes back to its earlier client instead, unless that
+ * matches too.
+ */
+function withSeatsVacated(manifest: Manifest, isGone: (seat: Seat) => boolean): Manifest {
   const seats = manifest.seats.map((seat) => (isGone(seat) ? (seat.displaced ?? seat) : seat));
-  return without(withSeats(manifest, seats), isGone);
+  return withoutSeats(withSeats(manifest, seats), isGone);
 }
 
-function without(manifest: Manifest, isGone: (seat: Seat) => boolean): Manifest {
+function withoutSeats(manifest: Manifest, isGone: (seat: Seat) => boolean): Manifest {
   return withSeats(
     manifest,
     manifest.seats.filter((seat) => !isGone(seat)),
@@ -245,16 +273,21 @@ function withSeats(manifest: Manifest, seats: readonly Seat[]): Manifest {
   return { ...manifest, seats, room: { ...manifest.room, params } };
 }
 
+/**
+ * Returns true if a new client may take over an offline seat: both have the same user and roles,
+ * and an anonymous client cannot return to it.
+ */
 function mayReplace(seat: Seat, other: Seat): boolean {
   const isSame = seat.owner === other.owner && seat.roles.join() === other.roles.join();
   return isSame && (seat.owner !== undefined || !other.isDurable);
 }
 
-function lapseTime({ isDurable, awayAt = Infinity }: Seat): number {
+/** Returns when an offline client loses its seat, which is never if it can resume. */
+function seatExpiryTime({ isDurable, awayAt = Infinity }: Seat): number {
   return isDurable ? Infinity : awayAt + RESUME_SECONDS;
 }
 
-function players(seats: readonly Seat[], role: string): readonly Seat[] {
+function seatsWithRole(seats: readonly Seat[], role: string): readonly Seat[] {
   return seats.filter(({ roles }) => roles.includes(role));
 }
 

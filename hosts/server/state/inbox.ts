@@ -1,6 +1,11 @@
 /**
  * The rules for a session's inbox: its open prompts, and the answers that its roles have not taken
- * yet. Any process can add an answer, but only the lease holder opens and closes prompts.
+ * yet. Any process can add an answer, but only the process that runs the roles (the lease holder)
+ * opens and closes prompts.
+ *
+ * A *slot* is one step of one party's role, `call` identifies a prompt, and a *ticket* identifies
+ * an answer. An answer is *early* until its prompt opens, then *pending* until the role takes it.
+ * If no role will, it is *unused*, and has a `notice` until it has been undone or reported.
  */
 import { isInTime } from "../../../runtime/interpreter/dates.ts";
 import { fateOfUnused } from "../../../runtime/session/undo/unused-answer.ts";
@@ -57,20 +62,21 @@ const MAX_EARLY_LENGTH = 4 * 1024 * 1024;
 const MAX_MISSED = 32;
 
 /**
- * Returns the prompts that can still be answered at `now`. A prompt's deadline is only an estimate,
- * so it closes the prompt only if a wait for that prompt is also overdue.
+ * Returns the prompts that can still be answered at `now`, even if the roles have not run since. A
+ * prompt closes at its `until` date. Its `deadline` only estimates when a peer stops waiting, so
+ * that closes it only if the peer's stored wait is overdue too.
  */
 export function openPrompts(manifest: Manifest, now = -Infinity): readonly StoredPrompt[] {
   const { inbox = EMPTY_INBOX } = manifest;
   if (!takesAnswers(manifest)) return [];
   const open = inbox.prompts.filter((prompt) =>
-    isInTime(now, isBehind(manifest, now) ? earliestDate(prompt) : prompt.until),
+    isInTime(now, awaitsServer(manifest, now) ? earliestDate(prompt) : prompt.until),
   );
   if (!isOverdue(manifest, now)) return open;
   const overdue = (manifest.waits ?? []).filter(({ deadline }) => deadline < now);
   const asked = new Set([...inbox.prompts, ...pendingAnswers(manifest)].map(labelOf));
-  // Match by party if no prompt has the wait's label, because the wait for a `local` step's prompt
-  // is labelled with the next message.
+  // The wait for a `local` step's prompt has the label of the next message. So if no prompt has a
+  // wait's label, match the wait by the party that it awaits.
   const hasTimedOut = (prompt: StoredPrompt): boolean =>
     overdue.some(({ step, from }) =>
       asked.has(step) ? step === labelOf(prompt) : from.includes(prompt.party),
@@ -82,13 +88,14 @@ export function openPrompts(manifest: Manifest, now = -Infinity): readonly Store
  * Returns true if the session is waiting for the server's own work, not just for people, clients
  * and timers.
  */
-function isBehind({ stall, isPaused, wake = Infinity }: Manifest, now: number): boolean {
+function awaitsServer({ stall, isPaused, wake = Infinity }: Manifest, now: number): boolean {
   return stall !== undefined || isPaused === true || wake <= now;
 }
 
 /**
- * Returns the earlier of a prompt's own date and its race rival's. The rival's date applies even if
- * the server has not yet reached that `wait`, so that lag gives an answer no extra time.
+ * Returns the earlier of a prompt's own date and that of a `wait` which races against it. The
+ * latter applies even if the server has not reached that `wait` yet, so that the server's lag gives
+ * an answer no extra time.
  */
 function earliestDate({ until = Infinity, rivalDate = Infinity }: Amendment): number {
   return Math.min(until, rivalDate);
@@ -152,6 +159,7 @@ export function failedReport({ inbox = EMPTY_INBOX }: Manifest): Stall | undefin
   return notice && { cause, attempts: notice.failures, retryAt: notice.at };
 }
 
+/** Makes the failed `undo` or report of unused answers due at once, for `service.retry`. */
 export function withReportsDue(manifest: Manifest): Manifest {
   if (manifest.inbox === undefined || failedReport(manifest) === undefined) return manifest;
   const answers = manifest.inbox.answers.map((each) => ({
@@ -183,8 +191,12 @@ export function abandoned(answer: StoredAnswer): StoredAnswer {
 }
 
 /**
- * Finds the prompt that a reply answers, which may be the choice before its step. For an early
- * reply, it returns the slot at which the reply waits.
+ * Decides what becomes of a reply. Returns the open prompt that it answers, which may be the choice
+ * before its step; or the slot at which it waits as an early answer; or `"repeat"` if it is already
+ * stored; or why it is refused.
+ *
+ * Only a reply with a key can be early or late. One without must name its prompt or iteration if
+ * the step has been asked before, so that a stale form cannot answer a later prompt.
  */
 export function targetOf(
   manifest: Manifest,
@@ -192,11 +204,11 @@ export function targetOf(
   now: number,
 ): StoredPrompt | Slot | Objection | "repeat" {
   const { inbox = EMPTY_INBOX } = manifest;
-  const over = (objection: Objection): Objection => (key === undefined ? objection : "late");
+  const lateOr = (objection: Objection): Objection => (key === undefined ? objection : "late");
   if (inbox.tickets.includes(ticket)) return "repeat";
   if (slots.some((slot) => assigneeAt(manifest, slot)?.owner !== owner)) return "reassigned";
-  if (!takesAnswers(manifest)) return over("ended");
-  if (slots.every(({ party }) => hasLeft(manifest, party))) return over("left");
+  if (!takesAnswers(manifest)) return lateOr("ended");
+  if (slots.every(({ party }) => hasLeft(manifest, party))) return lateOr("left");
   const inTurn = openPrompts(manifest, now).filter((prompt) => fitsTurn(prompt, turn));
   const own = inTurn.filter((prompt) => slots.some(isAt(prompt)));
   const isChoice = (slot: Slot): boolean =>
@@ -212,21 +224,23 @@ export function targetOf(
       (first !== undefined && !isRepeated) ||
       openPrompts(manifest, now).some(({ id }) => id === promptId);
     const named = [...own, ...choices].find(({ id }) => id === promptId);
-    return named ?? (isWrong ? "closed" : over("closed"));
+    return named ?? (isWrong ? "closed" : lateOr("closed"));
   }
   if (open.length > 1) return "unnamed";
   const isPast = asked.some((last) => (last.turn ?? 0) >= (turn ?? Infinity));
-  if (first === undefined && isPast) return over("closed");
+  if (first === undefined && isPast) return lateOr("closed");
   if (key !== undefined) return first ?? (hasRoom(inbox) ? (slots[0] ?? "closed") : "full");
   if (first === undefined) return "closed";
   return isRepeated && turn === undefined ? "unnamed" : first;
 }
 
+/** Returns true if the inbox is below its limits on the number and size of answers. */
 export function hasRoom({ answers }: Inbox): boolean {
   const length = answers.reduce((sum, { value }) => sum + value.length, 0);
   return answers.length < MAX_EARLY_ANSWERS && length < MAX_EARLY_LENGTH;
 }
 
+/** Adds an answer and its ticket, and closes the prompt that it answers. */
 export function withAnswer(inbox: Inbox, answer: StoredAnswer): Inbox {
   const next = {
     ...withoutPrompts(inbox, ({ call }) => call === answer.call),
@@ -345,6 +359,10 @@ function withoutPrompts(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolea
   };
 }
 
+/**
+ * Closes prompts that got no answer, and remembers their ids, so that a late answer to one is known
+ * to be its first.
+ */
 function withMissed(inbox: Inbox, isClosed: (prompt: StoredPrompt) => boolean): Inbox {
   const ids = inbox.prompts.filter(isClosed).map(({ id }) => id);
   const missed = [...(inbox.missed ?? []), ...ids].slice(-MAX_MISSED);
@@ -368,6 +386,10 @@ export function withUnused(inbox: Inbox, isLost: (answer: StoredAnswer) => boole
   return { ...inbox, answers };
 }
 
+/**
+ * Marks an answer to be undone or reported at once.
+ * @param isFurther true if its step already has an answer, in which case it is only reported
+ */
 function asUnused(answer: StoredAnswer, isFurther: boolean): StoredAnswer {
   return { ...answer, unused: isFurther ? "further" : "late", notice: { at: 0, failures: 0 } };
 }
@@ -456,6 +478,7 @@ export function labelOf({ step }: Slot): string {
   return step.slice(step.lastIndexOf(".") + 1);
 }
 
+/** Returns true if the slot is in the given loop iteration, or none is given. */
 function fitsTurn({ turn: own = 0 }: Slot, turn = own): boolean {
   return own === turn;
 }

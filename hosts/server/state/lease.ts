@@ -3,24 +3,27 @@
  * Safety does not depend on clocks: a write succeeds only if it has seen all earlier writes, and a
  * process stops writing once it sees another holder. The lease's expiry only decides who may try.
  */
-import { neededTime } from "./due-times.ts";
+import { nextWorkTime } from "./due-times.ts";
 import { gatheringTime } from "./gathering.ts";
-import { HOLDER_SECONDS, isGathering, madeDue } from "./manifest.ts";
+import { HOLDER_SECONDS, isGathering, withRolesDue } from "./manifest.ts";
 import type { Manifest } from "./manifest.ts";
 import { phaseOf } from "./phase.ts";
-import { needsVersion, takenOver } from "./stall.ts";
+import { needsVersion, withTakeover } from "./stall.ts";
 import type { Terms } from "./terms.ts";
 
 export function isHolder({ lease }: Manifest, { holder }: Terms): boolean {
   return lease?.holder === holder;
 }
 
-/** Returns when a process without the lease must look at the session. */
+/**
+ * Returns when a process without the lease must look at the session: once it has work to do, and
+ * any holder's lease has expired.
+ */
 export function dueTime(manifest: Manifest, terms: Terms): number {
   if (isGathering(manifest)) return gatheringTime(manifest);
   const { lease } = manifest;
   const { isShared, opening } = terms.store;
-  const needed = neededTime(manifest, terms);
+  const needed = nextWorkTime(manifest, terms);
   if (lease === undefined || (!isShared && lease.opening !== opening)) return needed;
   return Math.max(lease.until, needed + HOLDER_SECONDS);
 }
@@ -39,12 +42,12 @@ export function withLease(
 }
 
 /** Takes the lease if the session is due, and this process can run it. */
-export function claimed(manifest: Manifest, terms: Terms, now: number): Manifest {
+export function withLeaseIfDue(manifest: Manifest, terms: Terms, now: number): Manifest {
   if (isHolder(manifest, terms) || isGathering(manifest) || dueTime(manifest, terms) > now)
     return manifest;
   if (terms.protocol === undefined && needsVersion(manifest)) return manifest;
   const hasActed = manifest.hasActed === true || (manifest.isBusy === true && terms.mayHaveEffects);
-  return takenOver(
+  return withTakeover(
     { ...withLease(manifest, terms, now), hasActed, isBusy: false },
     Math.floor(now),
   );
@@ -52,7 +55,7 @@ export function claimed(manifest: Manifest, terms: Terms, now: number): Manifest
 
 /** Returns true if the session has ended, and has nothing left to undo or report. */
 export function isSettled(manifest: Manifest, terms: Terms): boolean {
-  return phaseOf(manifest) === "ended" && neededTime(manifest, terms) === Infinity;
+  return phaseOf(manifest) === "ended" && nextWorkTime(manifest, terms) === Infinity;
 }
 
 /**
@@ -69,7 +72,7 @@ export function withoutSpentLease(manifest: Manifest, terms: Terms): Manifest {
  * @param last the holder's last draft, whose record of the roles' state is kept even after a write
  * conflict
  */
-export function released(manifest: Manifest, last: Manifest, terms: Terms): Manifest {
+export function withLeaseReleased(manifest: Manifest, last: Manifest, terms: Terms): Manifest {
   if (!isHolder(manifest, terms)) return manifest;
   const { wake, dueSince, outages, waits, running, hasActed, crashes } = last;
   const roles = { wake, dueSince, outages, waits, running, hasActed, crashes };
@@ -77,13 +80,14 @@ export function released(manifest: Manifest, last: Manifest, terms: Terms): Mani
 }
 
 /**
- * Marks the roles as due, after an event, an answer or a cancellation. In a room or at a prompt, the process that has them
- * in memory gets a moment to react before another replays them.
+ * Marks the roles as due, after an event, an answer or a cancellation. If the session has a room or
+ * prompts, the lease is also extended a little, so that its holder, which has the roles in memory,
+ * can react before another process replays them.
  */
-export function needingRoles(manifest: Manifest, now: number): Manifest {
+export function withRolesWoken(manifest: Manifest, now: number): Manifest {
   const { isOpened, isDone, wake, lease, room, inbox } = manifest;
   if (isOpened !== true || isDone || wake === 0) return manifest;
-  if (lease === undefined || (room ?? inbox) === undefined) return madeDue(manifest, now);
+  if (lease === undefined || (room ?? inbox) === undefined) return withRolesDue(manifest, now);
   const until = Math.max(lease.until, now + HOLDER_SECONDS);
-  return { ...madeDue(manifest, now), lease: { ...lease, until } };
+  return { ...withRolesDue(manifest, now), lease: { ...lease, until } };
 }

@@ -31,10 +31,18 @@ export function sessionPlace(id: string, { since, order = since * 1e6 }: Manifes
   return placeAt(order, id);
 }
 
+/**
+ * Returns the name of the list of open or ended sessions, for all users or for the one with this id
+ * hash.
+ */
 export function sessionList(isEnded: boolean, owner = ""): string {
   return `${isEnded ? "ended" : "open"} ${owner.slice(0, 24)}:`;
 }
 
+/**
+ * Returns the name of the list of one user's prompts or, without a user, of one role's or all
+ * prompts.
+ */
 export function promptList(owner: string | undefined, role = ""): string {
   return owner === undefined ? `role ${role}:` : `inbox ${owner.slice(0, 24)}:`;
 }
@@ -43,6 +51,7 @@ export function ownersOf({ start, seats }: Manifest): readonly string[] {
   return [...new Set([...(start?.users ?? []), ...seats].flatMap(({ owner }) => owner ?? []))];
 }
 
+/** Returns every index key of a session and of its open prompts. */
 export function indexKeys(id: string, manifest: Manifest): readonly string[] {
   const place = sessionPlace(id, manifest);
   const sessions = ["", ...ownersOf(manifest)].map(

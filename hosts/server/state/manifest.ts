@@ -2,6 +2,10 @@
  * Defines the manifest: all stored state of a served session except its log of events and secrets.
  * It changes only through pure functions, so that a change can be applied again after a write
  * conflict.
+ *
+ * A session ends in this order: the server's roles stop (`isDone`), the session stops being open
+ * (`overAt`), and its last callback returns (`reportedAt`). `ending` can close it at any earlier
+ * point.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { StepCount } from "../../../runtime/session/history/step-counts.ts";
@@ -18,7 +22,9 @@ export type { Ending };
 
 /** The stored state of a served session. Times are Unix seconds, and keys are in hex. */
 export interface Manifest {
+  /** The hash of the protocol version that the session runs. */
   readonly digest: string;
+  /** The time at which the session was created. */
   readonly since: number;
   /**
    * The session's creation time in microseconds, from `orderClock`, which sorts it in lists.
@@ -39,10 +45,12 @@ export interface Manifest {
   readonly stepCounts?: readonly StepCount[] | undefined;
   /** The serialized result of the server's roles, if it is kept. */
   readonly result?: string | undefined;
+  /** True if the server's roles have completed, as opposed to aborted. */
   readonly isCompleted?: boolean | undefined;
   readonly error?: StoredError | undefined;
   /** The message of the application error that failed the session. Only the operator may see it. */
   readonly cause?: string | undefined;
+  /** The public key to which clients encrypt sealed messages for the server. */
   readonly sealingKey?: string | undefined;
   readonly seats: readonly Seat[];
   readonly room?: Room | undefined;
@@ -51,7 +59,9 @@ export interface Manifest {
    * opening event.
    */
   readonly session?: string | undefined;
+  /** True once the ledger has the session's first event. */
   readonly isOpened?: boolean | undefined;
+  /** True if the ledger shows the session as aborted or timed out. */
   readonly isAborted?: boolean | undefined;
   /** The time of the opening event, or of the latest event from a client. */
   readonly activeAt: number;
@@ -61,8 +71,8 @@ export interface Manifest {
    */
   readonly wasJoined?: boolean | undefined;
   /**
-   * The number of events per party that the role had when `save` began. Set until a role completes,
-   * so that any process completes it from exactly those events, whatever arrives later.
+   * The number of events per party that the roles had when `save` began. Set until a role
+   * completes, so that any process completes it from exactly those events, whatever arrives later.
    */
   readonly saved?: Readonly<Record<string, number>> | undefined;
   /**
@@ -103,8 +113,11 @@ export interface Manifest {
    * True if the roles were working at the last write, so they may have begun a side effect since.
    */
   readonly isBusy?: boolean | undefined;
+  /** True if a `once` action or `save` may have begun on the server. */
   readonly hasActed?: boolean | undefined;
+  /** The roles' waits as of the last write. */
   readonly waits?: readonly Wait[] | undefined;
+  /** The actions that were running or waiting for a retry at the last write. */
   readonly running?: readonly Attempt[] | undefined;
   /**
    * The conditions for keeping a stream alive. Set at the opening, if the protocol has a stream.
@@ -122,8 +135,8 @@ export interface Manifest {
   readonly crashes?: number | undefined;
   readonly stall?: Stall | undefined;
   /**
-   * The failed steps that wait for `service.retry`. Unlike with `stall`, the roles can run, but
-   * they need no timer.
+   * The failed steps that wait for `service.retry`. With `stall` the roles cannot run at all,
+   * whereas here they can, but their timers are paused.
    */
   readonly failures?: readonly StepFailure[] | undefined;
   /** The number of times that `service.retry` has released failed steps. */
@@ -153,6 +166,7 @@ export interface Start {
   readonly users: readonly Assignee[];
 }
 
+/** A user whom `service.start` or `service.reassign` has named for a role. */
 export interface Assignee {
   readonly role: string;
   /** True if the role is a family, of which the user is one member. */
@@ -194,6 +208,7 @@ export interface Departure {
   readonly at: number;
 }
 
+/** A session's open prompts, and the answers that its roles have not taken yet. */
 export interface Inbox {
   /**
    * The number of changes that lease holders have made to the inbox. It keeps a retried write from
@@ -226,6 +241,10 @@ export interface AskedSlot extends Slot {
   readonly once?: boolean | undefined;
 }
 
+/**
+ * One step of one party's role, at which a prompt can open. `step` includes the labels of enclosing
+ * calls.
+ */
 export interface Slot {
   readonly party: string;
   readonly role: string;
@@ -247,6 +266,7 @@ export interface StoredPrompt extends Slot {
   readonly form: number;
   /** For a choice: the paths into its open branches. Version 0.3 did not store them. */
   readonly routes?: readonly Route[] | undefined;
+  /** True if this slot has had a prompt before. */
   readonly isRepeated: boolean;
   readonly deadline?: number | undefined;
   /** The date after which the prompt takes no answer, even if its role cannot run then. */
@@ -322,6 +342,10 @@ export interface StoredError
   readonly role?: string | undefined;
 }
 
+/**
+ * Why a session cannot continue for now, and when it is tried again. `step` is set if a failed step
+ * waits for `service.retry`.
+ */
 export interface Stall {
   readonly step?: string | undefined;
   readonly cause: string;
@@ -335,6 +359,10 @@ export interface Stall {
   readonly earliest?: number | undefined;
 }
 
+/**
+ * The conditions under which a session with a stream (an unbounded loop) survives its clients'
+ * absence.
+ */
 export interface StreamTerms {
   /** The ids of the parties without which the stream cannot continue. */
   readonly required: readonly string[];
@@ -347,6 +375,7 @@ export interface StreamTerms {
   readonly isScheduled?: boolean | undefined;
 }
 
+/** One client's place in a session, to which it can reconnect. `id` is its party id. */
 export interface Seat {
   readonly id: string;
   /** A hash of the client's resumption token. */
@@ -373,7 +402,7 @@ export interface Seat {
   readonly formerTokens?: readonly string[] | undefined;
   /** The serialized user, if the server has a store. */
   readonly user?: string | undefined;
-  /** True if the client has a folder, and so can resume. */
+  /** True if the client stores its session in a folder, and so can resume after a restart. */
   readonly isDurable: boolean;
   /** The steps for which the client passes an `undo`, as stated in its greeting. */
   readonly passedUndos?: readonly string[] | undefined;
@@ -393,6 +422,10 @@ export interface Seat {
   readonly wait?: Wait | undefined;
 }
 
+/**
+ * The settings of a named session that waits for several clients, until `deadline`, before it
+ * begins.
+ */
 export interface Room {
   readonly name: string;
   /** The minimum and maximum number of clients for each role that the server does not play. */
@@ -409,6 +442,7 @@ export interface RoleSize {
   readonly max: number;
 }
 
+/** The right of one process to run the session's roles, which expires at `until`. */
 interface Lease {
   /** The fencing token, which is new each time that a process loads the session. */
   readonly holder: string;
@@ -436,6 +470,7 @@ export type Change = (manifest: Manifest) => Manifest;
  */
 export const HOLDER_SECONDS = 2;
 
+/** Returns true while a room is still waiting for its clients. */
 export function isGathering({ room, session, ending }: Manifest): boolean {
   return room !== undefined && session === undefined && ending === undefined;
 }
@@ -477,8 +512,8 @@ export function isOwnParty(manifest: Manifest, party: string): boolean {
 }
 
 /**
- * Returns the time since which the roles have been runnable, for a session that is due. `wake` is
- * one second after their first timer.
+ * Returns the time since which the roles have been runnable, for a session that is due. A nonzero
+ * `wake` is one second after their first timer, hence the subtraction.
  */
 export function dueSince(manifest: Manifest, now: number): number {
   const { wake = Infinity, dueSince: since = manifest.activeAt } = manifest;
@@ -486,7 +521,7 @@ export function dueSince(manifest: Manifest, now: number): number {
 }
 
 /** Marks the roles as needing to run now. */
-export function madeDue(manifest: Manifest, now: number): Manifest {
+export function withRolesDue(manifest: Manifest, now: number): Manifest {
   return { ...manifest, wake: 0, dueSince: dueSince(manifest, now) };
 }
 

@@ -43,7 +43,7 @@ export function withClientsAbort({ reason, detail }: AbortCause): Change {
     detail === undefined
       ? UNRECORDED.why
       : `a party has aborted it, for the reason ${JSON.stringify(detail)}`;
-  const error = { ...endingError({ reason, why }), detail };
+  const error = { ...errorForEnding({ reason, why }), detail };
   return (manifest) =>
     (manifest.error ?? manifest.ending) === undefined ? { ...manifest, error } : manifest;
 }
@@ -112,11 +112,11 @@ export function withOutcome(
   if (end === "completed") return { ...manifest, isCompleted: true, error: undefined };
   const { ending, error } = manifest;
   const isEnded = ending !== undefined && ending.reason === (error?.reason ?? ending.reason);
-  const cause = isEnded ? endingError(ending) : (error ?? (end && storedError(end)));
-  return { ...manifest, result: undefined, error: cause ?? endingError(UNRECORDED) };
+  const cause = isEnded ? errorForEnding(ending) : (error ?? (end && storedError(end)));
+  return { ...manifest, result: undefined, error: cause ?? errorForEnding(UNRECORDED) };
 }
 
-function endingError({ code = "Aborted", reason, why }: Ending): StoredError {
+function errorForEnding({ code = "Aborted", reason, why }: Ending): StoredError {
   const what = `the session has ended: ${why}`;
   const detail = reason === "Cancelled" ? why : undefined;
   return { code, reason, detail, what, todo: checkBeforeRepeat, blamed: [], missing: [] };
@@ -152,7 +152,7 @@ export function outcomeOf(
 /** Derives an error for a session whose roles stored none, as in earlier releases. */
 function unrecordedError(manifest: Manifest): StoredError | undefined {
   const { ending, isAborted, isDone, isOpened, seats } = manifest;
-  if (isAborted === true) return endingError(ending ?? UNRECORDED);
+  if (isAborted === true) return errorForEnding(ending ?? UNRECORDED);
   const isThrough = isDone && isOpened === true && seats.every((seat) => seat.isDone === true);
-  return ending === undefined || isThrough ? undefined : endingError(ending);
+  return ending === undefined || isThrough ? undefined : errorForEnding(ending);
 }

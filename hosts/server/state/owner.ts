@@ -29,7 +29,7 @@ const SCOPES = ["iss", "tenant", "tenantId", "tenant_id"];
 /** The nesting depth up to which class instances are read in a compound id or a tenant. */
 const MAX_ID_DEPTH = 4;
 const MAX_USER_LENGTH = 32 * 1024;
-const ANYBODY: Ownership = { owner: undefined, hasId: false };
+const ANONYMOUS: Ownership = { owner: undefined, hasId: false };
 
 /** The advice in errors about a user who cannot be identified. */
 export const COMPARABLE_USER =
@@ -37,6 +37,10 @@ export const COMPARABLE_USER =
 
 type TextOf = (instance: object) => string | undefined;
 
+/**
+ * Computes the owner of a user, which is any value that the application passes. It reads the first
+ * usable field of `IDS`, together with any `SCOPES`, or else the whole value. Never throws.
+ */
 export function ownershipOf(user: unknown): Ownership {
   try {
     const ownership = plainOwnership(withTextIds(user, textUnlessDate));
@@ -46,7 +50,7 @@ export function ownershipOf(user: unknown): Ownership {
       ? plainOwnership(withTextIds(user, (instance) => textFormOf(instance).text))
       : ownership;
   } catch {
-    return ANYBODY;
+    return ANONYMOUS;
   }
 }
 
@@ -98,6 +102,7 @@ function withTextIds(user: unknown, textOf: TextOf, depth = 0): unknown {
   );
 }
 
+/** Replaces the class instances in an id, which may be compound, with their text. */
 function textId(id: unknown, textOf: TextOf, depth = 0): unknown {
   if (!isObject(id) || isBytes(id) || depth > MAX_ID_DEPTH) return id;
   const inner = (part: unknown): unknown => textId(part, textOf, depth + 1);
@@ -114,20 +119,21 @@ function hasIdField(record: object): boolean {
   return IDS.some((field) => field in record && typeof fieldOf(record, field) !== "function");
 }
 
+/** Hashes the id and scopes of a user whose ids are plain data. */
 function plainOwnership(user: unknown): Ownership {
   try {
-    const { name, isId } = nameOf(user);
+    const { name, isId } = identifierOf(user);
     const given = isId ? SCOPES.map((scope) => fieldOf(user, scope)) : [];
-    const scopes = given.map(nameOf);
+    const scopes = given.map(identifierOf);
     const isUnreadable = (value: unknown, at: number): boolean =>
-      isRecord(value) && !isName(scopes[at]?.name);
-    if (!isName(name) || given.some(isUnreadable)) return ANYBODY;
+      isRecord(value) && !canIdentify(scopes[at]?.name);
+    if (!canIdentify(name) || given.some(isUnreadable)) return ANONYMOUS;
     const names = scopes.map((scope) => scope.name);
-    const text = canonicalText(names.some(isName) ? [name, ...names] : name);
+    const text = canonicalText(names.some(canIdentify) ? [name, ...names] : name);
     const hasId = isId && scopes.every((scope) => scope.isId);
     return { owner: toHex(labelled("aura/web/user/v1", text)), hasId };
   } catch {
-    return ANYBODY;
+    return ANONYMOUS;
   }
 }
 
@@ -140,6 +146,7 @@ export function storableUser(user: unknown): unknown {
   return withStorableIds(user, withTextIds(user, textUnlessDate));
 }
 
+/** Copies a user, with its id fields replaced by their text forms from `ids`. */
 function withStorableIds(value: unknown, ids: unknown): unknown {
   if (!isObject(value) || !isPlainObject(ids) || value === ids) return ids;
   // Leave other class instances unconverted, since a copy would silently lose their getters and
@@ -177,12 +184,12 @@ export function storedUser(user: unknown, name: string): string {
  * Returns the id of a user or a tenant. A record without an id field is identified by its whole
  * value.
  */
-function nameOf(value: unknown): { readonly name: unknown; readonly isId: boolean } {
+function identifierOf(value: unknown): { readonly name: unknown; readonly isId: boolean } {
   if (!isRecord(value)) return { name: idOf(value), isId: true };
   const ids = IDS.filter((field) => field in value).map((field) => idOf(fieldOf(value, field)));
   return ids.length === 0
     ? { name: dataOf(value), isId: false }
-    : { name: ids.find(isName), isId: true };
+    : { name: ids.find(canIdentify), isId: true };
 }
 
 function isRecord(value: unknown): value is object {
@@ -214,9 +221,9 @@ function idOf(value: unknown): unknown {
  * Returns true if the value can identify a user. Values such as `true`, `NaN`, `{}` and
  * `{ ok: true }` cannot.
  */
-function isName(value: unknown): boolean {
+function canIdentify(value: unknown): boolean {
   if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
   if (typeof value === "string") return value !== "";
   if (typeof value !== "object" || value === null) return typeof value === "bigint";
-  return Object.values(value).some(isName);
+  return Object.values(value).some(canIdentify);
 }

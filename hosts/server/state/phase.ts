@@ -7,18 +7,23 @@ import type { Manifest } from "./manifest.ts";
 import { isStalled } from "./stall.ts";
 
 /**
- * | Phase | The session waits for | Then, by |
- * |---|---|---|
- * | `gathering` | its room to fill | `opening`, by `gathered` |
- * | `opening` | its first event | `running`, by `withEvents` |
- * | `running` | the steps of its roles and clients | `saving`, by `withSaveBegun`; `ending`, by `withRolesEnd` |
- * | `saving` | the application's `save` | `running` or `ending`, by `withSaveDone` or `withRolesEnd` |
- * | `ending` | its roles to stop, its clients' last events, and its callbacks | `ended`, by `withReported` |
- * | `ended` | any `undo` or report that has failed, and the end of its retention | |
- * | `stalled` | the next attempt to resume its roles | the phase of its other fields, by `attempted` |
+ * The phases of a session: what each waits for, and the change that ends it.
  *
- * `withEnding` leads from any of the first three to `ending`. `withStall` leads from `running` or a later phase to `stalled`.
- * A room stays `running` after `withRolesEnd` while its clients have steps left. If they fall silent, `withReported` ends it.
+ * - `gathering` waits for its room to fill with clients. `advanceGathering` leads to `opening`.
+ * - `opening` waits for the first event. `withEvents` leads to `running`.
+ * - `running` waits for the steps of its roles and clients. `withSaveBegun` leads to `saving`, and
+ *   `withRolesEnd` to `ending`.
+ * - `saving` waits for the application's `save`. `withSaveDone` leads back to `running`, and
+ *   `withRolesEnd` to `ending`.
+ * - `ending` waits for its roles to stop, its clients' last events, and its callbacks.
+ *   `withReported` leads to `ended`.
+ * - `ended` waits for any `undo` or report that has failed, and for the end of its retention.
+ * - `stalled` waits for the next attempt to resume its roles. `withAttemptBegun` leads to the phase
+ *   that its other fields give.
+ *
+ * `withEnding` leads from any of the first three to `ending`. `withStall` leads from `running` or a
+ * later phase to `stalled`. A room stays `running` after `withRolesEnd` while its clients have
+ * steps left. If they fall silent, `withReported` ends it.
  */
 export type Phase = "gathering" | "opening" | "running" | "saving" | "ending" | "ended" | "stalled";
 

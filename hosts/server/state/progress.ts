@@ -5,10 +5,10 @@
 import { isOpen, NEVER, withEnding } from "./manifest.ts";
 import type { Change, Manifest } from "./manifest.ts";
 import { noticeTime, withClosedInbox } from "./inbox.ts";
-import { needingRoles } from "./lease.ts";
+import { withRolesWoken } from "./lease.ts";
 import { withOutcome } from "./outcome.ts";
 import type { PlayingRoles, RolesEnd, RolesReport } from "./report.ts";
-import { debtRetryTime, withoutStall } from "./stall.ts";
+import { undoRetryTime, withoutStall } from "./stall.ts";
 
 /**
  * Records that the ledger has admitted new events. `session` and `stream` are stored only the first
@@ -26,7 +26,7 @@ export function withEvents(
       activeAt: now,
       isAborted: isAborted === true || manifest.isAborted,
     };
-    return needingRoles(active, now);
+    return withRolesWoken(active, now);
   };
 }
 
@@ -45,6 +45,7 @@ export function withSaveFailed(manifest: Manifest): Manifest {
   return { ...manifest, saved: undefined, hasActed: true };
 }
 
+/** Records that `save` has returned, if it had begun. */
 export function withSaveDone(manifest: Manifest): Manifest {
   return manifest.saved === undefined ? manifest : { ...manifest, saved: undefined, isSaved: true };
 }
@@ -65,6 +66,7 @@ export function withRolesEnd(given: Manifest, end: RolesEnd, now: number): Manif
   return areStepsOver || !isOpen(manifest) ? withOver(manifest, now) : manifest;
 }
 
+/** Records the time at which the session stopped being open, unless that is already set. */
 export function withOver(manifest: Manifest, now: number): Manifest {
   return manifest.overAt === undefined ? { ...manifest, overAt: now } : manifest;
 }
@@ -108,7 +110,7 @@ export function wakeOf(
   if (roles === undefined) return manifest.stall?.retryAt ?? manifest.wake;
   if (roles.isActing || roles.stage === "failed") return 0;
   if ("activity" in roles) return nextStepTime(manifest, roles, now);
-  return roles.debt && debtRetryTime(manifest, roles.debt.since);
+  return roles.debt && undoRetryTime(manifest, roles.debt.since);
 }
 
 /**

@@ -1,11 +1,13 @@
 /**
  * Moves a user's roles to another user, and looks up a role's former users. `start.users` always
- * has the current users.
+ * has the current users. Answers that the former user gave before the move are still sent first.
+ * The *handover* then completes by recording the event counts, which tell the history whose message
+ * each event is.
  */
 import { assigneeAt, hasLeft } from "./manifest.ts";
 import type { Assignee, Manifest, Inbox, Reassignment, Seating, StoredAnswer } from "./manifest.ts";
 import { EMPTY_INBOX, isEarly, pendingAnswers, takesAnswers } from "./inbox.ts";
-import { needingRoles } from "./lease.ts";
+import { withRolesWoken } from "./lease.ts";
 
 /** The arguments of a `service.reassign` call. */
 export interface Transfer {
@@ -27,7 +29,7 @@ export type ReassignRefusal = "stranger" | "ended" | "left" | "member" | "full";
 export const MAX_REASSIGNMENTS = 1000;
 
 /** Applies a reassignment, or returns why it is refused. Repeating it changes nothing. */
-export function reassigned(
+export function withReassignment(
   manifest: Manifest,
   { from, to, role: only, at }: Transfer,
 ): Manifest | ReassignRefusal {
@@ -74,7 +76,7 @@ export function reassigned(
     inbox: forNextUser(inbox, isMoved),
     reassignments: [...reassignments, ...added],
   };
-  return needingRoles(next, at);
+  return withRolesWoken(next, at);
 }
 
 /** Schedules `onPrompt` again for the moved prompts, so that their new user is notified. */
@@ -91,7 +93,7 @@ function forNextUser(inbox: Inbox, isMoved: (seating: Seating) => boolean): Inbo
  * Returns the tickets of former users' early answers. Only the lease holder may discard those,
  * since its role may be taking one.
  */
-export function leftBehind({
+export function formerUsersEarlyTickets({
   inbox = EMPTY_INBOX,
   reassignments = [],
 }: Manifest): readonly string[] {
@@ -100,7 +102,7 @@ export function leftBehind({
 }
 
 /** Returns true if a reassigned role has yet to send a former user's answers. */
-export function hasOpenTenure({ reassignments = [] }: Manifest): boolean {
+export function hasPendingHandover({ reassignments = [] }: Manifest): boolean {
   return reassignments.some(({ counts }) => counts === undefined);
 }
 
@@ -115,7 +117,7 @@ export function awaitsHandOver(manifest: Manifest, answer: StoredAnswer): boolea
  * event counts. Only the lease holder calls this, while no role is sending.
  * @param draft the manifest that the roles have seen
  */
-export function handedOver(
+export function completeHandovers(
   draft: Manifest,
   counts: Readonly<Record<string, number>>,
 ): (manifest: Manifest) => Manifest {

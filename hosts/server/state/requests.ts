@@ -3,7 +3,7 @@
  * even without the lease.
  */
 import { answersAlong, routeTo } from "./choices.ts";
-import { gathered } from "./gathering.ts";
+import { advanceGathering } from "./gathering.ts";
 import { hasLeft, HOLDER_SECONDS, isOpen, isOverdue, withEnding, withSeat } from "./manifest.ts";
 import type { Departure, Ending, Manifest, Slot, StoredPrompt } from "./manifest.ts";
 import {
@@ -17,40 +17,45 @@ import {
   withReportsDue,
 } from "./inbox.ts";
 import type { CheckedReply, Objection } from "./inbox.ts";
-import { needingRoles, withoutSpentLease } from "./lease.ts";
+import { withRolesWoken, withoutSpentLease } from "./lease.ts";
 import { withCause } from "./outcome.ts";
 import { isSaving } from "./phase.ts";
-import { withLastTry, isSpreadOut, isStalled, needsVersion, retriedBy } from "./stall.ts";
+import { withLastTry, isOnlyStaggered, isStalled, needsVersion, withRetryBy } from "./stall.ts";
 import type { Terms } from "./terms.ts";
 
-export function endedBy(manifest: Manifest, ending: Ending, now: number): Manifest {
+/**
+ * Ends the session for the given reason, unless it already has one, and wakes the roles so that
+ * they can undo their steps.
+ */
+export function withSessionEnded(manifest: Manifest, ending: Ending, now: number): Manifest {
   if (manifest.ending !== undefined) return manifest;
   const [cause] = [...(manifest.failures ?? []), ...(manifest.running ?? [])].flatMap(
     (each) => each.cause ?? [],
   );
-  return needingRoles(withCause(cause)(withEnding(ending)(manifest)), now);
+  return withRolesWoken(withCause(cause)(withEnding(ending)(manifest)), now);
 }
 
 /**
  * Applies `service.answer`. A repeat changes nothing. An early answer also wakes the roles, because
  * only they know whether its step is already past.
  */
-export function answered(manifest: Manifest, reply: CheckedReply): Manifest | Objection {
+export function applyAnswer(manifest: Manifest, reply: CheckedReply): Manifest | Objection {
   const { ticket, key, promptId, turn, value, reading, at } = reply;
   const target = targetOf(manifest, reply, at);
   if (typeof target === "string") return target === "repeat" ? manifest : target;
-  if ("call" in target && target.step !== reply.step) return chosen(manifest, target, reply);
+  if ("call" in target && target.step !== reply.step)
+    return applyBranchAnswer(manifest, target, reply);
   const { party, role, step } = target;
   const call = "call" in target ? target.call : undefined;
   const isUnbound = key !== undefined && (promptId ?? turn) === undefined;
   const mayWait = (call !== undefined && isUnbound && isOverdue(manifest, at)) || undefined;
   const answer = { party, role, step, turn, ticket, key, call, value, reading, at, mayWait };
   const next = { ...manifest, inbox: withAnswer(manifest.inbox ?? EMPTY_INBOX, answer) };
-  return needingRoles(next, at);
+  return withRolesWoken(next, at);
 }
 
 /** Applies an answer to the first message of a branch, which also answers the choice's prompt. */
-function chosen(
+function applyBranchAnswer(
   manifest: Manifest,
   prompt: StoredPrompt,
   reply: CheckedReply,
@@ -59,14 +64,14 @@ function chosen(
   const route = routeTo(prompt, step);
   if (route === undefined) return "closed";
   const answers = answersAlong(prompt, route, { step, ticket, key, value, reading, at });
-  return needingRoles(
+  return withRolesWoken(
     { ...manifest, inbox: answers.reduce(withAnswer, manifest.inbox ?? EMPTY_INBOX) },
     at,
   );
 }
 
 /** Applies a late answer to a `once` step by storing it to be undone or reported. */
-export function answeredLate(
+export function applyLateAnswer(
   manifest: Manifest,
   slot: Slot,
   reply: CheckedReply,
@@ -74,23 +79,23 @@ export function answeredLate(
 ): Manifest | Objection {
   const { ticket, key, promptId, turn, value, at } = reply;
   const { inbox = EMPTY_INBOX } = manifest;
-  if (targetOf(manifest, reply, at) !== "late") return answered(manifest, reply);
+  if (targetOf(manifest, reply, at) !== "late") return applyAnswer(manifest, reply);
   if (!hasRoom(inbox)) return "full";
   const answer = { ...slot, turn, ticket, key, value, at };
   const next = {
     ...withoutSpentLease(manifest, terms),
     inbox: withRefused(inbox, answer, promptId),
   };
-  // Bring a stalled session's next attempt forward. It runs no callbacks between attempts, which
-  // can be a day apart.
-  return manifest.crashes === undefined ? retriedBy(manifest.stall?.earliest ?? at)(next) : next;
+  // A stalled session runs no callbacks between its attempts, which can be a day apart. Bring the
+  // next one forward, so that this answer is undone soon.
+  return manifest.crashes === undefined ? withRetryBy(manifest.stall?.earliest ?? at)(next) : next;
 }
 
 /**
  * Applies `service.cancel`. It is too late once the session has ended or while `save` runs, unless
  * the session is stuck.
  */
-export function cancelled(
+export function applyCancel(
   manifest: Manifest,
   why: string,
   terms: Terms,
@@ -101,6 +106,7 @@ export function cancelled(
   return next === "tooLate" && given !== manifest ? given : next;
 }
 
+/** Stops retrying the failed `undo` of late answers, which are then reported as orphans. */
 function withUndosAbandoned(manifest: Manifest): Manifest {
   const { inbox = EMPTY_INBOX } = manifest;
   const answers = inbox.answers.map(abandoned);
@@ -108,6 +114,10 @@ function withUndosAbandoned(manifest: Manifest): Manifest {
   return isSame ? manifest : { ...manifest, inbox: { ...inbox, answers } };
 }
 
+/**
+ * Cancels an open session. A session whose roles cannot be resumed, even one that has ended, gets
+ * one last attempt to undo or report its side effects.
+ */
 function withRolesCancelled(
   given: Manifest,
   why: string,
@@ -120,23 +130,25 @@ function withRolesCancelled(
   if (isSaveRunning || !(isStuck || isOpen(given))) return "tooLate";
   // A session that is only waiting out the jitter after a crash has no known fault, so its `undo`
   // functions keep all their attempts.
-  const isSound = isSpreadOut(given) && !isSaving(given) && !lacksVersion;
+  const isSound = isOnlyStaggered(given) && !isSaving(given) && !lacksVersion;
   const isLastTry = isStuck && !isSound && given.isOpened === true;
-  const manifest = isLastTry ? withLastTry(given, now) : retriedBy(now)(given);
-  return isOpen(manifest) ? endedBy(manifest, { reason: "Cancelled", why }, now) : manifest;
+  const manifest = isLastTry ? withLastTry(given, now) : withRetryBy(now)(given);
+  return isOpen(manifest)
+    ? withSessionEnded(manifest, { reason: "Cancelled", why }, now)
+    : manifest;
 }
 
 /**
  * Applies `service.retry`. The attempt is due at once in any process, without the usual wait for
  * the lease holder.
  */
-export function retried(given: Manifest, now: number): Manifest {
+export function applyRetry(given: Manifest, now: number): Manifest {
   const { failures, retries = 0 } = given;
   const isWaiting = failures !== undefined && isOpen(given);
   const manifest = isWaiting
-    ? needingRoles({ ...given, failures: undefined, retries: retries + 1 }, now)
+    ? withRolesWoken({ ...given, failures: undefined, retries: retries + 1 }, now)
     : given;
-  return retriedBy(now - HOLDER_SECONDS)(withReportsDue(manifest));
+  return withRetryBy(now - HOLDER_SECONDS)(withReportsDue(manifest));
 }
 
 /** Applies `service.leave`. */
@@ -147,7 +159,10 @@ export function withDepartures(
 ): Manifest {
   const added = given.filter(({ party }) => !hasLeft(manifest, party));
   if (added.length === 0 || !takesAnswers(manifest)) return manifest;
-  return needingRoles({ ...manifest, departures: [...(manifest.departures ?? []), ...added] }, now);
+  return withRolesWoken(
+    { ...manifest, departures: [...(manifest.departures ?? []), ...added] },
+    now,
+  );
 }
 
 /**
@@ -168,10 +183,10 @@ export function withSeatEnded(
   // Keep the seat of a finished client that has disconnected, so that it can fetch its result
   // again.
   if (isDurable && isDone && seat.isDone === true && ending.reason === "Disconnected") return given;
-  if (room === undefined) return endedBy(given, ending, now);
-  const manifest = gathered(withSeat(id, { ending })(given), terms, now);
+  if (room === undefined) return withSessionEnded(given, ending, now);
+  const manifest = advanceGathering(withSeat(id, { ending })(given), terms, now);
   const outlastsClients = isDurable || (start !== undefined && (!isDone || session === undefined));
   return outlastsClients || manifest.seats.some((each) => each.ending === undefined)
     ? manifest
-    : endedBy(manifest, ending, now);
+    : withSessionEnded(manifest, ending, now);
 }

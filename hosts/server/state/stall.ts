@@ -1,6 +1,8 @@
 /**
- * The rules for stalled sessions. A stored session that the server cannot run is kept unchanged and
- * retried with backoff. A failed step instead waits for the operator to call `service.retry`.
+ * The rules for stalled sessions. A stored session stalls, instead of failing, when the server
+ * cannot run it: its roles cannot be resumed, an `undo` fails, or it keeps crashing its process. It
+ * is then kept and retried with backoff. A step that fails under `onFailure: "stall"` instead waits
+ * for the operator to call `service.retry`.
  */
 import {
   CRASH_LOOP_THRESHOLD,
@@ -13,23 +15,25 @@ import type { AnyProtocol } from "../../../runtime/session/parties/requirements.
 import { sameValue } from "../../../runtime/value/canonical.ts";
 import type { StallPeriod } from "../../../runtime/wait/stall-periods.ts";
 import type { Frame } from "../../wire/web-frames.ts";
-import { isOpen, madeDue } from "./manifest.ts";
+import { isOpen, withRolesDue } from "./manifest.ts";
 import type { Change, Manifest, Stall } from "./manifest.ts";
 import { failedReport, takesAnswers } from "./inbox.ts";
 import type { FailedRoles, PlayingRoles } from "./report.ts";
 
 /**
- * The number of consecutive crashes after which a session is suspect. Suspects resume at staggered
- * times, so that only the one that causes the crashes gets a third.
+ * The number of consecutive crashes after which a session is suspected of causing them. A crash
+ * hits every session in the process, so suspects resume at staggered times, and only the guilty one
+ * crashes again.
  */
-const SUSPECT = CRASH_LOOP_THRESHOLD - 1;
-const SPREAD = { first: 10, max: 10 };
+const SUSPECT_CRASHES = CRASH_LOOP_THRESHOLD - 1;
+const STAGGER_SECONDS = { first: 10, max: 10 };
+/** How long after a failed attempt a reconnecting client may trigger the next. */
 const RETURN_SECONDS = 5;
 /**
  * The bounds on the delay before a failed `undo` or `onOrphan` is retried. Within them, the delay
  * equals the time since the session ended.
  */
-const DEBT_SECONDS = { min: 60, max: 24 * 60 * 60 };
+const UNDO_RETRY_SECONDS = { min: 60, max: 24 * 60 * 60 };
 
 /** Returns true if the session is stalled and waiting for its next attempt. */
 export function isStalled({ stall }: Manifest): boolean {
@@ -130,7 +134,7 @@ export function stalledByFailure(
  * Stalls a session whose `undo` or `onOrphan` has failed. After the last attempt to undo, the
  * remaining side effects go to `onOrphan`.
  */
-export function stalledByDebt(
+export function stalledByFailedUndo(
   manifest: Manifest,
   before: Manifest,
   cause: string,
@@ -139,7 +143,7 @@ export function stalledByDebt(
   const attempts = (before.stall?.attempts ?? 0) + 1;
   return before.lastTry === "undo"
     ? withStall({ ...manifest, lastTry: "report" }, { cause, attempts, retryAt: now }, now)
-    : withStall(manifest, { cause, attempts, retryAt: debtRetryTime(manifest, now) }, now);
+    : withStall(manifest, { cause, attempts, retryAt: undoRetryTime(manifest, now) }, now);
 }
 
 /**
@@ -152,12 +156,22 @@ export function withHang(manifest: Manifest, cause: string | undefined): Manifes
   return manifest.stall === undefined ? { ...manifest, stall: { cause, attempts: 0 } } : manifest;
 }
 
-export function debtRetryTime({ overAt = Infinity }: Manifest, attemptedAt: number): number {
-  return attemptedAt + Math.min(Math.max(attemptedAt - overAt, DEBT_SECONDS.min), DEBT_SECONDS.max);
+/** Returns when a failed `undo` or `onOrphan` is next retried. */
+export function undoRetryTime({ overAt = Infinity }: Manifest, attemptedAt: number): number {
+  return (
+    attemptedAt +
+    Math.min(Math.max(attemptedAt - overAt, UNDO_RETRY_SECONDS.min), UNDO_RETRY_SECONDS.max)
+  );
 }
 
 function withStall(manifest: Manifest, stall: Stall, now: number): Manifest {
-  return { ...madeDue(manifest, now), stall, running: undefined, isWorking: false, isBusy: false };
+  return {
+    ...withRolesDue(manifest, now),
+    stall,
+    running: undefined,
+    isWorking: false,
+    isBusy: false,
+  };
 }
 
 /**
@@ -176,7 +190,7 @@ export function withoutStall(manifest: Manifest): Manifest {
  * Marks an attempt as begun. This is stored before the application's code runs, so that the next
  * process can detect a crash in it.
  */
-export function attempted(manifest: Manifest): Manifest {
+export function withAttemptBegun(manifest: Manifest): Manifest {
   return {
     ...manifest,
     isWorking: true,
@@ -188,15 +202,15 @@ export function attempted(manifest: Manifest): Manifest {
  * Updates the manifest for a process that has just taken the lease. If the previous holder stopped
  * while working, it counts a crash, and stalls the session after repeated ones.
  */
-export function takenOver(manifest: Manifest, now: number): Manifest {
-  if (manifest.isWorking !== true || manifest.isOpened !== true) return attempted(manifest);
+export function withTakeover(manifest: Manifest, now: number): Manifest {
+  if (manifest.isWorking !== true || manifest.isOpened !== true) return withAttemptBegun(manifest);
   const { session = "", lastTry, running = [] } = manifest;
   const crashes = (manifest.crashes ?? 0) + 1;
-  if (lastTry === "undo") return attempted({ ...manifest, crashes, lastTry: "report" });
-  if (crashes < SUSPECT) return attempted({ ...manifest, crashes });
+  if (lastTry === "undo") return withAttemptBegun({ ...manifest, crashes, lastTry: "report" });
+  if (crashes < SUSPECT_CRASHES) return withAttemptBegun({ ...manifest, crashes });
   const pause =
     crashes < CRASH_LOOP_THRESHOLD
-      ? stallPause(session, 0, SPREAD) - SPREAD.first / 2
+      ? stallPause(session, 0, STAGGER_SECONDS) - STAGGER_SECONDS.first / 2
       : crashPause(session, crashes);
   const place =
     running.length === 0 ? "" : `, last seen in ${running.map(({ step }) => step).join(" and ")}`;
@@ -212,9 +226,12 @@ export function takenOver(manifest: Manifest, now: number): Manifest {
  * Returns true if the stall is only the few seconds of jitter that stagger the sessions after a
  * second crash.
  */
-export function isSpreadOut({ stall, crashes, isDone }: Manifest): boolean {
+export function isOnlyStaggered({ stall, crashes, isDone }: Manifest): boolean {
   return (
-    crashes === SUSPECT && stall?.attempts === SUSPECT && stall.earliest === undefined && !isDone
+    crashes === SUSPECT_CRASHES &&
+    stall?.attempts === SUSPECT_CRASHES &&
+    stall.earliest === undefined &&
+    !isDone
   );
 }
 
@@ -222,7 +239,7 @@ export function isSpreadOut({ stall, crashes, isDone }: Manifest): boolean {
  * Returns true if this write has stalled a session that appears to crash every process that runs
  * it.
  */
-export function isNewCulprit(manifest: Manifest, before: Manifest | undefined): boolean {
+export function isNewCrashLoop(manifest: Manifest, before: Manifest | undefined): boolean {
   return (
     isStalled(manifest) &&
     (manifest.crashes ?? 0) >= CRASH_LOOP_THRESHOLD &&
@@ -231,7 +248,7 @@ export function isNewCulprit(manifest: Manifest, before: Manifest | undefined): 
 }
 
 /** Brings a stalled session's next attempt forward to `time`. */
-export function retriedBy(time: number): Change {
+export function withRetryBy(time: number): Change {
   return (manifest) => {
     const { stall } = manifest;
     return stall?.retryAt === undefined || stall.retryAt <= time
@@ -249,8 +266,8 @@ export function withLastTry(manifest: Manifest, now: number): Manifest {
   const isUnsafe =
     manifest.saved !== undefined ||
     ((manifest.crashes ?? 0) >= CRASH_LOOP_THRESHOLD && manifest.isDone);
-  return retriedBy(now)({
-    ...madeDue(manifest, now),
+  return withRetryBy(now)({
+    ...withRolesDue(manifest, now),
     lastTry: isUnsafe ? "report" : (manifest.lastTry ?? "undo"),
   });
 }

@@ -1,6 +1,7 @@
 /**
- * Computes the conditions for ending a session with a stream when its clients are gone. Such a
- * session has no final deadline.
+ * Computes which clients a session with a stream (an unbounded loop) needs, and how long they may
+ * be offline. Such a session has no final deadline, so without these limits it would outlive its
+ * clients for ever.
  */
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/model/stream.ts";
@@ -25,7 +26,10 @@ export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): Strea
   const required = [...new Set(parties.filter((party) => typeof party === "string"))];
   try {
     const spans = scripts.flatMap((script) =>
-      spansOf(script, { ...opened, params: parsedParams(script, opened.params, joinedParams) }),
+      stepDurations(script, {
+        ...opened,
+        params: parsedParams(script, opened.params, joinedParams),
+      }),
     );
     const longest = Math.max(0, ...spans.filter((span) => span < UNTIL_CANCELLED - 1));
     const served = scripts.filter(({ role }) => opened.participants[role] === SERVER);
@@ -37,7 +41,7 @@ export function streamTerms(protocol: AnyProtocol, opened: ScriptSession): Strea
 }
 
 /** Returns the maximum duration of each step and block, in seconds. */
-function spansOf(script: Script, session: ScriptSession): readonly number[] {
+function stepDurations(script: Script, session: ScriptSession): readonly number[] {
   const { dates: _, ...undated } = script;
   const spanOf = (node: ScriptNode): number =>
     sessionDuration(
@@ -50,7 +54,7 @@ function spansOf(script: Script, session: ScriptSession): readonly number[] {
   return scriptFacts(script).nodes.flatMap((node) => [
     spanOf(node),
     ...(node.instruction === "RunSubProtocol"
-      ? spansOf(node.script, { ...session, params: undefined })
+      ? stepDurations(node.script, { ...session, params: undefined })
       : []),
   ]);
 }

@@ -1,4 +1,8 @@
-/** Reads the text of an id that is a class instance, such as a database driver's UUID, Long or Decimal. */
+/**
+ * Reads the text of a user id that is a class instance, such as a database driver's UUID, Long or
+ * Decimal. Two users must never get the same text, so a method that masks, truncates or omits a
+ * field is rejected.
+ */
 import { isDate, isError, isObject } from "../../../dsl/support/built-ins.ts";
 import { isPlainObject } from "../../../runtime/value/plain.ts";
 import { fieldOf } from "../../../runtime/value/schema-node.ts";
@@ -22,11 +26,15 @@ const SAMPLE = "0123456789abcdef0123456789abcdef@example.org";
  */
 const PLACEHOLDER = /\[object |^(?:|undefined|null|NaN|Invalid Date)$/;
 
+/**
+ * Returns text that identifies the instance, from its `toJSON`, `toString` or `Symbol.toPrimitive`,
+ * or the reason why none can be trusted.
+ */
 export function textFormOf(instance: object): TextForm {
   if (isError(instance)) return NO_TEXT;
   const exact = exactText(instance);
   if (typeof exact === "string") return { text: exact };
-  const forms = METHODS.map((method) => formBy(instance, method));
+  const forms = METHODS.map((method) => textFromMethod(instance, method));
   const texts = forms.flatMap(({ text }) => text ?? []);
   if (texts.length === 0) return forms.find((form) => form !== NO_TEXT) ?? NO_TEXT;
   const hidden = Object.entries(jsonFieldsOf(instance))
@@ -41,16 +49,16 @@ export function textFormOf(instance: object): TextForm {
 
 /** Returns the exact text of a Date or a BSON id, whose `toString` may lose information. */
 function exactText(instance: object): unknown {
-  if (isDate(instance)) return resultOf(instance, "toJSON");
-  const hex = resultOf(instance, "toHexString");
+  if (isDate(instance)) return tryMethod(instance, "toJSON");
+  const hex = tryMethod(instance, "toHexString");
   if (hex !== undefined || fieldOf(instance, "_bsontype") !== "Binary") return hex;
-  const base64 = scalarText(resultOf(instance, "toJSON")) ?? "";
+  const base64 = scalarText(tryMethod(instance, "toJSON")) ?? "";
   return base64 === "" ? undefined : `${scalarText(fieldOf(instance, "sub_type"))}:${base64}`;
 }
 
 /** Returns the fields of an instance's `toJSON` result, which may expose private state. */
 export function jsonFieldsOf(instance: object): Record<string, unknown> {
-  const json = resultOf(instance, "toJSON");
+  const json = tryMethod(instance, "toJSON");
   return isPlainObject(json) ? json : {};
 }
 
@@ -58,8 +66,8 @@ export function jsonFieldsOf(instance: object): Record<string, unknown> {
  * Returns a method's text if it reflects every public field of the instance. String fields are
  * tested with `SAMPLE`, so that none passes by coincidence.
  */
-function formBy(instance: object, method: PropertyKey): TextForm {
-  const text = scalarText(resultOf(instance, method));
+function textFromMethod(instance: object, method: PropertyKey): TextForm {
+  const text = scalarText(tryMethod(instance, method));
   if (text === undefined || PLACEHOLDER.test(text)) return NO_TEXT;
   const watched = watchedCall(instance, method);
   // Reject a method that returns a constant. One that reads private fields also records no reads,
@@ -72,7 +80,9 @@ function formBy(instance: object, method: PropertyKey): TextForm {
     const sampled = watchedCall(instance, method, key).text ?? "";
     // Check the real value too, since a mask may apply only to values in another format than the
     // sample.
-    return folded(sampled).includes(SAMPLE) && folded(text).includes(folded(field));
+    return (
+      normalizeText(sampled).includes(SAMPLE) && normalizeText(text).includes(normalizeText(field))
+    );
   };
   const omitted = Object.entries(instance).find(
     ([key, field]) => isData(field) && !isUsed(key, field),
@@ -102,7 +112,7 @@ function watchedCall(
     },
     set: () => true,
   });
-  return { text: scalarText(resultOf(watched, method)), read };
+  return { text: scalarText(tryMethod(watched, method)), read };
 }
 
 function isData(field: unknown): boolean {
@@ -112,7 +122,7 @@ function isData(field: unknown): boolean {
 /**
  * Removes the differences that an id class may normalize: case, spaces, hyphens and Unicode forms.
  */
-function folded(text: string): string {
+function normalizeText(text: string): string {
   return text.normalize("NFKC").toUpperCase().toLowerCase().replaceAll(/[\s-]/g, "");
 }
 
@@ -126,7 +136,7 @@ function scalarText(value: unknown): string | undefined {
 }
 
 /** Calls a method of the instance, and returns `undefined` if it is missing or throws. */
-function resultOf(instance: object, name: PropertyKey): unknown {
+function tryMethod(instance: object, name: PropertyKey): unknown {
   try {
     const method: unknown = Reflect.get(instance, name);
     const hint = name === Symbol.toPrimitive ? ["string"] : [];

@@ -1,6 +1,7 @@
 /**
- * Bounds the answer tickets that a manifest keeps for detecting repeats. Every write includes them,
- * and a stream can have unlimited answers.
+ * Bounds the tickets that a manifest keeps. A ticket is the id of an answer to a prompt, by which a
+ * repeat is detected: a hash of its idempotency key, or else random. Every write includes them, and
+ * a stream can have unlimited answers.
  */
 import type { Inbox } from "./manifest.ts";
 
@@ -18,6 +19,10 @@ const MAX_KEYED = 1000;
  */
 const SPARE_RANDOM = 128;
 
+/**
+ * Returns the most recent tickets of each kind, and those of all answers that are still in the
+ * inbox.
+ */
 export function keptTickets({ tickets, answers, asked }: Inbox): readonly string[] {
   const waiting = new Set(answers.map(({ ticket }) => ticket));
   const left = { keyed: MAX_KEYED, random: asked.length + SPARE_RANDOM };

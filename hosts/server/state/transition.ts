@@ -1,15 +1,21 @@
 /**
- * The pure state machine of a served session. From the manifest, a process's report and the time,
- * it computes the next manifest, the commands for that process, and when to run again. `phase.ts`
- * lists the phases.
+ * The pure state machine of a served session. From the manifest (the stored state), a process's
+ * report on its in-memory copy, and the time, it computes the next manifest, the commands for that
+ * process, and when to run again. `phase.ts` lists the phases. Only the process that holds the
+ * session's lease runs its roles.
  */
 import { JITTER } from "../../../runtime/wait/lateness.ts";
-import { desertedTime, lapseTime, neededTime, reportTime } from "./due-times.ts";
-import { gathered } from "./gathering.ts";
-import { isGathering, isOpen, isWorkflow, madeDue, withEnding } from "./manifest.ts";
+import {
+  streamDesertionTime,
+  silenceTimeoutTime,
+  nextWorkTime,
+  conclusionTime,
+} from "./due-times.ts";
+import { advanceGathering } from "./gathering.ts";
+import { isGathering, isOpen, isWorkflow, withRolesDue, withEnding } from "./manifest.ts";
 import type { Ending, Manifest } from "./manifest.ts";
 import { noticeTime, owesUndo, pendingAnswers, takesAnswers, withoutUnseen } from "./inbox.ts";
-import { claimed, dueTime, isHolder, isSettled, withLease } from "./lease.ts";
+import { withLeaseIfDue, dueTime, isHolder, isSettled, withLease } from "./lease.ts";
 import { secondOf } from "./lists.ts";
 import { withOutcome } from "./outcome.ts";
 import { phaseOf } from "./phase.ts";
@@ -17,9 +23,9 @@ import { nextStepTime, wakeOf, withActivity } from "./progress.ts";
 import { withOver, withReported, withRolesEnd } from "./progress.ts";
 import type { FinishedRoles, Report } from "./report.ts";
 import {
-  attempted,
+  withAttemptBegun,
   isStalled,
-  stalledByDebt,
+  stalledByFailedUndo,
   stalledByFailure,
   withFailures,
   withHang,
@@ -64,6 +70,11 @@ const DESERTED: Ending = {
   why: "a client of its stream was offline for too long",
 };
 
+/**
+ * Takes one step. It applies the timeouts, records the roles' progress, and decides whether to
+ * start or stop them. If the roles need no command, it decides whether to write and whether to
+ * unload the session.
+ */
 export function transition(given: Manifest, report: Report, terms: Terms, now: number): Transition {
   const current = withoutDelayedPrompts(given, report, Math.floor(now));
   if (current !== given) return { manifest: current, commands: [], wakeAt: now };
@@ -73,7 +84,11 @@ export function transition(given: Manifest, report: Report, terms: Terms, now: n
       commands: report.replica === "dirty" ? ["commit"] : [],
       wakeAt: Infinity,
     };
-  const followed = followRoles(followTime(given, report, terms, now), report, Math.floor(now));
+  const followed = recordRolesStage(
+    applyTimeouts(given, report, terms, now),
+    report,
+    Math.floor(now),
+  );
   const { manifest, commands } =
     followed.commands.length === 0 ? directRoles(followed.manifest, report, terms, now) : followed;
   // A command to the roles makes their report stale, so postpone the write until their next report.
@@ -137,20 +152,27 @@ function withoutDelayedPrompts(
   const delayed = inbox.prompts.filter(({ id }) => !seen.has(id) && secondOf(id) + JITTER < now);
   const [first] = delayed;
   if (first === undefined) return manifest;
-  return { ...madeDue(manifest, secondOf(first.id)), inbox: withoutUnseen(inbox, delayed) };
+  return { ...withRolesDue(manifest, secondOf(first.id)), inbox: withoutUnseen(inbox, delayed) };
 }
 
 /** Ends a session whose clients are gone, and begins or ends one whose room is due. */
-function followTime(manifest: Manifest, { clients }: Report, terms: Terms, now: number): Manifest {
-  if (lapseTime(manifest, terms, clients.heardAt) <= now) return withEnding(SILENT)(manifest);
-  if (desertedTime(manifest, terms) > now) return gathered(manifest, terms, Math.floor(now));
+function applyTimeouts(
+  manifest: Manifest,
+  { clients }: Report,
+  terms: Terms,
+  now: number,
+): Manifest {
+  if (silenceTimeoutTime(manifest, terms, clients.heardAt) <= now)
+    return withEnding(SILENT)(manifest);
+  if (streamDesertionTime(manifest, terms) > now)
+    return advanceGathering(manifest, terms, Math.floor(now));
   return withEnding(manifest.seats.every(({ isDone }) => isDone === true) ? ABANDONED : DESERTED)(
     manifest,
   );
 }
 
 /** Records in the manifest the stage that the roles have reached. */
-function followRoles(manifest: Manifest, { roles, stored }: Report, now: number): Step {
+function recordRolesStage(manifest: Manifest, { roles, stored }: Report, now: number): Step {
   switch (roles?.stage) {
     case undefined:
       return step(manifest);
@@ -169,7 +191,7 @@ function followRoles(manifest: Manifest, { roles, stored }: Report, now: number)
     case "concluding":
     case "concluded": {
       const done = roles.end === undefined ? manifest : withRolesEnd(manifest, roles.end, now);
-      return followDebt(
+      return recordFailedUndo(
         roles.stage === "concluded" ? withReported(done, now) : done,
         stored,
         roles,
@@ -180,14 +202,19 @@ function followRoles(manifest: Manifest, { roles, stored }: Report, now: number)
 }
 
 /**
- * Stalls a session while its `undo` or `onOrphan` keeps failing. Its receipt is delivered
- * regardless.
+ * Stalls an ended session, for a later attempt, while its `undo` or `onOrphan` keeps failing. Its
+ * receipt is delivered regardless.
  */
-function followDebt(manifest: Manifest, stored: Manifest, roles: FinishedRoles, now: number): Step {
+function recordFailedUndo(
+  manifest: Manifest,
+  stored: Manifest,
+  roles: FinishedRoles,
+  now: number,
+): Step {
   const cause = roles.debt?.cause;
   if (cause === undefined) return step(roles.isActing ? manifest : withoutStall(manifest));
   if (!roles.isActing && phaseOf(manifest) === "ended")
-    return step(stalledByDebt(manifest, stored, cause, now), "stopRoles");
+    return step(stalledByFailedUndo(manifest, stored, cause, now), "stopRoles");
   // Show the cause while the attempts are still running, since slow ones can take half an hour.
   return step(withHang(manifest, cause));
 }
@@ -205,42 +232,46 @@ function directRoles(manifest: Manifest, report: Report, terms: Terms, now: numb
       ? step(manifest, "concludeRoles")
       : step(manifest);
   }
-  if (!mayRun(report, now)) return step(claimed(manifest, terms, now));
+  if (!mayRun(report, now)) return step(withLeaseIfDue(manifest, terms, now));
   const isDue = (wakeOf(manifest, roles, now) ?? Infinity) <= now;
-  const isReportDue = reportTime(manifest, terms) <= now;
+  const isConclusionDue = conclusionTime(manifest, terms) <= now;
   switch (phaseOf(manifest)) {
     case "gathering":
     case "opening":
       return step(manifest);
     case "stalled":
-      return step(isDue ? attempted(manifest) : manifest);
+      return step(isDue ? withAttemptBegun(manifest) : manifest);
     case "running":
     case "saving":
     case "ending":
     case "ended":
       if (manifest.isOpened !== true)
-        return step(isReportDue ? withReported(manifest, Math.floor(now)) : manifest);
+        return step(isConclusionDue ? withReported(manifest, Math.floor(now)) : manifest);
       // Wait until the attempt is stored before running the application's code.
       if (isStalled(stored)) return step(manifest);
-      return step(manifest, ...commandsToRoles(manifest, roles, { isDue, isReportDue }));
+      return step(
+        manifest,
+        ...commandsToRoles(manifest, roles, { isDue, isReportDue: isConclusionDue }),
+      );
   }
 }
 
+/** Returns the commands that the lease holder gives the roles at their current stage. */
 function commandsToRoles(
   { ending }: Manifest,
   roles: Report["roles"],
-  { isDue, isReportDue }: Readonly<Record<"isDue" | "isReportDue", boolean>>,
+  { isDue, isReportDue: isConclusionDue }: Readonly<Record<"isDue" | "isReportDue", boolean>>,
 ): readonly Command[] {
   const cancel: readonly Command[] = ending === undefined ? [] : ["cancelRoles"];
   switch (roles?.stage) {
     case undefined:
-      return isDue || isReportDue ? ["startRoles", ...cancel] : [];
+      return isDue || isConclusionDue ? ["startRoles", ...cancel] : [];
     case "playing":
       return cancel;
     case "finished":
     case "concluded":
       if (isDue && !roles.isActing) return ["stopRoles", "startRoles", ...cancel];
-      return isReportDue ? ["concludeRoles"] : [];
+      return isConclusionDue ? ["concludeRoles"] : [];
     case "saving":
     case "cancelled":
     case "concluding":
@@ -262,7 +293,7 @@ function persist(manifest: Manifest, report: Report, terms: Terms, now: number):
   const isStale =
     !isWorking && roles !== undefined && wakeOf(manifest, roles, now) !== manifest.wake;
   const isDirty = replica !== "clean" || isStale;
-  if (mayLeave(manifest, report, terms, now)) {
+  if (mayUnload(manifest, report, terms, now)) {
     // Skip the write that releases the lease if the session will never run again.
     if (!isDirty && (isSettled(manifest, terms) || !isHolder(manifest, terms)))
       return step(manifest, "leave");
@@ -288,11 +319,15 @@ function forWrite(given: Manifest, { roles }: Report, terms: Terms, now: number)
   const manifest = isOpen(given) ? given : withOver(given, Math.floor(now));
   if (!isHolder(manifest, terms)) return manifest;
   if (roles !== undefined) return withLease(withActivity(manifest, roles, now), terms, now);
-  const hasDoneAll = !isStalled(manifest) && neededTime(manifest, terms) > now;
+  const hasDoneAll = !isStalled(manifest) && nextWorkTime(manifest, terms) > now;
   return withLease(hasDoneAll ? withoutCrashes(manifest) : manifest, terms, now);
 }
 
-function mayLeave(manifest: Manifest, report: Report, terms: Terms, now: number): boolean {
+/**
+ * Returns true if the session can be unloaded. A stored one can whenever it is idle and has no
+ * connection, but an in-memory one only after its end.
+ */
+function mayUnload(manifest: Manifest, report: Report, terms: Terms, now: number): boolean {
   const { roles, replica, clients, residency, isInUse, isNotifying } = report;
   if (residency === "closing") return !isActing(report);
   if (replica === "busy") return false;
@@ -334,13 +369,16 @@ function workTimes(
   now: number,
 ): number[] {
   const wake = wakeOf(manifest, roles, now) ?? Infinity;
-  return isStalled(manifest) ? [wake] : [wake, reportTime(manifest, terms), noticeTime(manifest)];
+  return isStalled(manifest)
+    ? [wake]
+    : [wake, conclusionTime(manifest, terms), noticeTime(manifest)];
 }
 
 function isActing({ roles, isNotifying }: Report): boolean {
   return isNotifying || roles?.isActing === true;
 }
 
+/** Returns when the lease must be renewed, which is after a third of its duration. */
 function renewalTime(leaseEnd: number | undefined, { seconds }: Terms): number {
   return (leaseEnd ?? Infinity) - Math.floor((2 * seconds.lease) / 3);
 }
@@ -353,8 +391,8 @@ function wakeTime(manifest: Manifest, report: Report, terms: Terms, now: number)
     ...(isOwn ? workTimes(manifest, roles, terms, now) : [dueTime(manifest, terms)]),
     isRenewed ? renewalTime(report.leaseEnd, terms) : Infinity,
     clients.silenceTime,
-    lapseTime(manifest, terms, clients.heardAt),
-    desertedTime(manifest, terms),
+    silenceTimeoutTime(manifest, terms, clients.heardAt),
+    streamDesertionTime(manifest, terms),
   ];
   return Math.min(...times.filter((time) => time > now));
 }

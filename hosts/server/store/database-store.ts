@@ -1,6 +1,7 @@
 /**
  * The `SessionStore` for SQLite and PostgreSQL. It encrypts sessions under the server's keys, and
- * wakes them when they are due.
+ * wakes them when they are due. A session's *kind* is its protocol version and key, and it is
+ * *stranded* if this process has the key but does not serve the version.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
@@ -30,7 +31,7 @@ export interface StoreListener extends Required<Omit<TablesListener, "onWarning"
   readonly onError: (error: unknown) => void;
 }
 
-type OpenedRow = ManifestRow & Pick<StoredManifest, "kind">;
+type DecryptedRow = ManifestRow & Pick<StoredManifest, "kind">;
 
 /**
  * The highest version that the tables can hold. Reading the log after it returns only the manifest.
@@ -73,13 +74,13 @@ export class DatabaseStore implements SessionStore {
       time,
       period: this.#period,
       endOf: (tables, row) =>
-        location.keyOf(row.kind) && this.#opened(tables, row)?.manifest.reportedAt,
+        location.keyOf(row.kind) && this.#tryDecrypt(tables, row)?.manifest.reportedAt,
     });
     this.#sweeper = new Sweeper({
       time,
       rate: limits.wakesPerSecond,
       tables: () => this.open(),
-      kinds: () => this.#kinds(),
+      kinds: () => this.#runnableKinds(),
       attend: listener.onDue,
       onTick: (tables) => this.#reportStranded(tables, time.epoch() - STRANDED_SECONDS),
       cleanUp: (tables) => retention.run(tables),
@@ -103,7 +104,8 @@ export class DatabaseStore implements SessionStore {
 
   async recount(): Promise<void> {
     const tables = await this.open();
-    if (tables.isShared && this.#countedAt < this.#context.time.epoch()) await this.#counts(tables);
+    if (tables.isShared && this.#countedAt < this.#context.time.epoch())
+      await this.#countByKind(tables);
   }
 
   async countOf(owner: string): Promise<number> {
@@ -140,13 +142,15 @@ export class DatabaseStore implements SessionStore {
     for await (const page of indexPagesOf(tables, range)) {
       const opened = new Map<string, ManifestRow | undefined>();
       for (const { key, row } of page)
-        yield { key, row: row && getOrMake(opened, row.id, () => this.#opened(tables, row)) };
+        yield { key, row: row && getOrMake(opened, row.id, () => this.#tryDecrypt(tables, row)) };
     }
   }
 
   async indexEarlier(): Promise<void> {
     const tables = await this.open();
-    this.#indexing ??= indexEarlierSessions(tables, this.keys, (row) => this.#opened(tables, row));
+    this.#indexing ??= indexEarlierSessions(tables, this.keys, (row) =>
+      this.#tryDecrypt(tables, row),
+    );
     await this.#indexing.catch((error: unknown) => {
       this.#indexing = undefined;
       throw error;
@@ -167,7 +171,7 @@ export class DatabaseStore implements SessionStore {
   async deleteUnreadable(publicKey: string): Promise<number> {
     const tables = await this.open();
     const deleted = await this.#missingKeys.deleteSessions(tables, publicKey);
-    await this.#counts(tables);
+    await this.#countByKind(tables);
     return deleted;
   }
 
@@ -204,14 +208,16 @@ export class DatabaseStore implements SessionStore {
     if (this.#sweeper.isStopped) throw new ProtocolError(CLOSED);
   }
 
-  #kinds(): readonly string[] {
+  /** Returns the kinds of sessions that this process can run. */
+  #runnableKinds(): readonly string[] {
     const versions = versionsOf(this.#context.served);
     return [
       ...new Set(this.keys.flatMap((key) => versions.map(({ digest }) => kindOf(digest, key)))),
     ];
   }
 
-  async #counts(tables: SessionTables): Promise<ReadonlyMap<string, number>> {
+  /** Counts the open sessions by kind, and updates `count`. */
+  async #countByKind(tables: SessionTables): Promise<ReadonlyMap<string, number>> {
     const counts = await tables.counts();
     this.#countedAt = this.#context.time.epoch();
     this.count = [...counts.values()].reduce((sum, count) => sum + count, 0);
@@ -225,14 +231,14 @@ export class DatabaseStore implements SessionStore {
    */
   async #reportStranded(tables: SessionTables, dueBy = Infinity): Promise<void> {
     const { name } = this.#context.served;
-    const counts = new Map(await this.#counts(tables));
+    const counts = new Map(await this.#countByKind(tables));
     if (dueBy === Infinity)
       for await (const { kind } of this.#active(tables, "unsettled"))
         counts.set(kind, (counts.get(kind) ?? 0) + 1);
     this.#missingKeys.check([...counts.keys(), ...(await tables.endedKinds())]);
     for (const [kind, count] of counts) {
       if (this.#location.keyOf(kind) === undefined) continue;
-      if (this.#kinds().includes(kind) || this.#stranded.has(kind)) continue;
+      if (this.#runnableKinds().includes(kind) || this.#stranded.has(kind)) continue;
       const first = await tables.due(kind, undefined, NAMED_SESSIONS);
       if ((first[0]?.due ?? Infinity) > dueBy) continue;
       if (dueBy < Infinity) this.#stranded.add(kind);
@@ -246,11 +252,11 @@ export class DatabaseStore implements SessionStore {
     }
   }
 
-  async *#active(tables: SessionTables, which: "list" | "unsettled"): AsyncIterable<OpenedRow> {
+  async *#active(tables: SessionTables, which: "list" | "unsettled"): AsyncIterable<DecryptedRow> {
     const { served } = this.#context;
     for await (const page of pagesOf(tables[which]))
       for (const stored of page) {
-        const row = this.#opened(tables, stored);
+        const row = this.#tryDecrypt(tables, stored);
         if (row && (isOpen(row.manifest) || stallOf(row.manifest, served) !== undefined)) yield row;
       }
   }
@@ -269,7 +275,7 @@ export class DatabaseStore implements SessionStore {
    * Decrypts a row's manifest. A session that cannot be read is reported to `onError`, so that no
    * list omits it silently.
    */
-  #opened(tables: SessionTables, row: StoredManifest): OpenedRow | undefined {
+  #tryDecrypt(tables: SessionTables, row: StoredManifest): DecryptedRow | undefined {
     try {
       return { ...row, manifest: this.#rowOf(tables, row).manifestOf(row) };
     } catch (error) {

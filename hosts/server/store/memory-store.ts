@@ -1,7 +1,7 @@
 /**
  * The in-memory `SessionStore`, used without the `store` option. It keeps no secrets, so it cannot
- * resume roles. An ended workflow is kept for the retention period, and any other session only
- * until it is unloaded.
+ * resume roles. A workflow (a session that the application starts or answers) is kept for the
+ * retention period after its end, and any other session only until it is unloaded.
  */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { ServiceContext } from "../options/context.ts";
@@ -159,15 +159,15 @@ export class MemoryStore implements SessionStore {
    * entry, because its id is its client's token.
    */
   #index(id: string, before: Manifest | undefined, manifest: Manifest | undefined): void {
-    this.count += Number(hasClients(manifest)) - Number(hasClients(before));
+    this.count += Number(countsAgainstLimit(manifest)) - Number(countsAgainstLimit(before));
     const { room: rooms, token: tokens } = this.#ids;
     const name = (manifest ?? before)?.room?.name;
     if (name === undefined) return;
     if (manifest !== undefined && isOpen(manifest)) rooms.set(name, id);
     else if (rooms.get(name) === id) rooms.delete(name);
-    if (manifest?.seats === before?.seats && hasClients(manifest)) return;
+    if (manifest?.seats === before?.seats && countsAgainstLimit(manifest)) return;
     for (const { token } of before ? tokensOf(before) : []) tokens.delete(token);
-    for (const { token } of manifest && hasClients(manifest) ? tokensOf(manifest) : [])
+    for (const { token } of manifest && countsAgainstLimit(manifest) ? tokensOf(manifest) : [])
       tokens.set(token, id);
   }
 
@@ -188,6 +188,7 @@ export class MemoryStore implements SessionStore {
     return [...this.#unexpired().values(), ...this.#live.values()];
   }
 
+  /** Deletes the ended sessions whose retention has passed, and returns the rest. */
   #unexpired(): Map<string, Row> {
     for (const [id, { manifest }] of this.#ended) {
       const expires = (manifest.reportedAt ?? -Infinity) + this.#context.seconds.retention;
@@ -202,6 +203,6 @@ export class MemoryStore implements SessionStore {
  * Returns true while a session counts against the limit, which is until its clients have left,
  * because it takes memory until then.
  */
-function hasClients(manifest: Manifest | undefined): boolean {
+function countsAgainstLimit(manifest: Manifest | undefined): boolean {
   return manifest !== undefined && (manifest.ending ?? manifest.reportedAt) === undefined;
 }

@@ -1,4 +1,7 @@
-/** Reports and deletes the stored sessions whose key this process lacks. */
+/**
+ * Reports and deletes the stored sessions whose key this process lacks. A session's `kind` includes
+ * the public key of the server key that encrypts it.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { DatabaseLocation } from "./database-location.ts";

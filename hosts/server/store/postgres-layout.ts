@@ -11,6 +11,10 @@ import {
   tables,
 } from "./session-database.ts";
 
+/**
+ * The stored function through which earlier releases write a session. This release uses the
+ * statements in `postgres-sessions.ts`.
+ */
 const OLD_WRITE = `(
     _service TEXT, _id TEXT, _version INTEGER, _kind TEXT, _room TEXT, _session TEXT, _open BOOLEAN,
     _due FLOAT8, _expires FLOAT8, _head BYTEA, _events BYTEA, _secrets BYTEA, _erases BOOLEAN,
@@ -46,6 +50,7 @@ const OLD_WRITE = `(
     PERFORM pg_notify('aura_session', concat_ws(' ', _writer, _service, _version, _id));
     RETURN true;
   END $$`;
+/** The tables whose rows belong to a row of `aura_sessions`. */
 const DETAILS = ["aura_session_log", "aura_session_seats"];
 
 /**
@@ -60,6 +65,10 @@ function deleteDetails(where: string, prefix = ""): string {
   return DETAILS.map((table) => `DELETE FROM ${prefix}${table} d WHERE ${where}`).join("; ");
 }
 
+/**
+ * Describes the store to `setUpStore`. Each of its `losses` is an SQL condition that detects a
+ * dropped or emptied table, with the message for the operator.
+ */
 export const SESSION_LAYOUT: StoreLayout = {
   settings: SETTINGS,
   tables: tables('TEXT COLLATE "C"', "BYTEA"),

@@ -13,7 +13,11 @@ import type { SessionDatabase, WritesListener } from "./session-database.ts";
 import { DELETED } from "./session-tables.ts";
 import type { SessionWrite } from "./session-tables.ts";
 
-const OWN = "service = $1 AND id = $2";
+const THIS_SESSION = "service = $1 AND id = $2";
+/**
+ * The part of a write that appends to the log and inserts the seats (the rows by which clients and
+ * lists find a session), if the session's own row was written.
+ */
 const ADD_DETAILS = `
   logged AS (
     INSERT INTO aura_session_log (service, id, version, events, secrets)
@@ -30,24 +34,25 @@ const CREATE = `
   ), ${ADD_DETAILS} SELECT FROM written`;
 /**
  * Writes a new version if the previous one is still current. The session's row is locked first,
- * which serializes writes to its log and seats. A snapshot with the previous version has all its
- * other rows, and no part of the statement sees rows that another part adds.
+ * which serializes writes to its log and seats. Deleting and inserting seats in one statement is
+ * safe: its snapshot has all rows of the previous version, and no part of it sees rows that another
+ * part adds.
  */
 const UPDATE = `
   WITH written AS (
     UPDATE aura_sessions SET version = $3, kind = $4, room = $5, session = $6,
       is_open = is_open AND $7, due = $8, expires = $9, head = $10
-    WHERE ${OWN} AND version = $3 - 1 AND ($16::bytea IS NULL OR ${STAMP} = $16)
+    WHERE ${THIS_SESSION} AND version = $3 - 1 AND ($16::bytea IS NULL OR ${STAMP} = $16)
       AND (room IS NOT DISTINCT FROM $5 OR NOT (is_open AND $7) OR NOT EXISTS (
         SELECT FROM aura_sessions WHERE service = $1 AND room = $5 AND is_open))
     RETURNING is_open
   ), ${ADD_DETAILS}, erased AS (
-    UPDATE aura_session_log SET secrets = NULL FROM written WHERE $15 AND ${OWN} AND secrets IS NOT NULL
+    UPDATE aura_session_log SET secrets = NULL FROM written WHERE $15 AND ${THIS_SESSION} AND secrets IS NOT NULL
   ), unseated AS (
-    DELETE FROM aura_session_seats USING written WHERE $13 IS NOT NULL AND ${OWN}
+    DELETE FROM aura_session_seats USING written WHERE $13 IS NOT NULL AND ${THIS_SESSION}
       AND ($17::text[] IS NULL OR token = ANY ($17))
   ), closed AS (
-    UPDATE aura_session_seats SET owner = NULL FROM written WHERE $13 IS NULL AND NOT is_open AND ${OWN}
+    UPDATE aura_session_seats SET owner = NULL FROM written WHERE $13 IS NULL AND NOT is_open AND ${THIS_SESSION}
   ) SELECT FROM written`;
 const VERSION =
   "SELECT version FROM aura_sessions WHERE service = watched.owner AND id = watched.name";
@@ -88,7 +93,7 @@ export async function openPostgresSessions(
     query: (text, values = [], certainty = "durable") => pool.query(text, values, certainty),
     write: async ({ service, name }, write) => {
       const { id, version } = write;
-      if (!(await store(pool, service, write))) return false;
+      if (!(await writeSession(pool, service, write))) return false;
       notifications.announce([service, id], `${name} ${service} ${version} ${id}`);
       return true;
     },
@@ -110,7 +115,12 @@ export async function openPostgresSessions(
   };
 }
 
-async function store(pool: PostgresPool, service: string, write: SessionWrite): Promise<boolean> {
+/** Performs one write. Returns false if its version or its room is taken. */
+async function writeSession(
+  pool: PostgresPool,
+  service: string,
+  write: SessionWrite,
+): Promise<boolean> {
   const { id, version, kind, room, session, isOpen, due, expires, head, seats } = write;
   const row = [service, id, version, kind, room, session, isOpen, due, expires, head];
   const values = [

@@ -1,7 +1,8 @@
 /**
  * Decides how long ended sessions are kept. Deletion is irreversible, so the longest `retention`
- * among the running processes applies. A process without that option inherits a longer period that
- * the store used before.
+ * among the running processes applies. To find it, each process regularly *announces* its own in
+ * the store's settings table. A process without that option inherits a longer period that the store
+ * used before.
  */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { SessionTables } from "./session-tables.ts";

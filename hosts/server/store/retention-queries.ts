@@ -25,7 +25,7 @@ const PAGE = 100;
  * Selects the sessions whose `expires` is in the format of version 0.3. There are two queries, so
  * that each scans one index range. The second finds sessions that were to be kept forever.
  */
-const EARLIER = [`< ${LOWEST}`, `> ${HIGHEST}`].map((range) =>
+const SELECT_OLD_FORMAT = [`< ${LOWEST}`, `> ${HIGHEST}`].map((range) =>
   withManifests(
     `SELECT id, expires FROM aura_sessions WHERE service = $1 AND expires ${range} ORDER BY expires LIMIT ${PAGE}`,
     "expires",
@@ -36,7 +36,7 @@ const ID_PARAMETERS = Array.from({ length: PAGE }, (_, at) => 2 * at + 2);
  * Converts a page of rows to the current format. It skips rows that are already converted or have
  * not ended, because an id can be reused after a deletion.
  */
-const DATE = `
+const CONVERT_END_TIMES = `
   UPDATE aura_sessions
   SET expires = CASE id ${ID_PARAMETERS.map((at) => `WHEN $${at} THEN $${at + 1}`).join(" ")} ELSE expires END
   WHERE service = $1 AND id IN (${ID_PARAMETERS.map((at) => `$${at}`).join()})
@@ -66,7 +66,7 @@ export function retentionQueries(
   const prefix = `retention ${service} `;
   return {
     undated: async () => {
-      for (const sql of EARLIER) {
+      for (const sql of SELECT_OLD_FORMAT) {
         const rows = await query(sql, [service]);
         if (rows.length > 0)
           return storedManifests(rows).map((row, at) => ({ ...row, ...v.parse(expiry, rows[at]) }));
@@ -75,7 +75,10 @@ export function retentionQueries(
     },
     date: async (sessions) => {
       const pairs = sessions.map(({ id, end }) => [id, endMark(end)]);
-      await query(DATE, [service, ...ID_PARAMETERS.flatMap((_, at) => pairs[at] ?? ["", 0])]);
+      await query(CONVERT_END_TIMES, [
+        service,
+        ...ID_PARAMETERS.flatMap((_, at) => pairs[at] ?? ["", 0]),
+      ]);
     },
     announceRetention: async (seconds, now) =>
       void (await query(ANNOUNCE, [`${prefix}${seconds}`, `${now}`])),

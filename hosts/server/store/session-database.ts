@@ -14,6 +14,7 @@ import type { SessionWrite } from "./session-tables.ts";
 const SCHEMA_VERSION = 1;
 export const SQLITE_FILE = "sessions.db";
 
+/** How the database layer's errors describe the server and its store. */
 export const SERVER: DatabaseOwner = {
   program: "server",
   store: "session store",
@@ -58,6 +59,10 @@ export interface SessionDatabase extends DatabaseConnection {
   readonly shrink: () => Promise<void>;
 }
 
+/**
+ * An SQL expression for a session's stamp: the random first bytes of its encrypted manifest, which
+ * identify one write.
+ */
 export const STAMP = `substr(head, 1, ${STAMP_BYTES})`;
 /** Deletes a session if its stamp still matches. A trigger deletes its other rows. */
 export const DELETE_SESSION = `DELETE FROM aura_sessions WHERE service = $1 AND id = $2 AND ${STAMP} = $3`;
@@ -68,9 +73,10 @@ export const SELECT_VERSION =
   "SELECT CAST(value AS INTEGER) AS version FROM aura_session_settings WHERE name = 'schema_version'";
 
 /**
- * Returns the table definitions. A seat's `owner` is null once its session has closed, so that the
- * index holds only the seats that count against limits. The seats table also holds the lists' index
- * keys, so an upgrade needs no right to create or alter a table.
+ * Returns the table definitions. A *seat* row maps a client's token to its session and its user
+ * (`owner`). The owner is null once the session has closed, so that the index holds only the seats
+ * that count against limits. The seats table also holds the lists' index keys, so that an upgrade
+ * needs no right to create or alter a table.
  * @param text an SQL text type that sorts by bytes
  */
 export function tables(text: string, bytes: string): readonly Table[] {

@@ -1,4 +1,8 @@
-/** The queries of `SessionTables` that are the same on both databases. */
+/**
+ * The queries of `SessionTables` that are the same on both databases. `$1` is usually the service's
+ * hashed name. The column `head` is a session's encrypted manifest, and `kind` its protocol version
+ * and key.
+ */
 import * as v from "valibot";
 import { isBytes, isArrayBuffer } from "../../../dsl/support/built-ins.ts";
 import { withManifests } from "./manifest-pages.ts";
@@ -16,6 +20,10 @@ const READ = `
   SELECT version, version, '', events, secrets FROM aura_session_log WHERE service = $1 AND id = $2 AND version > $3
   ORDER BY place`;
 const TRUNCATE = "DELETE FROM aura_session_log WHERE service = $1 AND id = $2 AND version < $3";
+/**
+ * Restricts `TRUNCATE` to the session that this process wrote, in case it has been deleted and its
+ * id reused. A stamp is the random prefix of encrypted data.
+ */
 const IF_STAMPED = `AND $4 IN (
   SELECT substr(events, 1, ${STAMP_BYTES}) FROM aura_session_log WHERE service = $1 AND id = $2 AND version = $3
   UNION ALL SELECT ${STAMP} FROM aura_sessions WHERE service = $1 AND id = $2)`;
@@ -43,6 +51,7 @@ const UNSETTLED = `
   WITH ended AS MATERIALIZED (${IDS} AND due IS NOT NULL AND NOT is_open)
   ${withManifests(`SELECT id FROM ended WHERE ${NEXT_IDS}`, "id")}`;
 const ALL = withManifests(`${IDS} AND ${NEXT_IDS}`, "id");
+/** Selects the lists' index keys in a range. They are stored as tokens in the seats table. */
 const KEYS = "SELECT token, id FROM aura_session_seats WHERE token > $2 AND token < $3";
 const KEYS_AT_ONCE = 200;
 const ADD_KEYS = `INSERT INTO aura_session_seats (service, id, token)

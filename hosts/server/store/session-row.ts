@@ -1,4 +1,8 @@
-/** Reads and writes one session in the tables, encrypted under the server's key. */
+/**
+ * Reads and writes one session in the tables, encrypted under the server's key. A *stamp* is the
+ * random prefix of encrypted data, and identifies one write. *Seat* rows index the session by its
+ * clients' tokens and by its keys in lists.
+ */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { labelled, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
@@ -59,6 +63,10 @@ const LIMITS = { maxBytes: 2 ** 30, maxDepth: 3 };
 const eventList = v.array(binary());
 const editList = v.array(v.strictTuple([v.string(), v.number(), v.nullable(binary())]));
 
+/**
+ * Returns the `kind` column, which tells which processes can run a session: its protocol's digest
+ * and its server's public key.
+ */
 export function kindOf(digest: string, { publicKey }: ServerKey): string {
   return `${digest} ${publicKey}`;
 }
@@ -84,7 +92,7 @@ export class SessionRow {
   readonly id: string;
   readonly key: ServerKey;
   /** The manifest that was last written or read with its log, and its stamp. */
-  #known: { readonly manifest: Manifest; readonly stamp: Uint8Array } | undefined;
+  #lastSeen: { readonly manifest: Manifest; readonly stamp: Uint8Array } | undefined;
   /**
    * The stamp of the latest write. It comes from the write's events if it had any, since another
    * process may soon replace its manifest.
@@ -114,7 +122,7 @@ export class SessionRow {
     const seats = this.#seatsOf(manifest);
     const changes = this.#seatChanges(seats, manifest, before);
     const seal = (part: Part, bytes: Uint8Array): Uint8Array =>
-      sealAtRest(bytes, this.key.vault, this.#place(part, version), random);
+      sealAtRest(bytes, this.key.vault, this.#associatedData(part, version), random);
     const list = (part: Part, items: readonly unknown[]): Uint8Array | undefined =>
       items.length === 0 ? undefined : seal(part, encode(items));
     const sealed = seal("head", encodeManifest(manifest));
@@ -125,7 +133,7 @@ export class SessionRow {
     const isWritten = await this.tables.write({
       id: this.id,
       version,
-      replaces: this.#known?.stamp,
+      replaces: this.#lastSeen?.stamp,
       kind: kindOf(manifest.digest, this.key),
       room: manifest.room && roomHash(manifest.room.name),
       session: manifest.session,
@@ -139,7 +147,7 @@ export class SessionRow {
       ...changes,
     });
     if (!isWritten) return false;
-    this.#known = { manifest, stamp: stampOf(sealed) };
+    this.#lastSeen = { manifest, stamp: stampOf(sealed) };
     if (changes.seats !== undefined) this.#seats = seats;
     this.#writeStamp = stampOf(sealedEvents ?? sealed);
     return true;
@@ -156,7 +164,7 @@ export class SessionRow {
    */
   async read(after: number): Promise<Revision | "current" | "lost"> {
     const row = await this.tables.read(this.id, after);
-    const known = this.#known;
+    const known = this.#lastSeen;
     if (row === undefined) return after === 0 ? "current" : "lost";
     if (row.version <= after)
       return sameValue(stampOf(row.head), known?.stamp) ? "current" : "lost";
@@ -169,7 +177,7 @@ export class SessionRow {
 
   /** Deletes the session, unless it has changed since it was last read or written. */
   async delete(): Promise<boolean> {
-    return this.#known !== undefined && this.tables.delete(this.id, this.#known.stamp);
+    return this.#lastSeen !== undefined && this.tables.delete(this.id, this.#lastSeen.stamp);
   }
 
   /**
@@ -184,17 +192,19 @@ export class SessionRow {
     );
     const all = <Item>(part: "events" | "secrets", shape: v.GenericSchema<Item[]>): Item[] =>
       entries.flatMap(({ version, [part]: bytes }) =>
-        bytes === undefined ? [] : v.parse(shape, decode(this.#open(part, version, bytes), LIMITS)),
+        bytes === undefined
+          ? []
+          : v.parse(shape, decode(this.#decrypt(part, version, bytes), LIMITS)),
       );
     const events = readEvents(all("events", eventList));
     const secrets = all("secrets", editList);
-    this.#known = { manifest, stamp: stampOf(row.head) };
+    this.#lastSeen = { manifest, stamp: stampOf(row.head) };
     this.#seats = undefined;
     return { version: row.version, manifest, events, secrets };
   }
 
   manifestOf({ version, head }: StoredManifest): Manifest {
-    return decodeManifest(this.#open("head", version, head));
+    return decodeManifest(this.#decrypt("head", version, head));
   }
 
   /**
@@ -220,9 +230,9 @@ export class SessionRow {
     return [...tokensOf(manifest), ...keys.map((token) => ({ token, owner: undefined }))];
   }
 
-  #open(part: Part, version: number, sealed: Uint8Array): Uint8Array {
+  #decrypt(part: Part, version: number, sealed: Uint8Array): Uint8Array {
     try {
-      return openAtRest(sealed, this.key.vault, this.#place(part, version));
+      return openAtRest(sealed, this.key.vault, this.#associatedData(part, version));
     } catch (cause) {
       throw new ProtocolError({
         code: "Storage",
@@ -233,7 +243,8 @@ export class SessionRow {
     }
   }
 
-  #place(part: Part, version: number): Uint8Array {
+  /** Returns the associated data that binds a ciphertext to its session, part and version. */
+  #associatedData(part: Part, version: number): Uint8Array {
     return utf8ToBytes(`${this.id} ${part} ${version}`);
   }
 }

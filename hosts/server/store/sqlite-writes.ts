@@ -10,6 +10,10 @@ import type { SqliteFile } from "../../database/sqlite-file.ts";
 import { STAMP } from "./session-database.ts";
 import type { SessionWrite } from "./session-tables.ts";
 
+/**
+ * Matches the session only at the version before this write and, if `$11` is given, with a manifest
+ * that begins with those bytes.
+ */
 const PREVIOUS = `service = $1 AND id = $2 AND version = $3 - 1 AND ($11 IS NULL OR ${STAMP} = $11)`;
 const CREATE = `
   INSERT INTO aura_sessions VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10) ON CONFLICT DO NOTHING`;
@@ -25,15 +29,20 @@ const REPLACE = `
   UPDATE OR IGNORE aura_sessions SET version = $3, kind = $4, room = $5, session = $6,
     is_open = is_open AND $7, due = $8, expires = $9, head = $10
   WHERE ${PREVIOUS}`;
-const ERASE = `
+const ERASE_SECRETS = `
   UPDATE aura_session_log SET secrets = NULL WHERE service = $1 AND id = $2 AND secrets IS NOT NULL`;
 const LOG = "INSERT INTO aura_session_log VALUES ($1, $2, $3, $4, $5)";
-const UNSEAT = "DELETE FROM aura_session_seats WHERE service = $1 AND id = $2";
-const UNSEAT_ONE = `${UNSEAT} AND token = $3`;
-const SEAT = `
+const DELETE_SEATS = "DELETE FROM aura_session_seats WHERE service = $1 AND id = $2";
+const DELETE_SEAT = `${DELETE_SEATS} AND token = $3`;
+const INSERT_SEAT = `
   INSERT INTO aura_session_seats
   SELECT service, id, $3, iif(is_open, $4, NULL) FROM aura_sessions WHERE service = $1 AND id = $2`;
-const DISOWN = "UPDATE aura_session_seats SET owner = NULL WHERE service = $1 AND id = $2";
+/**
+ * Clears the user of a closed session's client rows (seats), so that it stops counting against
+ * their limits.
+ */
+const CLEAR_SEAT_OWNERS =
+  "UPDATE aura_session_seats SET owner = NULL WHERE service = $1 AND id = $2";
 
 interface Pending {
   readonly service: string;
@@ -52,6 +61,9 @@ export class SqliteWrites {
     this.#clock = clock;
   }
 
+  /**
+   * Queues a write for the next commit. Resolves with false if its version or its room is taken.
+   */
   add(service: string, write: SessionWrite): Promise<boolean> {
     if (this.#pending.length === 0) soon(() => void this.#commit(this.#pending.splice(0)));
     return new Promise((resolve, reject) =>
@@ -78,6 +90,10 @@ export class SqliteWrites {
     }
   }
 
+  /**
+   * Runs one write's statements in the open transaction. Returns false, having changed nothing, on
+   * a conflict.
+   */
   #apply(service: string, write: SessionWrite): boolean {
     const { id, version, kind, room, session, isOpen, due, expires, head, events, seats } = write;
     const bound = (values: readonly unknown[]): unknown[] => [
@@ -94,13 +110,13 @@ export class SqliteWrites {
     const add = (sql: string, ...values: readonly unknown[]): void =>
       void details.push(["run", sql, bound(values)]);
     const { secrets, unseated } = write;
-    if (write.erasesSecrets) add(ERASE);
+    if (write.erasesSecrets) add(ERASE_SECRETS);
     if (events !== undefined || secrets !== undefined)
       add(LOG, version, bufferOf(events), bufferOf(secrets));
-    if (unseated !== undefined) for (const token of unseated) add(UNSEAT_ONE, token);
-    else if (seats !== undefined) add(UNSEAT);
-    else if (!isOpen) add(DISOWN);
-    for (const { token, owner } of seats ?? []) add(SEAT, token, owner);
+    if (unseated !== undefined) for (const token of unseated) add(DELETE_SEAT, token);
+    else if (seats !== undefined) add(DELETE_SEATS);
+    else if (!isOpen) add(CLEAR_SEAT_OWNERS);
+    for (const { token, owner } of seats ?? []) add(INSERT_SEAT, token, owner);
     if (details.length > 0) this.#file.batch(details);
     return true;
   }

@@ -1,4 +1,7 @@
-/** Encodes and decodes a session's manifest for storage, and upgrades those of earlier releases. */
+/**
+ * Encodes and decodes a session's manifest (its stored state) as JSON, and upgrades those of
+ * earlier releases. `state/manifest.ts` explains the fields.
+ */
 import * as v from "valibot";
 import type { ProtocolErrorCode } from "../../../dsl/errors/errors.ts";
 import { REASONS } from "../../../dsl/errors/reasons.ts";

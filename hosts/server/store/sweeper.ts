@@ -116,7 +116,7 @@ export class Sweeper {
     return this.#budget.left;
   }
 
-  async #attend(id: string): Promise<void> {
+  async #wake(id: string): Promise<void> {
     const { time, attend, onError } = this.#options;
     await attend(id).catch((error: unknown) => {
       if (!this.isStopped) onError(error);
@@ -124,12 +124,13 @@ export class Sweeper {
     });
   }
 
-  async #attendAll(tables: SessionTables, due: readonly DueSession[]): Promise<void> {
+  async #wakeAll(tables: SessionTables, due: readonly DueSession[]): Promise<void> {
     const ids = due.map(({ id }) => id);
     for (const group of await groupsOf(tables, ids))
-      if (!this.isStopped) await Promise.all(group.map((id) => this.#attend(id)));
+      if (!this.isStopped) await Promise.all(group.map((id) => this.#wake(id)));
   }
 
+  /** Wakes the due sessions of one kind in batches, and returns when the next one is due. */
   async #sweepKind(tables: SessionTables, kind: string): Promise<number> {
     const { time } = this.#options;
     const now = time.epoch();
@@ -138,7 +139,7 @@ export class Sweeper {
       const batch = await tables.due(kind, last, limit);
       const due = batch.filter((session) => session.due <= now);
       this.#budget.left -= due.length;
-      await this.#attendAll(tables, due);
+      await this.#wakeAll(tables, due);
       if (due.length < limit) return batch[due.length]?.due ?? Infinity;
       last = batch.at(-1);
     }

@@ -2,11 +2,11 @@
 import { describe, expect, it } from "vitest";
 import { dueSince, withEnding } from "../../../hosts/server/state/manifest.ts";
 import type { Manifest } from "../../../hosts/server/state/manifest.ts";
-import { needingRoles, released, withLease } from "../../../hosts/server/state/lease.ts";
+import { withRolesWoken, withLeaseReleased, withLease } from "../../../hosts/server/state/lease.ts";
 import { phaseOf } from "../../../hosts/server/state/phase.ts";
 import { withEvents, withSaveBegun, withSaveDone } from "../../../hosts/server/state/progress.ts";
 import type { FinishedRoles, PlayingRoles, Report } from "../../../hosts/server/state/report.ts";
-import { cancelled } from "../../../hosts/server/state/requests.ts";
+import { applyCancel } from "../../../hosts/server/state/requests.ts";
 import type { Terms } from "../../../hosts/server/state/terms.ts";
 import { transition } from "../../../hosts/server/state/transition.ts";
 import { expense } from "../../contracts/office/generated/expense.protocol.ts";
@@ -137,7 +137,7 @@ describe("the phases", () => {
   });
 
   it("let the earlier of save and a cancellation win", () => {
-    expect(cancelled(withSaveBegun({})(held), "", TERMS, NOW)).toBe("tooLate");
+    expect(applyCancel(withSaveBegun({})(held), "", TERMS, NOW)).toBe("tooLate");
     expect(phaseOf(withSaveBegun({})(cancel(held)))).toBe("ending");
   });
 });
@@ -208,14 +208,17 @@ describe("the commands", () => {
 
 it("dates the server's lateness from the first timer or input", () => {
   const { manifest } = next(held, { roles: idle });
-  const manifests = [manifest, needingRoles(manifest, 3000), needingRoles(manifest, 7000)];
+  const manifests = [manifest, withRolesWoken(manifest, 3000), withRolesWoken(manifest, 7000)];
   expect(manifests.map((each) => dueSince(each, 9000))).toEqual([5000, 3000, 5000]);
 });
 
 describe("after another process's cancellation has won the write", () => {
   it("the release still records the roles' side effect", () => {
     const { manifest: last } = next(held, { roles: { ...idle, hasActed: true } });
-    expect(released(cancel(held), last, TERMS)).toMatchObject({ hasActed: true, lease: undefined });
+    expect(withLeaseReleased(cancel(held), last, TERMS)).toMatchObject({
+      hasActed: true,
+      lease: undefined,
+    });
   });
 
   it("an earlier failure of undo is not its last attempt", () => {

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { ask } from "../../../../hosts/server/index.ts";
 import type { ServedPrompt, WorkflowService } from "../../../../hosts/server/index.ts";
 import type { Manifest } from "../../../../hosts/server/state/manifest.ts";
-import { reassigned } from "../../../../hosts/server/state/reassignments.ts";
+import { withReassignment } from "../../../../hosts/server/state/reassignments.ts";
 import { decodeManifest, encodeManifest } from "../../../../hosts/server/store/stored-manifest.ts";
 import { haggle } from "../../../contracts/haggle/generated/haggle.protocol.ts";
 import { lease } from "../../../contracts/haggle/generated/lease.protocol.ts";
@@ -396,7 +396,7 @@ describe("a stored head", () => {
   const move = (manifest: Manifest | string, from: string, to: string) =>
     typeof manifest === "string"
       ? manifest
-      : reassigned(manifest, { from, to: { owner: to, user: `"${to}"` }, at: 0 });
+      : withReassignment(manifest, { from, to: { owner: to, user: `"${to}"` }, at: 0 });
   const jsonOf = (manifest: Manifest): unknown =>
     JSON.parse(new TextDecoder().decode(encodeManifest(manifest)));
 
