@@ -3,7 +3,7 @@
  * ignore that file.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
-import { stored } from "../../hosts/device/disk/storage.ts";
+import { withStorageErrors } from "../../hosts/device/disk/storage.ts";
 import { platformOf } from "../../hosts/device/home/platform.ts";
 import type { HomeFolder } from "../../hosts/device/index.ts";
 import { hasFile, writeWhole } from "../../runtime/platform/files.ts";
@@ -54,7 +54,7 @@ async function withFiles<Result>(
 ): Promise<Result> {
   const disk = await platformOf(home).openDisk(home.folder, () => undefined, {});
   try {
-    return stored(failure, () => use(disk.files));
+    return withStorageErrors(failure, () => use(disk.files));
   } finally {
     await disk.close();
   }

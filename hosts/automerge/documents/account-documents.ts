@@ -6,7 +6,7 @@ import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { anySignal } from "../../../runtime/time/signals.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import { custodyOf } from "../../device/home/documents/custody.ts";
+import { documentCustody } from "../../device/home/documents/custody.ts";
 import { TOMBSTONE } from "../../device/home/documents/part.ts";
 import type { DocumentSync } from "../../device/home/documents/sync.ts";
 import type { OpenDevice } from "../../device/home/lifecycle.ts";
@@ -32,7 +32,7 @@ export class AccountDocuments {
    * @throws ProtocolError `Storage` if the device's copy cannot be read, `Outdated` if a newer release wrote it
    */
   constructor(open: OpenDevice) {
-    const sync = custodyOf(open).start();
+    const sync = documentCustody(open).start();
     const repos = new Repos(open, sync.library);
     this.open = open;
     this.sync = sync;

@@ -12,7 +12,7 @@ import { RecordFile } from "../../../runtime/ledger/store/record-file.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import type { Files } from "../../../runtime/platform/files.ts";
 import { encodeRecord } from "../../../runtime/ledger/store/record.ts";
-import { stored } from "../disk/storage.ts";
+import { withStorageErrors } from "../disk/storage.ts";
 import { VERSION, readAs } from "../../wire/encoding.ts";
 import { droppedShape } from "../../wire/ledger.ts";
 import type { Dropped } from "../../wire/ledger.ts";
@@ -107,7 +107,7 @@ export class SessionFiles {
 
   #inFolder<T>(shelf: Shelf, tag: string, use: (folder: string) => T): T {
     const folder = `${this.#root}/${shelf === "open" ? shelf : `${shelf}/${tag.slice(0, 2)}`}`;
-    return stored(`${folder} cannot be read or written`, () => {
+    return withStorageErrors(`${folder} cannot be read or written`, () => {
       this.#files.makeFolder(folder);
       return use(folder);
     });

@@ -5,7 +5,7 @@
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import { writeWhole } from "../../../runtime/platform/files.ts";
 import type { Files } from "../../../runtime/platform/files.ts";
-import { stored } from "../disk/storage.ts";
+import { withStorageErrors } from "../disk/storage.ts";
 
 /**
  * Limits on the stored messages, which anyone with this device's card can send. Above either limit,
@@ -61,6 +61,6 @@ export class KeptMessages {
   }
 
   #use<T>(work: () => T): T {
-    return stored(`${this.#folder} cannot be read or written`, work);
+    return withStorageErrors(`${this.#folder} cannot be read or written`, work);
   }
 }

@@ -1,4 +1,8 @@
-/** The private ledger of one session with contacts, backed by the session's file. */
+/**
+ * The private ledger of one session with contacts (devices of other accounts), backed by the
+ * session's file. The session's devices are its *parties*, and its *charter* has their cards and
+ * the session's encryption key.
+ */
 import { isSignedBy } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { readRecord, recordStep } from "../../../runtime/event/record.ts";

@@ -1,11 +1,12 @@
 /**
- * Durable marks of used signing nonces, as one file each in a folder on a POSIX file system. Files
- * are created exclusively, so two processes of one device cannot both set a mark, and each is
- * flushed before `burn` returns.
+ * Records which signing nonces have been used (*burnt*), since signing twice with one nonce reveals
+ * the key share. Each mark is a file in a folder on a POSIX file system. Files are created
+ * exclusively, so two processes of one device cannot both set a mark, and each is flushed before
+ * `burn` returns.
  */
 import type { FileAccess } from "../../../runtime/platform/files.ts";
 import { nodeFileAccess } from "../../../runtime/platform/node/index.ts";
-import { stored } from "./storage.ts";
+import { withStorageErrors } from "./storage.ts";
 import { refuseNewerFolder } from "../../../runtime/ledger/store/folder-format.ts";
 
 /** Records used signing nonces on disk, one file each, so that none is used twice, even by two processes. @tier advanced */
@@ -22,7 +23,7 @@ export class BurnFolder {
   constructor(folder: string, files: FileAccess = nodeFileAccess) {
     this.#folder = folder;
     this.#files = files;
-    stored(`cannot record used nonces in ${folder}`, () => {
+    withStorageErrors(`cannot record used nonces in ${folder}`, () => {
       files.makeFolder(folder);
       // Refuse a folder in a newer format, whose marks would look unset, so that a nonce could be
       // used twice.
@@ -40,7 +41,7 @@ export class BurnFolder {
    */
   burn(mark: string): boolean {
     if (!/^[0-9a-f]{1,200}$/.test(mark)) throw new TypeError("a mark must be hexadecimal");
-    return stored(`cannot record used nonces in ${this.#folder}`, () => {
+    return withStorageErrors(`cannot record used nonces in ${this.#folder}`, () => {
       const isNew = this.#create(mark);
       if (isNew) this.#files.syncFolder(this.#folder);
       return isNew;

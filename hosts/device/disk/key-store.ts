@@ -17,7 +17,7 @@ import { TEMPORARY, createWhole, hasFile, writeWhole } from "../../../runtime/pl
 import type { FileAccess } from "../../../runtime/platform/files.ts";
 import { beginsRecord } from "../../../runtime/ledger/store/record.ts";
 import { openLog, sealLogRecord } from "./sealed-log.ts";
-import { stored } from "./storage.ts";
+import { withStorageErrors } from "./storage.ts";
 import {
   SEALED,
   commitKeyChange,
@@ -26,11 +26,11 @@ import {
   newVaultKey,
   vaultKey,
 } from "./vault-key.ts";
-import type { Protected } from "./vault-key.ts";
+import type { VaultOptions } from "./vault-key.ts";
 import { refuseNewerKeyStore } from "./key-store-format.ts";
 
 /** Options of the `KeyStore` constructor. @tier advanced */
-export interface KeyStoreOptions extends Protected {
+export interface KeyStoreOptions extends VaultOptions {
   /** The folder for the files. It is created if necessary. */
   readonly folder: string;
   /**
@@ -299,7 +299,7 @@ export class KeyStore {
   }
 
   #withFolder<T>(what: string, use: () => T): T {
-    return stored(what, () => {
+    return withStorageErrors(what, () => {
       if (!this.#isTidy) this.#files.makeFolder(this.#options.folder);
       if (!this.#isFormatChecked) refuseNewerKeyStore(this.#files, this.#options.folder);
       this.#isFormatChecked = true;

@@ -11,7 +11,7 @@ import type { LedgerInspection } from "../../../runtime/ledger/store/inspection.
 import { nodeFiles } from "../../../runtime/platform/node-files.ts";
 import { KeyStore } from "./key-store.ts";
 import { hasLedgerKeys, ledgerKeys } from "./ledger-keys.ts";
-import { stored } from "./storage.ts";
+import { withStorageErrors } from "./storage.ts";
 import { isPassphraseProtected } from "./vault-key.ts";
 
 /** Options of `inspectLedger` and `readLedger`. @tier advanced */
@@ -61,7 +61,7 @@ export function unlock(
   const files = filesOf(options);
   const given = passphraseOf(ledger, options);
   const folder = keysFolder(ledger, files);
-  const read = <T>(work: () => T): T => stored(`${folder} cannot be read`, work);
+  const read = <T>(work: () => T): T => withStorageErrors(`${folder} cannot be read`, work);
   // A passphrase shows that the caller expects keys, so report a key folder that cannot be listed.
   if (given !== undefined && existsSync(folder)) read(() => files.list(folder));
   const isEncrypted = hasLedgerKeys(files, folder);

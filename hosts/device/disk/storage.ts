@@ -8,7 +8,7 @@ import type { Files } from "../../../runtime/platform/files.ts";
  * @param what the error message, which says what could not be done
  * @throws ProtocolError `Storage` for any error that the platform throws
  */
-export function stored<T>(what: string, use: () => T): T {
+export function withStorageErrors<T>(what: string, use: () => T): T {
   try {
     return use();
   } catch (cause) {

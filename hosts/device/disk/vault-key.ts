@@ -14,7 +14,7 @@ import { TEMPORARY, createWhole, writeWhole } from "../../../runtime/platform/fi
 import type { FileAccess } from "../../../runtime/platform/files.ts";
 import { format0Key } from "./format0-key.ts";
 
-export interface Protected {
+export interface VaultOptions {
   readonly folder: string;
   readonly passphrase?: string;
   /** A cryptographically secure source of random bytes. */
@@ -49,7 +49,7 @@ const limits = Object.freeze({ maxBytes: 1024, maxDepth: 2 });
  * @throws ProtocolError `Storage` if the passphrase is wrong, missing or unexpected, or the key
  * file is missing or damaged
  */
-export function vaultKey(files: FileAccess, options: Protected): Uint8Array {
+export function vaultKey(files: FileAccess, options: VaultOptions): Uint8Array {
   const { folder, passphrase, random } = options;
   // Look for secrets before looking for the key file. A concurrent process writes the key file
   // first, so this order cannot mistake it for missing.
@@ -114,6 +114,10 @@ export function isKeyChangeCommitted(files: FileAccess, folder: string): boolean
   return files.list(folder).includes(NEXT_FILE);
 }
 
+/**
+ * Moves the staged files of a committed key change into place, the key file last. It is safe to
+ * repeat after a crash.
+ */
 export function finishKeyChange(files: FileAccess, folder: string): void {
   if (!isKeyChangeCommitted(files, folder)) return;
   files.syncFolder(folder);
@@ -135,7 +139,7 @@ export function isPassphraseProtected(files: FileAccess, folder: string): boolea
   return reading?.ok === true && v.is(shape, reading.value) && reading.value.by === "passphrase";
 }
 
-function checkedKey(record: KeyFile, options: Protected): Uint8Array {
+function checkedKey(record: KeyFile, options: VaultOptions): Uint8Array {
   const { passphrase } = options;
   if (record.by === "machine" && passphrase !== undefined) {
     const todo = "Open it without one, then call setPassphrase";
@@ -171,7 +175,7 @@ function keyOf({ by, value }: Pick<KeyFile, "by" | "value">, passphrase = ""): U
 }
 
 function refused(
-  { folder }: Protected,
+  { folder }: VaultOptions,
   what: string,
   todo: string,
   reason?: "WrongPassphrase",

@@ -50,18 +50,22 @@ export class AccountBacklog implements Backlog {
     this.#peers = peers;
     this.#clock = clock;
     this.#unsubscribe = ledger.subscribe(({ hash, previous }) => {
-      if (previous !== undefined && ledger.lacks(previous)) this.#expect(previous);
+      if (previous !== undefined && ledger.lacks(previous)) this.#awaitMissingEvent(previous);
       if (this.#missing.delete(hash) && this.#missing.size === 0) this.#forgetGaps();
     });
   }
 
+  /**
+   * Returns true while events may be on their way: the device is opening, the relay has more, or an
+   * author's chain has a gap.
+   */
   isUnread(): boolean {
     return this.#isOpening || this.relay?.isUnread() === true || this.#missing.size > 0;
   }
 
   /**
-   * Returns the backlog as it affects these sessions. They need not wait for a stalled relay once
-   * their participants have been read over direct connections.
+   * Returns the backlog as it affects these sessions. If the relay has stopped responding, they
+   * need not wait for it once their participants' events have been read over direct connections.
    */
   of(...sessions: readonly BacklogScope[]): Backlog {
     return {
@@ -116,7 +120,7 @@ export class AccountBacklog implements Backlog {
     return false;
   }
 
-  #expect(hash: string): void {
+  #awaitMissingEvent(hash: string): void {
     const time = inSeconds(this.#clock);
     if (time.epoch() < this.#ignoresGapsUntil) return;
     const stopWaiting = (): void => {

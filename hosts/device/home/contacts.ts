@@ -1,6 +1,7 @@
 /**
- * The contact features of `Home`: it makes the device's card, reads its inboxes, and starts and
- * answers sessions with contacts.
+ * The part of `Home` for sessions with *contacts*, devices of other accounts. It makes this
+ * device's *card* (its signed name, keys and inbox address), reads its inboxes at the relays, and
+ * starts and answers such sessions.
  */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";

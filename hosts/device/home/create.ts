@@ -9,7 +9,7 @@ import { refuseMissingRecords } from "../disk/damage.ts";
 import { keptDevice, renameDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 import { enableLedgerEncryption } from "../disk/ledger-keys.ts";
-import { stored } from "../disk/storage.ts";
+import { withStorageErrors } from "../disk/storage.ts";
 import { isPassphraseProtected } from "../disk/vault-key.ts";
 import { readInvitationCode } from "../network/invitation-code.ts";
 import { join } from "../network/invitation.ts";
@@ -21,8 +21,8 @@ import type { HomeFolder } from "./folder.ts";
 import { defaultTime } from "./options.ts";
 import { isBrowser, platformOf, relayAccess } from "./platform.ts";
 import { stampFolder } from "./stamp.ts";
-import { takeTurn } from "./turns.ts";
-import type { Patience } from "./turns.ts";
+import { acquireFolderMutex } from "./folder-mutex.ts";
+import type { MutexWaitOptions } from "./folder-mutex.ts";
 
 /**
  * Creates an account with this device as its only member.
@@ -80,16 +80,16 @@ export async function joinAccount(
 
 /** Whether the folder has a device to open. It also answers while the device is open. @tier everyday */
 export function hasAccount(home: HomeFolder): Promise<boolean> {
-  return reading(home, async (_, store) => keepsAccount(store));
+  return withReadOnlyDisk(home, async (_, store) => keepsAccount(store));
 }
 
 /** Whether `Home.open` needs a passphrase for this folder. @tier everyday */
 export function needsPassphrase(home: HomeFolder): Promise<boolean> {
-  return reading(
+  return withReadOnlyDisk(
     home,
     async ({ files }, store) =>
       store.has("device") &&
-      stored(`${home.folder} cannot be read`, () =>
+      withStorageErrors(`${home.folder} cannot be read`, () =>
         isPassphraseProtected(files, `${home.folder}/keys`),
       ),
   );
@@ -137,7 +137,7 @@ function unfinishedRecovery(home: HomeFolder, id: string, store: KeyStore): stri
   return saved.id === id && !isMember ? saved.roster.account : undefined;
 }
 
-function reading<T>(
+function withReadOnlyDisk<T>(
   home: HomeFolder,
   use: (disk: Disk, store: KeyStore) => Promise<T>,
 ): Promise<T> {
@@ -146,11 +146,11 @@ function reading<T>(
 
 async function withFolderLock<T>(
   home: HomeFolder,
-  patience: Patience,
+  waitOptions: MutexWaitOptions,
   work: () => Promise<T>,
 ): Promise<T> {
-  const turn = await takeTurn(home, patience);
-  return work().finally(turn.end);
+  const lock = await acquireFolderMutex(home, waitOptions);
+  return work().finally(lock.end);
 }
 
 async function withDisk<T>(

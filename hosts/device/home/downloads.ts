@@ -6,7 +6,7 @@ import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
 import { awaitDownload } from "../../../runtime/platform/download.ts";
 import { downloadAutomergeClient } from "../network/connect.ts";
 import type { RelayAccess } from "../transport/place.ts";
-import { throwIfCancelled } from "./turns.ts";
+import { throwIfCancelled } from "./folder-mutex.ts";
 
 export async function downloadEncryption(signal: AbortSignal | undefined): Promise<void> {
   if ((await awaitDownload(loadSuite(), { signal })) === undefined) throwIfCancelled(signal);

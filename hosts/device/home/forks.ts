@@ -63,7 +63,7 @@ export function watchForks(open: OpenDevice): void {
  * change
  */
 export function requireAdoptable(open: OpenDevice, roster: AccountRoster): void {
-  const fault = faultOf(open, roster);
+  const fault = reasonToRefuse(open, roster);
   if (fault === undefined) return;
   throw open.error(
     "InvalidInput",
@@ -72,7 +72,7 @@ export function requireAdoptable(open: OpenDevice, roster: AccountRoster): void 
   );
 }
 
-function faultOf(
+function reasonToRefuse(
   { ledger, device, storage }: OpenDevice,
   { account, constitution: next }: AccountRoster,
 ): string | undefined {

@@ -59,7 +59,7 @@ export type Handler<Params, Who extends Participants, Inputs, Result, Actions = 
   asking: Asking,
 ) => Awaitable<HandlerAnswer<Inputs, Result, Actions>>;
 
-interface Answering {
+interface AnswerContext {
   readonly signal: AbortSignal;
   readonly join: Join;
   readonly onJoined: (() => void) | undefined;
@@ -77,6 +77,11 @@ export class Handlers {
     this.#open = open;
   }
 
+  /**
+   * Registers a protocol's handler for the sessions of this account and of contacts. It starts
+   * listening again when a restored device has caught up. Returns a function that removes the
+   * handler.
+   */
   add<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
     handler: Handler<Params, Who, Inputs, Result, Actions>,
@@ -137,11 +142,15 @@ export class Handlers {
     return isClosed || catchUp !== undefined ? undefined : account.agent;
   }
 
+  /**
+   * Asks the handler about one invitation, and joins or declines as it answers. A new session is
+   * also declined if the handler throws, or the starter runs another version of the protocol.
+   */
   async #answer<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
     agent: DeviceAgent,
     invitation: Invitation<Params, Who, Inputs, Result, Actions> & FromContact,
     handler: Handler<Params, Who, Inputs, Result, Actions>,
-    { signal, join, onJoined }: Answering,
+    { signal, join, onJoined }: AnswerContext,
   ): Promise<void> {
     const { session, from, outdated, resumed } = invitation;
     if (this.#starts.hasFailed(session.id)) return;

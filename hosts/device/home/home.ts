@@ -43,7 +43,7 @@ import type { DeviceInvitation } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import { whenWritten } from "../../../runtime/platform/files.ts";
 import { downloadEncryption } from "./downloads.ts";
-import { custodyOf } from "./documents/custody.ts";
+import { documentCustody } from "./documents/custody.ts";
 import { closeHosts } from "../../../runtime/session/host/close.ts";
 import { requireAdoptable, watchForks } from "./forks.ts";
 import { Handlers } from "./handlers.ts";
@@ -61,8 +61,8 @@ import type { DiskListener } from "./parts.ts";
 import { Starts } from "./starts.ts";
 import { StatusStore } from "./status-store.ts";
 import { handOver, takenOver } from "./take-over.ts";
-import { throwIfCancelled, takeTurn } from "./turns.ts";
-import type { Turn } from "./turns.ts";
+import { throwIfCancelled, acquireFolderMutex } from "./folder-mutex.ts";
+import type { Turn } from "./folder-mutex.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
 import { hasContacts } from "../contacts/opening.ts";
 import { Contacts } from "./contacts.ts";
@@ -93,7 +93,7 @@ export class Home {
   readonly #invitations: DeviceInvitations;
   readonly #losses: Losses;
   readonly #status: StatusStore;
-  readonly #turn: Turn;
+  readonly #folderLock: Turn;
   /**
    * True if the browser has deleted the folder. That was reported to `onError`, so `close` does not
    * throw for it.
@@ -101,8 +101,8 @@ export class Home {
   #isLost = false;
   #closing: Shutdown | undefined;
 
-  private constructor(open: OpenDevice, turn: Turn) {
-    this.#turn = turn;
+  private constructor(open: OpenDevice, folderLock: Turn) {
+    this.#folderLock = folderLock;
     this.#open = open;
     this.#starts = new Starts(open);
     this.#contacts = new Contacts(open, this.#starts);
@@ -126,7 +126,7 @@ export class Home {
    */
   static async open(options: OpenHomeOptions): Promise<Home> {
     const signal = signalOf(options);
-    const turn = await takeTurn(options, { signal });
+    const folderLock = await acquireFolderMutex(options, { signal });
     let home: Home | undefined;
     let refusal: ProtocolError | undefined;
     let loss: Error | undefined;
@@ -138,7 +138,7 @@ export class Home {
       throwIfCancelled(signal);
       // Waiting for another tab can take as long as using the device, so it counts as using the
       // folder.
-      turn.setInUse(options.ifOpen !== undefined);
+      folderLock.setInUse(options.ifOpen !== undefined);
       const open = await openWhenFree(options, {
         onAsked: () => onAsked(),
         onLoss: (error) => {
@@ -147,9 +147,9 @@ export class Home {
         },
         isClosing: () => home !== undefined && home.#closing !== undefined,
       });
-      turn.setInUse(false);
-      const opened = (home = new Home(open, turn));
-      custodyOf(open).watch();
+      folderLock.setInUse(false);
+      const opened = (home = new Home(open, folderLock));
+      documentCustody(open).watch();
       open.reporting(() => opened.#contacts.resume());
       await open.ready().then(() => open.untilPublished(), options.onError);
       await opened.#status.refresh().catch(() => undefined);
@@ -157,10 +157,10 @@ export class Home {
       if (loss !== undefined) throw loss;
       if (refusal !== undefined) throw refusal;
       onAsked = () => void handOver(open, () => opened.close()).catch(options.onError);
-      turn.setInUse(true);
+      folderLock.setInUse(true);
       return opened;
     } catch (error) {
-      await (home?.close() ?? turn.end());
+      await (home?.close() ?? folderLock.end());
       throwIfCancelled(signal);
       if (error === refusal && options.ifOpen === "wait") return Home.open(options);
       throw error;
@@ -310,7 +310,7 @@ export class Home {
 
   /** On a guardian: withdraws from any recovery that is not committed. The sponsor's withdrawal ends it for all. */
   async cancelRecovery(): Promise<void> {
-    return this.#change(this.#open.ready(), (account) => account.cancelRecovery());
+    return this.#callWhenReady(this.#open.ready(), (account) => account.cancelRecovery());
   }
 
   /**
@@ -330,17 +330,19 @@ export class Home {
 
   /** Generates a key that `threshold` of the members use together. `derive` uses `dkd`, and `sign` uses `sig`. */
   async makeKey(keyset: string, sharing: NewKey): Promise<void> {
-    return this.#change(this.#open.ready(), (account) => account.makeKey(keyset, sharing));
+    return this.#callWhenReady(this.#open.ready(), (account) => account.makeKey(keyset, sharing));
   }
 
   /** Replaces a key, as after a theft. `derive` returns different keys afterwards. */
   async replaceKey(keyset: string, sharing: SlowSharing = {}): Promise<void> {
-    return this.#change(this.#open.ready(), (account) => account.replaceKey(keyset, sharing));
+    return this.#callWhenReady(this.#open.ready(), (account) =>
+      account.replaceKey(keyset, sharing),
+    );
   }
 
   /** Refreshes a key's shares, and changes its members or threshold. The key stays the same. */
   async reshare(keyset: string, sharing: SlowSharing = {}): Promise<void> {
-    return this.#change(this.#open.ready(), (account) => account.reshare(keyset, sharing));
+    return this.#callWhenReady(this.#open.ready(), (account) => account.reshare(keyset, sharing));
   }
 
   /**
@@ -350,7 +352,7 @@ export class Home {
    * @throws ProtocolError `Storage` if those changes exceed the quota
    */
   async removeDevice(id: string, options?: RemovalOptions): Promise<void> {
-    return this.#change(this.#open.ready(), (account) => account.removeDevice(id, options));
+    return this.#callWhenReady(this.#open.ready(), (account) => account.removeDevice(id, options));
   }
 
   /** Gives guardians shares of keys, so that `threshold` of them can recover the account. */
@@ -358,17 +360,23 @@ export class Home {
     keysets: string | readonly string[],
     guardians: Sharing & KeyChangeOptions,
   ): Promise<void> {
-    return this.#change(this.#open.ready(), (account) => account.entrust(keysets, guardians));
+    return this.#callWhenReady(this.#open.ready(), (account) =>
+      account.entrust(keysets, guardians),
+    );
   }
 
   /** Derives an application key from the `dkd` key. Every device that helps learns it. */
   async derive(request: DkdRequest, options?: DeriveOptions): Promise<DerivedKey> {
-    return this.#change(this.#open.readyToRead(), (account) => account.derive(request, options));
+    return this.#callWhenReady(this.#open.readyToRead(), (account) =>
+      account.derive(request, options),
+    );
   }
 
   /** Signs a statement with the `sig` key. `verifyStatement` checks the result. */
   async sign(statement: NewStatement, options?: SignOptions): Promise<SignedStatement> {
-    return this.#change(this.#open.readyToRead(), (account) => account.sign(statement, options));
+    return this.#callWhenReady(this.#open.readyToRead(), (account) =>
+      account.sign(statement, options),
+    );
   }
 
   /** Encrypts for all present, future and recovered devices. Works offline. */
@@ -386,14 +394,16 @@ export class Home {
 
   /** Takes a named lock that one device holds at a time. */
   async lock(operation: string, options?: OwnLockOptions): Promise<OwnLock> {
-    return this.#change(this.#open.readyAfterReading(), (account) =>
+    return this.#callWhenReady(this.#open.readyAfterReading(), (account) =>
       account.lock(operation, options),
     );
   }
 
   /** Takes the next value of a named counter, or a range of values. */
   async count(name: string, options?: CountOptions): Promise<CountedValues> {
-    return this.#change(this.#open.readyAfterReading(), (account) => account.count(name, options));
+    return this.#callWhenReady(this.#open.readyAfterReading(), (account) =>
+      account.count(name, options),
+    );
   }
 
   /**
@@ -401,12 +411,12 @@ export class Home {
    * ask their `policy.sign`, with the purpose `link`.
    */
   async offerLink(options?: LinkOfferOptions): Promise<OfferedLink> {
-    return this.#change(this.#open.ready(), (account) => account.offerLink(options));
+    return this.#callWhenReady(this.#open.ready(), (account) => account.offerLink(options));
   }
 
   /** Computes the secret shared with another account, from both accounts' offers. */
   async link(offers: LinkOffers, options?: ApprovalOptions): Promise<Link> {
-    return this.#change(this.#open.ready(), (account) => account.link(offers, options));
+    return this.#callWhenReady(this.#open.ready(), (account) => account.link(offers, options));
   }
 
   /** Returns the latest link with each other account. */
@@ -416,7 +426,7 @@ export class Home {
 
   /** Issues a bearer token that shows this device's presence to any member. */
   async issueTicket(options?: TicketOptions): Promise<Uint8Array> {
-    return this.#change(this.#open.ready(), (account) => account.issueTicket(options));
+    return this.#callWhenReady(this.#open.ready(), (account) => account.issueTicket(options));
   }
 
   /**
@@ -431,7 +441,7 @@ export class Home {
 
   /** Invalidates all tickets. */
   async revokeTickets(options?: CallOptions): Promise<void> {
-    return this.#change(this.#open.ready(), (account) => account.revokeTickets(options));
+    return this.#callWhenReady(this.#open.ready(), (account) => account.revokeTickets(options));
   }
 
   /** Returns the signed record of a session, which anyone can verify with `checkReceipt`. */
@@ -474,7 +484,7 @@ export class Home {
       () => this.#starts.retry(),
       () => this.#invitations.close(),
       () => open.close(),
-      this.#turn.end,
+      this.#folderLock.end,
     ]).catch((error: unknown) => {
       if (!this.#isLost) throw error;
     });
@@ -485,7 +495,7 @@ export class Home {
       time: open.clock,
       timeoutMs: ms,
     });
-    this.#turn.setInUse(false);
+    this.#folderLock.setInUse(false);
     open.beginClosing();
     return this.#closing.wait();
   }
@@ -496,11 +506,11 @@ export class Home {
    */
   #closeAfterLoss(): void {
     this.#isLost = true;
-    this.#turn.end();
+    this.#folderLock.end();
     void this.close();
   }
 
-  async #change<T>(
+  async #callWhenReady<T>(
     ready: Promise<AccountDevice>,
     call: (account: AccountDevice) => Promise<T>,
   ): Promise<T> {

@@ -1,6 +1,7 @@
 /**
- * Distinguishes the original folder from a copy by its inodes, when the change time in its stamp
- * has moved for a harmless reason such as `chown`.
+ * Distinguishes a device's original folder from a restored copy by its inodes. The first test for a
+ * copy is the *stamp*, the recorded change time of a marker file (see `stamp.ts`). This is the
+ * second test, for when that time has moved for a harmless reason such as `chown`.
  */
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { nodeModule } from "../../../runtime/platform/node-module.ts";
@@ -21,14 +22,14 @@ const INODES = "instance.inodes";
  */
 const STAMPING_NS = 10_000_000_000n;
 
-interface Stamped {
+interface StampedFolder {
   readonly home: HomeFolder;
   readonly files: Files;
   /** The name of the marker file. */
   readonly marker: string;
 }
 
-export function recordInodes(target: Stamped, stamp: string): void {
+export function recordInodes(target: StampedFolder, stamp: string): void {
   const inodes = inodesOf(target);
   if (inodes !== undefined)
     writeWhole(target.files, target.home.folder, INODES, utf8ToBytes(inodeRecord(stamp, inodes)));
@@ -38,7 +39,7 @@ export function recordInodes(target: Stamped, stamp: string): void {
  * Returns true if this is the very folder that got the stamp, and no backup has been restored over
  * it since.
  */
-export function isOriginal(target: Stamped, stamp: string): boolean {
+export function isOriginal(target: StampedFolder, stamp: string): boolean {
   return hasStampedInodes(target, stamp) && !wasOverwritten(target);
 }
 
@@ -63,7 +64,7 @@ interface Inodes {
   readonly marker: Inode;
 }
 
-function inodesOf({ home, marker: name }: Stamped): Inodes | undefined {
+function inodesOf({ home, marker: name }: StampedFolder): Inodes | undefined {
   const { inode } = home[PLATFORM] ?? { inode: nodeInode };
   const folder = inode?.(home.folder);
   const marker = inode?.(`${home.folder}/${name}`);
@@ -82,7 +83,7 @@ function inodeRecord(stamp: string, { folder, marker }: Inodes): string {
 /**
  * Returns true if the folder and its marker file have the same inodes as when they were stamped.
  */
-function hasStampedInodes(target: Stamped, stamp: string): boolean {
+function hasStampedInodes(target: StampedFolder, stamp: string): boolean {
   const { home, files } = target;
   const inodes = inodesOf(target);
   // A marker with more than one hard link may have been restored from a hard-link backup.
@@ -105,7 +106,7 @@ function hasStampedInodes(target: Stamped, stamp: string): boolean {
  * and the marker. Files created since the marker then have a modification time before their birth
  * time.
  */
-function wasOverwritten(target: Stamped): boolean {
+function wasOverwritten(target: StampedFolder): boolean {
   const { home, files } = target;
   const { inode } = home[PLATFORM] ?? { inode: nodeInode };
   const stamped = inodesOf(target)?.marker.born ?? 0n;

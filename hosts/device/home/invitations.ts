@@ -99,7 +99,7 @@ export class DeviceInvitations {
         "this guardian has no policy.recovery.isWanted, so it refuses every recovery",
         "Open it with policy.recovery: { cooldown, isWanted }",
       );
-    this.#requireSideChosen(lost);
+    this.#requireNoMissedChange(lost);
     const { members, former, voters } = ledger.state.constitution;
     const unknown = lost?.find((id) => [...members, ...former].every((member) => member.id !== id));
     if (unknown !== undefined)
@@ -113,7 +113,7 @@ export class DeviceInvitations {
       await requireRelayRead(open);
       await this.#approve(member, pending);
       await open.account.cancelRecovery();
-      this.#requireSideChosen(lost);
+      this.#requireNoMissedChange(lost);
       add[member.id] = member.votingKey;
       while (ledger.state.member(member.id) === undefined) {
         open.requireOpen();
@@ -147,7 +147,7 @@ export class DeviceInvitations {
    * the recovery deliberately contests them. A recovery from before a removal misses every later
    * key and secret.
    */
-  #requireSideChosen(lost: readonly string[] | undefined): void {
+  #requireNoMissedChange(lost: readonly string[] | undefined): void {
     // Surviving devices that have made a manual override could not follow a recovery that starts
     // before it.
     const ahead = devicesAhead(this.#open).filter((id) => lost?.includes(id) === false);

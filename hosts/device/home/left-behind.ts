@@ -1,7 +1,9 @@
 /**
- * Handles a member that has missed a change of membership. It looks for the change's proof in the
- * latest relay channel, and tells its user what it is waiting for. A manual override has no proof,
- * so only the member's own user can make it adopt one.
+ * Handles a member that has missed a change of membership. The member notices this from an
+ * *announcement* at the relay: after each removal, the remaining devices announce a new key for
+ * their relay channel. It looks for the change's proof in the latest channel, and tells its user
+ * what it is waiting for. A manual override has no proof, so only the member's own user can make it
+ * adopt one.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { lossesIn } from "../../../runtime/membership/loss.ts";
@@ -42,8 +44,8 @@ export function leftBehindError(open: OpenDevice, ahead: readonly string[]): Pro
 }
 
 export function pendingMembership(open: OpenDevice): readonly PendingWork[] {
-  const error = errorOf(open);
-  if (error === undefined) return pendingKey(open);
+  const error = missedChangeError(open);
+  if (error === undefined) return pendingChannelKey(open);
   return [
     { kind: "membership", subject: "roster", waitingFor: error.missing, error: error.message },
   ];
@@ -53,7 +55,7 @@ export function pendingMembership(open: OpenDevice): readonly PendingWork[] {
  * Returns a pending entry if this device lacks the relay channel's latest key. Its advice mentions
  * a move of the relay, since that would be announced under the missing key.
  */
-function pendingKey(open: OpenDevice): readonly PendingWork[] {
+function pendingChannelKey(open: OpenDevice): readonly PendingWork[] {
   const accountChannel = open.relay?.accountChannel;
   if (accountChannel === undefined) return [];
   const { board, kept } = accountChannel;
@@ -69,15 +71,21 @@ function pendingKey(open: OpenDevice): readonly PendingWork[] {
   return [{ kind: "channel-key", subject: "relay", waitingFor, error }];
 }
 
+/**
+ * Starts watching for a missed change. If one persists, the device looks for its proof in the
+ * latest channel, and a restored device also reports it to `onError`.
+ */
 export function watchMembership(open: OpenDevice): void {
   const isStuck = (): boolean =>
-    errorOf(open) !== undefined ||
+    missedChangeError(open) !== undefined ||
     (isAlone(open) && laterNotice(open) !== undefined && isUnexplained(open));
   whenLasting(open, GRACE, isStuck, () => open.relay?.accountChannel.readAhead());
   // Report to `onError` on a restored device, whose user may have adopted the change once already
   // and does not expect to do so again.
-  const isDue = (): boolean => open.wasRestored && errorOf(open) !== undefined;
-  whenLasting(open, GRACE + ANSWER_WAIT, isDue, () => open.options.onError(errorOf(open)));
+  const isDue = (): boolean => open.wasRestored && missedChangeError(open) !== undefined;
+  whenLasting(open, GRACE + ANSWER_WAIT, isDue, () =>
+    open.options.onError(missedChangeError(open)),
+  );
 }
 
 /**
@@ -109,7 +117,11 @@ function laterNotice({ relay }: OpenDevice): ChannelNotice | undefined {
   return relay?.accountChannel.board.laterNotice();
 }
 
-function errorOf(open: OpenDevice): ProtocolError | undefined {
+/**
+ * Returns the error to show if an unexplained announcement is credible or has cut this device off.
+ * Its advice depends on whether the announcement still lists this device.
+ */
+function missedChangeError(open: OpenDevice): ProtocolError | undefined {
   const notice = laterNotice(open);
   if (notice === undefined || !isUnexplained(open)) return undefined;
   const { relay, device, ledger } = open;
@@ -149,6 +161,10 @@ function reachesVoter({ ledger, device, network }: OpenDevice): boolean {
   return voterIds({ ledger }).some((id) => id === device.id || network.connected.includes(id));
 }
 
+/**
+ * Returns true if this device has read the relay, and knows of no confirmed loss or recovery that
+ * would account for an announcement.
+ */
 function isUnexplained(open: OpenDevice): boolean {
   const { relay, ledger, account } = open;
   return (

@@ -325,7 +325,7 @@ export class OpenDevice {
     this.relay?.refresh();
     this.account.reconcile();
     this.notify();
-    await this.#announce();
+    await this.#offerSealingKey();
     await this.storage.disk.settle();
   }
 
@@ -350,8 +350,8 @@ export class OpenDevice {
   }
 
   /**
-   * Reports the orphaned side effects of sessions that expired while the device was closed, since
-   * no abort may ever arrive for them.
+   * Reports the side effects that were neither undone nor accounted for (orphans) in sessions that
+   * expired while the device was closed, since no abort may ever arrive for them.
    */
   async #settleExpired(): Promise<void> {
     const { closing } = this;
@@ -378,7 +378,7 @@ export class OpenDevice {
    * Publishes a fresh sealing key. The new event wakes all subscribers to the account, and makes
    * any older copy of this device stop writing.
    */
-  async #announce(): Promise<void> {
+  async #offerSealingKey(): Promise<void> {
     if (this.catchUp !== undefined || this.ledger.state.member(this.device.id) === undefined)
       return;
     await drive(offerNext(this));
@@ -445,7 +445,7 @@ export class OpenDevice {
         this.#suspend(this.account);
         this.notify();
       },
-      onDone: () => void this.#resume().catch(this.options.onError),
+      onDone: () => void this.#finishCatchUp().catch(this.options.onError),
     });
     this.reporting(() => voidStamp(this.options, this.storage.disk.files));
     this.notify();
@@ -482,7 +482,11 @@ export class OpenDevice {
     return state === "incomplete" && !waitsForPeer ? "empty" : state;
   }
 
-  async #resume(): Promise<void> {
+  /**
+   * Makes a restored device writable again: abandons its stored voting state, skips counters and
+   * locks ahead if needed, stamps the folder as current, and starts a new `AccountDevice`.
+   */
+  async #finishCatchUp(): Promise<void> {
     await new VotingMemory(this.device.erasable).abandon(this.ledger.ends(this.device.id));
     const { catchUp } = this;
     if (this.isClosed || catchUp === undefined) return;
@@ -499,6 +503,6 @@ export class OpenDevice {
     this.account = this.#startAccount();
     this.relay?.refresh();
     this.notify();
-    await this.#announce();
+    await this.#offerSealingKey();
   }
 }

@@ -1,6 +1,8 @@
 /**
- * Implements `Home.lost`. Of three devices, one survivor (the reporter) reports the loss and the
- * other (the witness) confirms it. `runtime/membership/loss.ts` has the rules.
+ * Implements `Home.lost`. Normally a quorum votes to remove the lost device. Two devices of three
+ * are no quorum, so in that case one survivor (the *reporter*) reports the loss, the other (the
+ * *witness*) confirms it, and both sign the new constitution. `runtime/membership/loss.ts` has the
+ * rules.
  */
 import { amended } from "../../../runtime/account/amendment.ts";
 import type { Constitution } from "../../../runtime/account/constitution.ts";
@@ -74,7 +76,7 @@ export class Losses {
   }
 
   status(): readonly LossStatus[] {
-    return this.#live().map((loss) => {
+    return this.#pendingOrConfirmed().map((loss) => {
       const followsAt = this.#followsAt(loss);
       const status = {
         lost: loss.lost,
@@ -87,7 +89,7 @@ export class Losses {
 
   /** Returns a pending entry for each loss report that a survivor has yet to sign. */
   pending(): readonly PendingWork[] {
-    return this.#live()
+    return this.#pendingOrConfirmed()
       .filter(({ outcome }) => outcome === undefined)
       .map(({ lost, reporter, witness, witnessed }) => ({
         kind: "removal",
@@ -124,7 +126,7 @@ export class Losses {
     if (state.member(open.device.id)?.kind === "device") await open.account.reshared({ signal });
   }
 
-  #live(): readonly Loss[] {
+  #pendingOrConfirmed(): readonly Loss[] {
     return lossesIn(this.#open.ledger).filter(
       (loss) => loss.outcome !== undefined || this.#isPending(loss),
     );
@@ -145,7 +147,7 @@ export class Losses {
     for (const [report, question] of this.#questions)
       if (!losses.some((loss) => loss.report === report && this.#isPending(loss))) question.abort();
     const decided = losses.find(({ outcome }) => outcome !== undefined);
-    if (decided !== undefined) return this.#follow(decided);
+    if (decided !== undefined) return this.#adoptConfirmedLoss(decided);
     if (open.catchUp !== undefined) return;
     for (const loss of losses) {
       const { report, reporter, witness, witnessed, isWithdrawn } = loss;
@@ -153,14 +155,20 @@ export class Losses {
       if (!this.#isPending(loss)) {
         if (isReporter && !isWithdrawn) lossCancellations.write(open, { report });
       } else if (isReporter && witnessed !== undefined) this.#sign(loss, witnessed);
-      else if (witness === open.device.id && witnessed === undefined) this.#witness(loss);
+      else if (witness === open.device.id && witnessed === undefined) this.#actAsWitness(loss);
     }
   }
 
-  #witness(loss: Loss): void {
+  /**
+   * Signs or refuses the other survivor's report. It asks `policy.change`, unless this device's
+   * user has reported the same loss.
+   */
+  #actAsWitness(loss: Loss): void {
     const { ledger, device, options } = this.#open;
     const { report, reporter, lost } = loss;
-    const hasReported = this.#live().some((own) => own.reporter === device.id && own.lost === lost);
+    const hasReported = this.#pendingOrConfirmed().some(
+      (own) => own.reporter === device.id && own.lost === lost,
+    );
     // If both survivors report the loss at once, the report of the device with the lower id
     // proceeds.
     if (hasReported && device.id < reporter) return;
@@ -190,6 +198,10 @@ export class Losses {
     ask().catch(options.onError);
   }
 
+  /**
+   * Signs the constitution without the lost device, unless the report has ended, a loss is already
+   * confirmed, or this device has witnessed a report that still stands.
+   */
   #sign(loss: Loss, next: Constitution): void {
     const open = this.#open;
     const { id } = open.device;
@@ -210,7 +222,11 @@ export class Losses {
       .catch(open.options.onError);
   }
 
-  #follow(loss: Loss): void {
+  /**
+   * Acts on a loss that both survivors have signed. They adopt it at once, a guardian does so after
+   * its cooldown, and the removed device reports an error.
+   */
+  #adoptConfirmedLoss(loss: Loss): void {
     const open = this.#open;
     const { device, time, options } = open;
     const { report, reporter, witness, lost, outcome } = loss;
@@ -260,14 +276,18 @@ export class Losses {
         : OVERRIDE;
     const discard = `${removal}, which discards these keys, and then call replaceKey for each`;
     const keysets = stranded.map(({ keyset }) => keyset);
-    throw this.#open.error("InvalidState", what, this.#recoverOr(discard, [id], keysets));
+    throw this.#open.error("InvalidState", what, this.#withRecoveryAdvice(discard, [id], keysets));
   }
 
   /**
    * Returns the advice `otherwise`, preceded by a suggestion to recover if the guardians hold one
    * of `keysets` (by default, any key).
    */
-  #recoverOr(otherwise: string, lost: readonly string[], keysets?: readonly string[]): string {
+  #withRecoveryAdvice(
+    otherwise: string,
+    lost: readonly string[],
+    keysets?: readonly string[],
+  ): string {
     const { packages, ledger } = partsOf(this.#open.account);
     const canRecover =
       keysets?.some((keyset) => packages.recoverable(keyset) !== undefined) ??
@@ -286,7 +306,7 @@ export class Losses {
     const account = await open.ready();
     const { voters, quorum, hash } = account.constitution;
     const survivors = voters.map((one) => one.id).filter((one) => one !== id);
-    const confirmed = this.#live().find(
+    const confirmed = this.#pendingOrConfirmed().find(
       ({ lost, outcome }) => lost === id && outcome !== undefined,
     )?.outcome;
     if (confirmed !== undefined) return open.adopt(confirmed);
@@ -306,7 +326,7 @@ export class Losses {
       throw open.error(
         "InvalidState",
         "one device of two cannot remove the other, since a thief could do the same",
-        this.#recoverOr(OVERRIDE, [id]),
+        this.#withRecoveryAdvice(OVERRIDE, [id]),
       );
     await open.until(() => supportsFormat(open.ledger, survivors, 2), PEER_WAIT, signal);
     open.requireOpen();
@@ -332,11 +352,15 @@ export class Losses {
     throw this.#open.error(
       "InvalidState",
       `without ${lost.join(" and ")}, too few devices are left to remove ${id}`,
-      this.#recoverOr(OVERRIDE, lost),
+      this.#withRecoveryAdvice(OVERRIDE, lost),
       lost,
     );
   }
 
+  /**
+   * Publishes a loss report and waits until it is confirmed or the constitution changes. Otherwise
+   * it withdraws the report and throws.
+   */
   async #report(
     id: string,
     others: readonly string[],
@@ -345,7 +369,8 @@ export class Losses {
     const open = this.#open;
     const { ledger, device } = open;
     const on = ledger.state.constitution.hash;
-    const reports = (): readonly Loss[] => this.#live().filter(({ lost }) => lost === id);
+    const reports = (): readonly Loss[] =>
+      this.#pendingOrConfirmed().filter(({ lost }) => lost === id);
     const report = reports()[0]?.report ?? lossReports.write(open, { on, lost: id }).hash;
     open.notify();
     const hasMoved = (): boolean => ledger.state.constitution.hash !== on;

@@ -10,7 +10,7 @@ import { partsOf } from "../account/device.ts";
 import type { RelayConnection } from "../network/account-relay.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { copyLogs } from "./documents/copy.ts";
-import { custodyOf } from "./documents/custody.ts";
+import { documentCustody } from "./documents/custody.ts";
 import { availableKeys } from "./documents/key-ring.ts";
 import { noteUncopied } from "./documents/uncopied-relays.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -55,7 +55,7 @@ export async function moveRelay(
     requireFormat(ledger, ids, 2, "moving the relay", { device: device.id });
     await move.copyDocuments(url);
     await move.to(url);
-    await custodyOf(open).send(signal);
+    await documentCustody(open).send(signal);
   } finally {
     hide();
   }
@@ -72,6 +72,10 @@ class RelayMove {
     this.#signal = signal;
   }
 
+  /**
+   * Waits until this device has read the current relay, and no removed device knows the channel key
+   * under which the new URL will be announced.
+   */
   async prepare(): Promise<void> {
     await this.#wait(
       () => this.#hasRead(),
@@ -123,6 +127,10 @@ class RelayMove {
     if (!isCopied || !keys.isComplete) noteUncopied(open, this.#relay);
   }
 
+  /**
+   * Announces the move at the new relay and at the old one, and waits until this device has
+   * switched and uploaded the account's records.
+   */
   async to(url: string): Promise<void> {
     const relay = this.#relay;
     const from = relay.place().url;

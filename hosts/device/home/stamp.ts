@@ -6,7 +6,7 @@
 import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { writeWhole } from "../../../runtime/platform/files.ts";
 import type { Files } from "../../../runtime/platform/files.ts";
-import { stored } from "../disk/storage.ts";
+import { withStorageErrors } from "../disk/storage.ts";
 import type { HomeFolder } from "./folder.ts";
 import { isOriginal, recordInodes } from "./inodes.ts";
 import { platformOf } from "./platform.ts";
@@ -15,7 +15,7 @@ const MARKER = "instance";
 const STAMP = "instance.stamp";
 
 export function isCopy(home: HomeFolder, files: Files): boolean {
-  return stored(`${home.folder} cannot be read`, () => {
+  return withStorageErrors(`${home.folder} cannot be read`, () => {
     const names = files.list(home.folder);
     if (!names.includes(STAMP)) return false;
     if (!names.includes(MARKER)) return true;
@@ -31,7 +31,7 @@ export function isCopy(home: HomeFolder, files: Files): boolean {
  */
 export function stampFolder(home: HomeFolder, files: Files): void {
   const { folder } = home;
-  stored(`${folder} cannot be written to`, () => {
+  withStorageErrors(`${folder} cannot be written to`, () => {
     if (files.list(folder).includes(STAMP)) {
       files.remove(`${folder}/${STAMP}`);
       files.syncFolder(folder);
@@ -45,7 +45,7 @@ export function stampFolder(home: HomeFolder, files: Files): void {
 
 /** Makes the folder count as a copy until it is stamped again. */
 export function voidStamp({ folder }: HomeFolder, files: Files): void {
-  stored(`${folder} cannot be written to`, () =>
+  withStorageErrors(`${folder} cannot be written to`, () =>
     writeWhole(files, folder, STAMP, utf8ToBytes("restored")),
   );
 }

@@ -16,7 +16,7 @@ import { mayHaveStarted, requireSpace } from "../disk/storage.ts";
 import { inSeconds } from "../../wire/seconds.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 
-interface Started<Result, Asked = unknown, Known = unknown, Entry = unknown> {
+interface StartedRun<Result, Asked = unknown, Known = unknown, Entry = unknown> {
   readonly agent: DeviceAgent;
   readonly scripts: ScriptsByRole;
   readonly run: PromptingRun<Result, Asked, Known, Entry>;
@@ -63,12 +63,15 @@ export class Starts {
     return this.#unaborted.has(session);
   }
 
+  /**
+   * Wraps a run, so that its result waits for the disk, and a storage failure aborts the session.
+   */
   follow<Result, Asked, Known, Entry>(
-    started: Started<Result, Asked, Known, Entry>,
+    started: StartedRun<Result, Asked, Known, Entry>,
   ): PromptingRun<Result, Asked, Known, Entry> {
     const { files } = this.#open.storage.disk;
     const result = whenWritten(files, started.run.result).catch((error: unknown) => {
-      throw this.#failed(started, error);
+      throw this.#handleFailure(started, error);
     });
     // Avoids an unhandled rejection if the application never reads `result`.
     result.catch(() => undefined);
@@ -92,7 +95,11 @@ export class Starts {
       this.#cancelTimer = time.at(time.epoch() + RETRY_SECONDS, () => this.retry());
   }
 
-  #failed(started: Started<unknown>, error: unknown): unknown {
+  /**
+   * Queues the abort that a failed run could not write, and returns the error for the caller:
+   * `MayHaveStarted` if storage failed after others may have learned of the session.
+   */
+  #handleFailure(started: StartedRun<unknown>, error: unknown): unknown {
     const { agent, run } = started;
     const { id } = run.session;
     if (!(error instanceof ProtocolError) || this.#refusals.has(error)) return error;
@@ -119,7 +126,7 @@ export class Starts {
   }
 }
 
-function abortRoles({ agent, scripts, run }: Started<unknown>, error: ProtocolError): void {
+function abortRoles({ agent, scripts, run }: StartedRun<unknown>, error: ProtocolError): void {
   const { device, ledger, time } = agent;
   const { session } = run;
   for (const role of rolesPlayedBy(session.participants, device.id)) {

@@ -46,14 +46,14 @@ export class StatusStore {
     const unknown = { keys: [], recoverable: false, guardians: [], recoveries: [], pending: [] };
     this.#current = new StatusPromise(statusOf(open, losses, unknown));
     open.watch(() => this.#noteChanges());
-    open.activity.watch(() => this.#follow());
+    open.activity.watch(() => this.#invalidate());
     // Session steps can change only the `waitingFor` of pending entries, so refresh only if there
     // are any.
-    open.steps.watch(() => this.#isWaiting() && this.#follow());
+    open.steps.watch(() => this.#hasPendingWork() && this.#invalidate());
   }
 
   snapshot(): HomeStatus {
-    if (!this.#isFollowed()) void this.refresh();
+    if (!this.#hasLiveReaders()) void this.refresh();
     this.#isRead = this.#wantsSnapshots = true;
     return this.#current.value;
   }
@@ -124,7 +124,7 @@ export class StatusStore {
   #noteChanges(): void {
     if (this.#open.isClosed) return this.#setTimer();
     for (const subscriber of this.#subscribers) this.#enqueue(subscriber);
-    this.#follow();
+    this.#invalidate();
     if (!this.#isRead) this.#deliver();
   }
 
@@ -144,21 +144,21 @@ export class StatusStore {
         open.reporting(listener.bind(undefined, change));
   }
 
-  #isFollowed(): boolean {
+  #hasLiveReaders(): boolean {
     return this.#isRead && this.#subscribers.size > 0 && !this.#open.isClosed;
   }
 
   #isUpToDate(): boolean {
-    return this.#isFollowed() && this.#next === undefined;
+    return this.#hasLiveReaders() && this.#next === undefined;
   }
 
-  #isWaiting(): boolean {
+  #hasPendingWork(): boolean {
     return this.#current.value.pending.length > 0;
   }
 
-  #follow(): void {
+  #invalidate(): void {
     this.#isStale = true;
-    if (this.#isFollowed()) void this.refresh();
+    if (this.#hasLiveReaders()) void this.refresh();
   }
 
   /**
@@ -168,10 +168,10 @@ export class StatusStore {
   #setTimer(): void {
     const { time, relay } = this.#open;
     this.#cancelTimer?.();
-    if (!this.#isFollowed() || (relay === undefined && !this.#isWaiting())) return;
+    if (!this.#hasLiveReaders() || (relay === undefined && !this.#hasPendingWork())) return;
     this.#cancelTimer = time.at(time.epoch() + 1, () => {
       const wasConnected = this.#current.value.relay === "connected";
-      if (this.#isWaiting() || relay?.isConnected() !== wasConnected) this.#follow();
+      if (this.#hasPendingWork() || relay?.isConnected() !== wasConnected) this.#invalidate();
       else this.#setTimer();
     });
   }

@@ -4,7 +4,7 @@ import { formatOf } from "../../../runtime/ledger/format-support.ts";
 import type { GroupKey, Member } from "../../../runtime/index.ts";
 import type { AccountStatus } from "../account/status.ts";
 import type { RestoreNeed } from "./catch-up.ts";
-import { custodyOf } from "./documents/custody.ts";
+import { documentCustody } from "./documents/custody.ts";
 import { forksIn } from "./forks.ts";
 import type { AccountFork } from "./forks.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -52,7 +52,7 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
   const { ledger, device, network, relay, catchUp } = open;
   const { members, quorum } = ledger.state.constitution;
   const online = new Set([device.id, ...network.connected]);
-  const documents = custodyOf(open).status();
+  const documents = documentCustody(open).status();
   const membership = pendingMembership(open);
   // A member that has missed a change of membership cannot know what the guardians hold, so it must
   // not report `recoverable`.

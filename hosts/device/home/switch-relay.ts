@@ -1,6 +1,8 @@
 /**
- * Notifies the account that this member was opened with a different relay. `relay-switches.ts` has
- * the rules.
+ * Notifies the account that this member was opened with a different relay URL. It writes a `left`
+ * note that goes to both relays, and an `arrived` note that goes only to the new one, so members
+ * that see only the first know that they are at another relay. `relay-switches.ts` reads these
+ * notes.
  */
 import { voterIds } from "../account/calls.ts";
 import { moveNotes } from "../account/recovery-set/recovery-set.ts";

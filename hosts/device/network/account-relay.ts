@@ -44,7 +44,7 @@ export class RelayConnection implements BacklogSource {
     this.client = client;
     this.#options = options;
     this.#url = place.url;
-    this.accountChannel = this.#enter(place);
+    this.accountChannel = this.#openChannel(place);
   }
 
   readonly place = (): AccountPlace => ({ url: this.#url, ...this.accountChannel.kept });
@@ -112,13 +112,13 @@ export class RelayConnection implements BacklogSource {
     await Promise.all([this.client.close(), this.#next?.client.close()]);
   };
 
-  #enter({ url, ...kept }: AccountPlace): AccountChannel {
+  #openChannel({ url, ...kept }: AccountPlace): AccountChannel {
     return new AccountChannel({
       ...this.#options,
       relay: this.client,
       kept,
       keep: (next) => this.#options.keep({ url, ...next }),
-      onRefresh: () => this.#schedule(FOLLOW_AFTER),
+      onRefresh: () => this.#scheduleMove(FOLLOW_AFTER),
     });
   }
 
@@ -126,20 +126,24 @@ export class RelayConnection implements BacklogSource {
     return this.#isClosed ? undefined : this.accountChannel.moves.destination(this.#url);
   }
 
-  #schedule(epochs: number): void {
+  #scheduleMove(epochs: number): void {
     const { time, onError } = this.#options;
     if (this.#destination() === undefined) return;
     this.#cancelTimer ??= time.at(time.epoch() + epochs, () => {
-      this.#following = this.#follow()
+      this.#following = this.#stepTowardsNewRelay()
         .catch(onError)
         .finally(() => {
           this.#cancelTimer = undefined;
-          this.#schedule(1);
+          this.#scheduleMove(1);
         });
     });
   }
 
-  async #follow(): Promise<void> {
+  /**
+   * Takes one step of a move: connects to the announced relay or, once that is connected and the
+   * old one has been read, switches to it.
+   */
+  async #stepTowardsNewRelay(): Promise<void> {
     const url = this.#destination();
     const next = this.#next;
     if (next === undefined || next.url !== url) {
@@ -155,7 +159,7 @@ export class RelayConnection implements BacklogSource {
     this.#url = url;
     this.client = next.client;
     this.#next = undefined;
-    this.accountChannel = this.#enter(place);
+    this.accountChannel = this.#openChannel(place);
     await this.#closeIfUnused(old);
   }
 

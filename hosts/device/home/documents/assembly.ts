@@ -1,4 +1,7 @@
-/** Reassembles uploads from their pieces, which may be interleaved in a relay's document log. */
+/**
+ * Reassembles uploads from a relay's document log. An *upload* is one batch of document changes,
+ * cut into *pieces* of one message each. Pieces from different devices may be interleaved.
+ */
 import { joinBytes } from "../../../../runtime/crypto/hash.ts";
 import { contentOf } from "./pieces.ts";
 import type { Piece } from "./pieces.ts";
@@ -8,14 +11,14 @@ import type { Piece } from "./pieces.ts";
  * All readers, including its author, reach the same decision, so a log can be truncated wherever no
  * upload is open.
  */
-export const PATIENCE_BYTES: number = 1024 * 1024;
+export const ABANDON_AFTER_BYTES: number = 1024 * 1024;
 
 interface Upload {
   readonly contents: Uint8Array[];
   lastAt: number;
 }
 
-export function uploadOf({ author, upload }: Piece): string {
+export function uploadKey({ author, upload }: Piece): string {
   return `${author} ${upload}`;
 }
 
@@ -34,13 +37,13 @@ export class Assembly {
 
   /** Adds the next piece of the log. Returns the upload's bytes if this piece completes it. */
   add(piece: Piece): Uint8Array | undefined {
-    const name = uploadOf(piece);
+    const name = uploadKey(piece);
     const upload = this.#uploads.get(name) ?? { contents: [], lastAt: 0 };
     const content = piece.index === upload.contents.length ? contentOf(piece) : undefined;
     this.#uploads.delete(name);
     this.#offset += piece.length;
     for (const [other, { lastAt }] of this.#uploads)
-      if (this.#offset - lastAt > PATIENCE_BYTES) this.#uploads.delete(other);
+      if (this.#offset - lastAt > ABANDON_AFTER_BYTES) this.#uploads.delete(other);
     if (content === undefined) return undefined;
     upload.contents.push(content);
     if (upload.contents.length === piece.count) return joinBytes(upload.contents);

@@ -1,6 +1,7 @@
 /**
- * Decides whose messages are valid at the current read position in a document log. A removed
- * device's messages count only before its *fence*, the marker that is posted when it is removed.
+ * Decides whose messages are valid at the current read position in a document log. A removed device
+ * keeps the log's key and can still post to it, so the remaining devices post a *fence*, a marker
+ * that names the removed device. Its messages count only before that fence.
  */
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import type { Constitution } from "../../../../runtime/index.ts";
@@ -40,6 +41,7 @@ export function isRetired({ account }: OpenDevice, key: DataKey): boolean {
 }
 
 export class LogAuthors {
+  /** The epoch until which to wait for the votes on a removal that a fence has revealed. */
   pausedUntil: number = -Infinity;
   readonly #options: AuthorsOptions;
   readonly #isFence: (message: Uint8Array) => boolean;
@@ -83,10 +85,15 @@ export class LogAuthors {
     return this.#passed.size > 0;
   }
 
+  /**
+   * True if a message had an unknown author and the membership has changed since, so that reading
+   * the log again may accept it.
+   */
   get mayKnowStranger(): boolean {
     return (this.#unknownAuthorAt ?? this.#constitution.hash) !== this.#constitution.hash;
   }
 
+  /** True if a fence names this device, and the wait for the removal's votes is over. */
   get shutsOutDevice(): boolean {
     return this.#hasSeenFence(this.#options.open.device.id) && !this.isPaused;
   }
@@ -116,6 +123,11 @@ export class LogAuthors {
     return true;
   }
 
+  /**
+   * Classifies a message by its author. It `counts` if a current voter signed it, or a removed
+   * device did so before its fence. It is `unverified`, and left for the user to decide, if the
+   * author is unknown or the log may lack the author's fence. Any other message is `ignored`.
+   */
   judge(
     author: string,
     isSignedBy: (key: Uint8Array) => boolean,

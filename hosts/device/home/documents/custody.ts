@@ -23,7 +23,7 @@ import { uncopiedRelays } from "./uncopied-relays.ts";
 const SHOW_AFTER = 2;
 const PREVIOUS = "previous relay";
 
-interface Description {
+interface SyncStatus {
   readonly pending: readonly PendingWork[];
   /** True if a recovery might miss changes that a relay has acknowledged. */
   readonly isAtRisk: boolean;
@@ -31,14 +31,18 @@ interface Description {
 
 const custodies = new WeakMap<OpenDevice, DocumentCustody>();
 
-export function custodyOf(open: OpenDevice): DocumentCustody {
+export function documentCustody(open: OpenDevice): DocumentCustody {
   return getOrMake(custodies, open, () => new DocumentCustody(open));
 }
 
+/**
+ * Owns a device's document sync: starts it on demand, reports its state in `Home.status`, and sends
+ * unsent changes before the device is removed.
+ */
 export class DocumentCustody {
   readonly #open: OpenDevice;
   #sync: DocumentSync | undefined;
-  #ofSync: Description = { pending: [], isAtRisk: false };
+  #syncStatus: SyncStatus = { pending: [], isAtRisk: false };
   #isUnreadable = false;
   #showAt: number | undefined;
 
@@ -46,9 +50,9 @@ export class DocumentCustody {
     this.#open = open;
   }
 
-  status(): Description {
+  status(): SyncStatus {
     const sync = this.#sync;
-    const { pending, isAtRisk } = this.#ofSync;
+    const { pending, isAtRisk } = this.#syncStatus;
     const isUncopied = uncopiedRelays(this.#open).length > 0;
     if (!isUncopied || pending.length > 0) return { pending, isAtRisk: isAtRisk || isUncopied };
     const waitingFor = sync?.keys.holders ?? voterIds(this.#open);
@@ -56,8 +60,8 @@ export class DocumentCustody {
   }
 
   /**
-   * Starts posting fences, and starts syncing as soon as there is something to sync. Call it once,
-   * when the device opens.
+   * Starts posting fences (the markers that shut removed devices out of the document logs), and
+   * starts syncing as soon as there is something to sync. Call it once, when the device opens.
    */
   watch(): void {
     const open = this.#open;
@@ -86,8 +90,8 @@ export class DocumentCustody {
   start(): DocumentSync {
     if (this.#sync !== undefined) return this.#sync;
     const sync = (this.#sync = new DocumentSync(this.#open));
-    sync.steps.watch(() => this.#describe(sync));
-    this.#describe(sync);
+    sync.steps.watch(() => this.#updateStatus(sync));
+    this.#updateStatus(sync);
     return sync;
   }
 
@@ -164,7 +168,11 @@ export class DocumentCustody {
     }
   }
 
-  #describe(sync: DocumentSync): void {
+  /**
+   * Derives the pending entry and `isAtRisk` from the state of the sync loop. An unsent edit is
+   * shown only after `SHOW_AFTER`, so that ordinary typing does not change the status.
+   */
+  #updateStatus(sync: DocumentSync): void {
     const { library, logs, former, keys, obstacles, error } = sync;
     if (sync.isClosed) return;
     if (!obstacles.isDevice) return this.#publish([]);
@@ -194,8 +202,8 @@ export class DocumentCustody {
   }
 
   #publish(pending: readonly PendingWork[], isAtRisk: boolean = false): void {
-    const before = JSON.stringify(this.#ofSync);
-    this.#ofSync = { pending, isAtRisk };
-    if (JSON.stringify(this.#ofSync) !== before) this.#open.activity.notify();
+    const before = JSON.stringify(this.#syncStatus);
+    this.#syncStatus = { pending, isAtRisk };
+    if (JSON.stringify(this.#syncStatus) !== before) this.#open.activity.notify();
   }
 }

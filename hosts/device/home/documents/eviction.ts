@@ -1,7 +1,10 @@
 /**
- * Rewrites the document logs in place when the quota has no space for a second copy. It posts one
- * segment's changes again, using the relay's headroom above the quota, and only then deletes that
- * segment. So it can stop at any point, and any device can restart it.
+ * Frees quota at the relay by rewriting the document logs in place (an *eviction*), when there is
+ * no space for a second copy. A log is handled one *segment* at a time, a page of messages that the
+ * relay can delete. The segment's changes are posted again at the end of the current log, using the
+ * relay's *headroom* (a small allowance above the quota), and only then is the segment deleted. No
+ * change is ever missing from the relay, so an eviction can stop at any point, and any device can
+ * restart it.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
@@ -34,8 +37,8 @@ export class Eviction {
   readonly #options: EvictionOptions;
   readonly #interruptions: number;
   /**
-   * For each document id, its parts in the segments not yet deleted, in log order, each with the
-   * log that holds it.
+   * For each document id, its parts (chunks of changes) in the segments not yet deleted, in log
+   * order, each with the log that holds it.
    */
   readonly #remaining = new Map<string, Map<Part, DocumentLog>>();
   readonly #posted = new Set<Part>();
@@ -50,11 +53,15 @@ export class Eviction {
   async run(): Promise<boolean> {
     const { current, old } = this.#options;
     await this.#post({ parts: [], remaining: EVICTING });
-    await unlessRefused(current.abandonUploads());
+    await falseIfOverQuota(current.abandonUploads());
     const isDone = await this.#rewrite([...old, current]);
     return (await this.#post({ parts: [], remaining: current.bytes })) && isDone;
   }
 
+  /**
+   * Indexes the logs, posts the tombstones, erases useless segments, and then moves every other
+   * segment. Returns false at the first one that cannot be moved.
+   */
   async #rewrite(logs: readonly DocumentLog[]): Promise<boolean> {
     const indexes = new Map<DocumentLog, readonly Segment[]>();
     for (const log of logs) {
@@ -68,17 +75,20 @@ export class Eviction {
     const tombstones = [...this.#options.library.documents.keys()]
       .filter((id) => this.#isRemoved(id))
       .map((id) => ({ id, part: TOMBSTONE }));
-    // At a relay without headroom, even the tombstones may be refused until space has been freed.
+    // A tombstone marks a document as removed, and must reach the log before that document's data
+    // is erased along with older tombstones. A relay without headroom may refuse them until space
+    // has been freed, so they are tried again at the end.
     const hasTombstones = await this.#postAll(tombstones);
     for (const [log, segments] of indexes) await this.#eraseWaste(log, segments, hasTombstones);
     for (const [log, segments] of indexes)
-      for (const segment of segments) if (!(await this.#replace(log, segment))) return false;
+      for (const segment of segments)
+        if (!(await this.#repostAndDelete(log, segment))) return false;
     return hasTombstones || this.#postAll(tombstones);
   }
 
   /**
-   * First erases the segments that hold only removed documents and interrupted uploads, which could
-   * otherwise use up the headroom permanently.
+   * Erases the segments that hold only removed documents and interrupted uploads. This comes first,
+   * because they could otherwise use up the headroom permanently.
    */
   async #eraseWaste(
     log: DocumentLog,
@@ -98,7 +108,7 @@ export class Eviction {
    * Posts again the changes that only this segment holds, and then deletes it. Returns true if it
    * was deleted.
    */
-  async #replace(log: DocumentLog, segment: Segment): Promise<boolean> {
+  async #repostAndDelete(log: DocumentLog, segment: Segment): Promise<boolean> {
     const { current, isKeyKept } = this.#options;
     const held = partsIn(segment).filter(({ id }) => !this.#isRemoved(id));
     if (log === current && [...segment.uploads].some(({ isOpen }) => isOpen)) return false;
@@ -108,7 +118,7 @@ export class Eviction {
       this.#remaining.get(id)?.delete(part);
       getOrMake(heads, id, () => []).push(...part.heads);
     }
-    const due = [...heads].flatMap(([id, hashes]) => this.#lastCopies(log, id, hashes));
+    const due = [...heads].flatMap(([id, hashes]) => this.#partsToRepost(log, id, hashes));
     if (!(await this.#postAll(due)) || !this.#mayDelete(log)) return false;
     for (const { part } of due) this.#posted.add(part);
     await log.truncate(segment.cursor);
@@ -121,7 +131,7 @@ export class Eviction {
    * Returns the local parts of a document up to `heads` that must be posted again, omitting those
    * that the relay also has in a later segment.
    */
-  #lastCopies(log: DocumentLog, id: string, heads: readonly string[]): readonly DocumentPart[] {
+  #partsToRepost(log: DocumentLog, id: string, heads: readonly string[]): readonly DocumentPart[] {
     const { library, current } = this.#options;
     const { parts = [], detached = [] } = library.documents.get(id) ?? {};
     const later = new Set<string>();
@@ -144,6 +154,11 @@ export class Eviction {
     return this.#options.library.documents.get(id)?.isRemoved === true;
   }
 
+  /**
+   * Returns true if deleting from the log is safe: the connection has been unbroken, so the
+   * reposted changes are still at the relay, and the log has no message that this device could not
+   * apply.
+   */
   #mayDelete(log: DocumentLog): boolean {
     const { current, mayContinue } = this.#options;
     return mayContinue() && current.interruptions === this.#interruptions && log.isUnderstood;
@@ -157,11 +172,11 @@ export class Eviction {
 
   async #post(batch: Batch): Promise<boolean> {
     const { current, mayContinue } = this.#options;
-    return mayContinue() && unlessRefused(current.post(batch, "headroom"));
+    return mayContinue() && falseIfOverQuota(current.post(batch, "headroom"));
   }
 }
 
-async function unlessRefused<Result>(request: Promise<Result>): Promise<Result | false> {
+async function falseIfOverQuota<Result>(request: Promise<Result>): Promise<Result | false> {
   try {
     return await request;
   } catch (error) {

@@ -17,6 +17,9 @@ export function relaysToRead(open: OpenDevice): readonly FormerVisit["relay"][] 
   return [...uncopied, ...left.filter(({ url }) => uncopied.every((one) => one.url !== url))];
 }
 
+/**
+ * Keeps one connection (a `FormerVisit`) to each former relay until its documents have been read.
+ */
 export class FormerLogs {
   readonly #options: VisitOptions;
   readonly #visits = new Map<string, FormerVisit>();

@@ -107,7 +107,7 @@ export class FormerVisit {
   update(mayRead: boolean): boolean {
     const { library, wake } = this.#options;
     let isAdded = false;
-    this.#follow();
+    this.#openLogs();
     if (mayRead) this.#onlineAt = Math.min(this.#onlineAt, this.#now);
     for (const log of mayRead ? this.all : [])
       log.read({ onPart: (one) => void (isAdded = !!library.add(one, "relay") || isAdded) });
@@ -134,7 +134,7 @@ export class FormerVisit {
     return Math.max(this.#heardAt, this.#onlineAt, this.relay.leftAt + GONE_AFTER) + LAST_WAIT;
   }
 
-  #follow(): void {
+  #openLogs(): void {
     const { open, keys, wake } = this.#options;
     const logs = this.#client?.logs?.();
     if (logs === undefined) return;

@@ -1,6 +1,8 @@
 /**
- * Tracks the parts (chunks of Automerge history) of one document that this device has, and which of
- * them the relay has.
+ * Tracks the *parts* of one document that this device has, and which of them are *posted*, which
+ * means that the relay has them. A part is an opaque chunk of Automerge changes, with the hashes of
+ * its latest changes (`heads`) and of those that it builds on (`base`). A snapshot is a *whole*
+ * part, which replaces the parts that it covers.
  */
 import { joinBytes } from "../../../../runtime/crypto/hash.ts";
 import { advance, headsOf, includesAll, isTombstone, partsUpTo, sizeOf } from "./part.ts";
@@ -28,6 +30,10 @@ export class PartHistory {
   detached: Part[] = [];
   size = 0;
   #heads = new Set<string>();
+  /**
+   * Hashes of the changes that this history is known to contain. A change in the middle of a part
+   * is unknown until something names it.
+   */
   #known = new Set<string>();
   #changes = 0;
   readonly #posted = new Set<Part>();
@@ -93,12 +99,12 @@ export class PartHistory {
     if (part.isWhole) {
       const covered = isTombstone(part) ? this.parts : this.#coveredBy(part);
       if (isKnown && !isLocal && sizeOf(covered) <= sizeOf([part])) return false;
-      this.#replace(covered, part);
+      this.#replaceWithWhole(covered, part);
     } else if (isKnown && !this.#shortensHeads(part)) return false;
     else if (isLocal || this.knows(part.base)) this.#append(part);
     else if (this.detached.some(({ heads }) => heads.join() === part.heads.join())) return false;
     else this.detached.push(part);
-    this.#attach();
+    this.#attachDetachedParts();
     this.#confirmWaiting();
     return true;
   }
@@ -193,7 +199,8 @@ export class PartHistory {
     if (includesAll(this.#atRelay, part.heads)) this.#markPosted();
   }
 
-  #replace(covered: readonly Part[], whole: Part): void {
+  /** Replaces the `covered` parts by a whole part that contains them, and rebuilds the indexes. */
+  #replaceWithWhole(covered: readonly Part[], whole: Part): void {
     const gone = new Set(covered);
     const rest = this.parts.filter((part) => !gone.has(part));
     const atRelay = this.#atRelay;
@@ -224,7 +231,7 @@ export class PartHistory {
     this.#markPosted();
   }
 
-  #attach(): void {
+  #attachDetachedParts(): void {
     for (;;) {
       // Knowing a part's heads implies knowing its base. Go newest first, so that this carries
       // through a chain of parts.
@@ -253,6 +260,10 @@ export class PartHistory {
     }
   }
 
+  /**
+   * Marks as posted each part whose heads the relay has. It goes newest first, so that a posted
+   * part's base marks its ancestors too.
+   */
   #markPosted(): void {
     for (let at = this.parts.length - 1; at >= 0 && this.hasUnsent; at -= 1) {
       const part = this.parts[at];

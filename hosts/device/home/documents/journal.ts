@@ -21,7 +21,7 @@ import {
 import type { Schema } from "../../../../runtime/schema.ts";
 import type { Files } from "../../../../runtime/platform/files.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
-import { stored } from "../../disk/storage.ts";
+import { withStorageErrors } from "../../disk/storage.ts";
 import { documentPart, hashes } from "./part.ts";
 import type { DocumentPart } from "./part.ts";
 import { tryDecoding, tryOpening } from "./sealed.ts";
@@ -32,8 +32,8 @@ export interface LogPosition {
   /** The size of the log up to the cursor. */
   readonly bytes: number;
   /**
-   * The removed devices whose fence has been seen in this log. Unless the cursor is empty, all
-   * those fences precede it.
+   * The removed devices whose fence (the marker after which their messages are ignored) has been
+   * seen in this log. Unless the cursor is empty, all those fences precede it.
    */
   readonly fenced: readonly string[];
 }
@@ -113,7 +113,7 @@ export class DocumentJournal {
    * @throws ProtocolError `Storage` if the file cannot be read, `Outdated` if a newer release wrote it
    */
   read(): { readonly records: readonly JournalRecord[]; readonly isDamaged: boolean } {
-    const file = stored(`cannot read ${this.path}`, () =>
+    const file = withStorageErrors(`cannot read ${this.path}`, () =>
       hasJournal(this.#files, this.#folder) ? this.#files.read(this.path) : undefined,
     );
     if (file === undefined) return { records: [], isDamaged: false };
@@ -157,7 +157,7 @@ export class DocumentJournal {
 
   #write(size: number, write: () => void): void {
     this.size = undefined;
-    stored(`cannot save documents in ${this.path}`, write);
+    withStorageErrors(`cannot save documents in ${this.path}`, write);
     this.size = size;
   }
 

@@ -1,6 +1,7 @@
 /**
- * A synchronous view of an open device's data keys for document sync, which also tracks whether
- * more keys are expected.
+ * A synchronous view of an open device's data keys, the symmetric keys that encrypt the account's
+ * documents. Each key has its own log at the relay, so this also tracks whether more keys are
+ * expected: until they arrive, some documents may be unreadable.
  */
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import { Notifier } from "../../../../runtime/time/notifier.ts";
@@ -32,7 +33,9 @@ export class KeyRing {
   readonly #open: OpenDevice;
   readonly #wake: (epoch?: number) => void;
   #loads = 0;
+  /** The ids of the data keys that the ledger mentions and this device lacks, joined by commas. */
   #missing = "";
+  /** True if a missing key will arrive eventually, from another device or after a resharing. */
   #isExpected = true;
   /** The number of data keys that the ledger had announced when the keys were last loaded. */
   #announced = 0;
@@ -105,6 +108,10 @@ export class KeyRing {
     return dataKeys.currentIds(hasOnlyInterim ? "interim" : "regular");
   }
 
+  /**
+   * Reloads the stored keys, and works out which keys the ledger mentions that this device lacks,
+   * and which devices could send them.
+   */
   async #load(): Promise<void> {
     const { account, time, ledger, device } = this.#open;
     const load = (this.#loads += 1);
@@ -120,7 +127,7 @@ export class KeyRing {
         .map(({ id, author }) => ({ id, to: author })),
       ...readRecords(context, "WrappedDataKey").filter(({ to }) => voters.includes(to)),
     ].filter(({ id }) => !held.has(id));
-    const escrowed = await openable(
+    const escrowed = await openableEscrows(
       context,
       readRecords(context, "EscrowedDataKey").filter(({ id }) => !held.has(id)),
     );
@@ -149,7 +156,7 @@ export class KeyRing {
  * Returns the escrows that can still be opened, omitting those encrypted to a key that was lost
  * with its devices.
  */
-async function openable(
+async function openableEscrows(
   context: KeyContext,
   escrows: readonly Escrow[],
 ): Promise<readonly Escrow[]> {

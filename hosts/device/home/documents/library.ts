@@ -1,6 +1,7 @@
 /**
- * A device's local copy of all its account's documents, saved in the journal. It lets them survive
- * a restart, a full quota or a lost relay.
+ * A device's local copy of all its account's documents, as *parts* (chunks of Automerge changes),
+ * with a record of which parts are *posted* to the relay. It is saved in an append-only file, the
+ * journal, so that documents survive a restart, a full quota or a lost relay.
  */
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { PartHistory } from "./history.ts";
@@ -144,7 +145,7 @@ export class DocumentLibrary {
       return { added: [...parts.map(from("repo")), ...detached.map(from("relay"))], posted: {} };
     });
     const posted = this.#posted(positions === undefined ? [] : this.documents.keys());
-    const last = { added: [], posted, positions: positions ?? rewound(this.positions) };
+    const last = { added: [], posted, positions: positions ?? rewindPositions(this.positions) };
     this.#journal.replace([...all, last]);
     if (positions !== undefined) this.#moved.clear();
     else for (const id of this.documents.keys()) this.#moved.add(id);
@@ -172,7 +173,7 @@ export class DocumentLibrary {
 }
 
 /** Returns the positions with each log reset to its start, keeping the fences that were seen. */
-export function rewound({ logs, current }: Positions): Positions {
+export function rewindPositions({ logs, current }: Positions): Positions {
   const starts = Object.entries(logs).map(
     ([id, { fenced }]) => [id, { cursor: "", bytes: 0, fenced }] as const,
   );

@@ -1,6 +1,8 @@
 /**
- * One data key's document log on one relay connection. It reads and verifies batches of document
- * parts, and posts this device's own.
+ * Reads and writes one document log: the encrypted, append-only list of messages that the relay
+ * stores for one data key. A device posts a *batch* of document changes as one *upload*, cut into
+ * signed *pieces* of one message each. Reading verifies each piece's author, reassembles the
+ * batches, and passes on their document parts.
  */
 import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
@@ -10,7 +12,7 @@ import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
 import type { Budget, LogClient, LogPage, LogRange } from "../../../wire/log-client.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
-import { Assembly, PATIENCE_BYTES } from "./assembly.ts";
+import { Assembly, ABANDON_AFTER_BYTES } from "./assembly.ts";
 import { LogAuthors } from "./authors.ts";
 import type { AuthorsOptions } from "./authors.ts";
 import { EVICTING, decodeBatch, isAnnouncement } from "./batch.ts";
@@ -68,13 +70,19 @@ export class DocumentLog {
    * about them.
    */
   hadUnverified = false;
-  /** True while another device is rewriting the log in place. See `EVICTING`. */
+  /**
+   * True while another device is rewriting the log in place to free quota (an *eviction*). See
+   * `EVICTING`.
+   */
   isEvictedByOther = false;
   /**
    * The log's segments, the ranges that the relay can delete. Absent until `index` has been called.
    */
   segments: Segment[] | undefined;
-  /** Counts the gaps and reconnections, after which an acknowledged message may be gone. */
+  /**
+   * Counts the reconnections and the gaps (the relay did not know the cursor). After either, a
+   * message that the relay acknowledged may be gone.
+   */
   interruptions = 0;
   /** The error to report if the log has a message that only a later release can read. */
   outdated: ProtocolError | undefined;
@@ -87,14 +95,14 @@ export class DocumentLog {
   #assembly = new Assembly();
   #isAtEnd = false;
   /**
-   * False during the first read from the log's start to its end, in which old truncation and
-   * eviction markers must be ignored.
+   * False during the first read from the log's start to its end. A truncation or eviction that is
+   * announced in that part of the log is history, and must not be acted on.
    */
   #hasReadBefore: boolean;
   #unverifiedAssembly = new Assembly();
   /** True if a message from a later release was skipped, and may be valid. */
   #hasSkipped = false;
-  #own: OwnUpload | undefined;
+  #ownUpload: OwnUpload | undefined;
   #isClosed = false;
 
   constructor(options: DocumentLogOptions) {
@@ -148,8 +156,8 @@ export class DocumentLog {
   }
 
   /**
-   * True if the log has a fence that names this device, which means that another device has removed
-   * it.
+   * True if the log has a fence (a removal marker) that names this device, which means that another
+   * device has removed it.
    */
   get shutsOutDevice(): boolean {
     return this.#authors.shutsOutDevice;
@@ -166,6 +174,7 @@ export class DocumentLog {
     return { cursor, bytes, fenced };
   }
 
+  /** Removes and returns the unverified parts, once the user has decided on them. */
   takeUnverified(): readonly DocumentPart[] {
     this.#authors.forgetStrangers();
     return this.unverified.splice(0);
@@ -175,7 +184,7 @@ export class DocumentLog {
   read({ onGap, onPart }: LogReader): void {
     for (let page = this.#pages[0]; page !== undefined; page = this.#pages[0]) {
       if (page.isGap) {
-        this.#restart();
+        this.#resetAfterGap();
         onGap?.();
       }
       const messages = [...page.messages];
@@ -208,17 +217,18 @@ export class DocumentLog {
   }
 
   /**
-   * Posts padding, which compresses to little, until every reader has abandoned the stalled
-   * uploads. Their authors then start again.
+   * Makes every reader abandon the unfinished uploads, which they do once enough other bytes have
+   * followed, by posting zeros that compress to almost nothing. The authors of those uploads then
+   * start again.
    */
   async abandonUploads(): Promise<void> {
-    for (let sent = 0; sent <= PATIENCE_BYTES && !this.#assembly.isIdle; sent += PIECE_BYTES)
+    for (let sent = 0; sent <= ABANDON_AFTER_BYTES && !this.#assembly.isIdle; sent += PIECE_BYTES)
       await this.#upload(new Uint8Array(PIECE_BYTES), "headroom");
   }
 
   async #upload(bytes: Uint8Array, budget: Budget | undefined): Promise<boolean> {
     const own: OwnUpload = { upload: this.#codec.newUpload(), unread: [] };
-    this.#own = own;
+    this.#ownUpload = own;
     for (const sealed of this.#codec.seal(own.upload, bytes)) {
       const { message } = sealed;
       if (this.#isClosed) return false;
@@ -290,7 +300,7 @@ export class DocumentLog {
     this.#progress.notify();
   }
 
-  #restart(): void {
+  #resetAfterGap(): void {
     this.#assembly = new Assembly();
     this.#unverifiedAssembly = new Assembly();
     this.bytes = 0;
@@ -304,10 +314,14 @@ export class DocumentLog {
     this.interruptions += 1;
   }
 
+  /**
+   * Processes the log's next message. Returns the batch that it completes, if its author is valid.
+   * Changes by an unverifiable author are set aside in `unverified`.
+   */
   #receive(message: Uint8Array): Batch | undefined {
     const authors = this.#authors;
     if (authors.readFence(message)) return undefined;
-    const opened = this.#open(message);
+    const opened = this.#decryptPiece(message);
     this.bytes += storedSize(message);
     if (opened.kind === "newer" && !authors.isBehindFence) {
       this.#hasSkipped = true;
@@ -324,25 +338,29 @@ export class DocumentLog {
     return undefined;
   }
 
-  #open(message: Uint8Array): OpenedPiece {
-    const [own] = this.#own?.unread ?? [];
+  #decryptPiece(message: Uint8Array): OpenedPiece {
+    const [own] = this.#ownUpload?.unread ?? [];
     if (own === undefined || !equalBytes(own.message, message)) return this.#codec.open(message);
-    this.#own?.unread.shift();
+    this.#ownUpload?.unread.shift();
     return { kind: "piece", piece: own.piece, isSignedBy: () => true };
   }
 
+  /**
+   * Adds a valid piece to its upload, and returns the batch if that is complete. Also notes whether
+   * this device's own upload came back, and any truncation or eviction that the batch announces.
+   */
   #assemble(piece: Piece): Batch | undefined {
     const bytes = this.#assembly.add(piece);
     const { device, time } = this.#options.open;
-    if (piece.upload !== this.#own?.upload) this.foreignPieces += 1;
-    else if (piece.index === piece.count - 1) this.#own.isRead = bytes !== undefined;
+    if (piece.upload !== this.#ownUpload?.upload) this.foreignPieces += 1;
+    else if (piece.index === piece.count - 1) this.#ownUpload.isRead = bytes !== undefined;
     if (piece.author !== device.id) this.lastForeignAt = time.epoch();
     const batch = decodeBatch(bytes);
     if (batch === undefined) return undefined;
     if (batch.remaining !== undefined && piece.author !== device.id)
       this.isEvictedByOther = batch.remaining === EVICTING && this.#hasReadBefore;
-    // A truncation means that another device has resolved the unverified changes and deleted them.
-    // Read the log again to see whether any are left.
+    // A batch with `remaining` follows a truncation, so another device may have resolved the
+    // unverified changes and deleted them. Read the log again to see whether any are left.
     if (batch.remaining !== undefined && this.unverified.length > 0 && this.#hasReadBefore) {
       this.close();
       this.#options.wake();

@@ -1,6 +1,8 @@
 /**
- * The relay logs of all of a device's data keys. Each is read into the local library, and the
- * current key's log is written to.
+ * Manages a device's document logs at the relay. Each data key (a symmetric key of the account,
+ * rotated when a device is removed) has one log. All logs are read into the local library, and only
+ * the current key's log is written to. A change counts as *posted* once it has been read from the
+ * current log, so after a rotation every document is posted again.
  */
 import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { partsOf } from "../../account/device.ts";
@@ -9,7 +11,7 @@ import { isRecoverableWith } from "../../account/secrets/escrow-steps.ts";
 import type { OpenDevice } from "../lifecycle.ts";
 import { Eviction } from "./eviction.ts";
 import type { Positions } from "./journal.ts";
-import { rewound } from "./library.ts";
+import { rewindPositions } from "./library.ts";
 import type { DocumentLibrary } from "./library.ts";
 import { DocumentLog } from "./log.ts";
 
@@ -21,7 +23,7 @@ interface LogsOptions {
 }
 
 /** A suffix of the key id in `Positions.current`, which records that `keepsOld` is true. */
-const WITH_OLD = " and earlier";
+const KEEPS_OLD_SUFFIX = " and earlier";
 
 export class DocumentLogs {
   /**
@@ -30,8 +32,8 @@ export class DocumentLogs {
    */
   current: DocumentLog | undefined;
   /**
-   * True when the device has started a *survey*, in which it forgets what the relay has and finds
-   * out again. The uploader clears it.
+   * True when the device has started a *survey*: it has marked all its changes as not posted, and
+   * reads the log to learn which of them the relay has. The uploader clears it.
    */
   isSurveying = false;
   /**
@@ -58,8 +60,8 @@ export class DocumentLogs {
     this.#open = open;
     this.#library = library;
     this.mayHaveLost = library.unsent().length > 0;
-    this.#currentId = library.positions.current.replace(WITH_OLD, "");
-    this.keepsOld = library.positions.current.endsWith(WITH_OLD);
+    this.#currentId = library.positions.current.replace(KEEPS_OLD_SUFFIX, "");
+    this.keepsOld = library.positions.current.endsWith(KEEPS_OLD_SUFFIX);
   }
 
   get all(): readonly DocumentLog[] {
@@ -74,6 +76,10 @@ export class DocumentLogs {
     return this.all.filter((log) => log !== this.current);
   }
 
+  /**
+   * True if every log has been read to its end, and the account is not about to move to another
+   * relay.
+   */
   get isCurrent(): boolean {
     if (this.#open.relay?.mayHaveMoved() === true) return false;
     return this.current !== undefined && this.all.every(({ isCurrent }) => isCurrent);
@@ -98,8 +104,8 @@ export class DocumentLogs {
 
   /**
    * Like `knowsMembers`, but first checks with the relay unless it has just answered. A connection
-   * that looks open may be long dead, and anything posted to it would be sent on the next one,
-   * under a key that a removed device has.
+   * that looks open may be long dead, and a device may have been removed meanwhile. A post would
+   * then go out on the next connection, encrypted under a key that the removed device has.
    */
   confirmMembers(): boolean {
     return this.knowsMembers && partsOf(this.#open.account).backlog?.isUnread() !== true;
@@ -123,9 +129,9 @@ export class DocumentLogs {
     if (id !== undefined) this.keepsOld = this.#canRelyOnOld(id);
     const isNew = id !== undefined && !this.keepsOld && (keptOld || id !== this.#currentId);
     this.#currentId = id ?? this.#currentId;
-    for (const key of keys) this.#follow(key, isNew && key.id === id);
+    for (const key of keys) this.#openLog(key, isNew && key.id === id);
     this.current = id === undefined ? undefined : this.#logs.get(id);
-    if (isNew) this.#survey();
+    if (isNew) this.#startSurvey();
     if (this.knowsMembers) for (const log of this.all) this.#read(log);
     if (this.all.some(({ lastForeignAt }) => lastForeignAt > -Infinity)) this.#hasReadOthers = true;
     this.mayHaveLost &&= this.#library.unsent().length > 0;
@@ -137,9 +143,9 @@ export class DocumentLogs {
   }
 
   /**
-   * Rewrites the logs in place with `Eviction`, and returns true if it finished. Otherwise, and
-   * after a crash, each log is read again from its start, because a cursor past the deleted
-   * messages would show neither the log's size nor a missing tombstone.
+   * Rewrites the logs in place with `Eviction`, and returns true if it finished. If it does not
+   * finish, or the device crashes, each log is read again from its start: a cursor past the deleted
+   * messages would show neither the log's size nor that a removed document's tombstone is missing.
    */
   async evict(current: DocumentLog, isKeyKept: () => boolean): Promise<boolean> {
     const open = this.#open;
@@ -148,7 +154,7 @@ export class DocumentLogs {
     const mayContinue = (): boolean => this.current === current;
     let isDone = false;
     try {
-      library.save(rewound(this.#positions()));
+      library.save(rewindPositions(this.#positions()));
       this.#isEvicting = true;
       await open.storage.disk.settle();
       isDone = await new Eviction({ library, current, old, mayContinue, isKeyKept }).run();
@@ -170,8 +176,8 @@ export class DocumentLogs {
 
   /**
    * Returns true if the documents should stay in the old logs for now, because a recovery would not
-   * obtain the key `id`. Never if an old log has a fence, since the removed device could delete
-   * that log.
+   * obtain the key `id`. Returns false if an old log has a fence (the marker of a device's
+   * removal), since the removed device could delete that log.
    */
   #canRelyOnOld(id: string): boolean {
     if (isRecoverableWith(partsOf(this.#open.account), id)) return false;
@@ -180,17 +186,21 @@ export class DocumentLogs {
   }
 
   #positions(): Positions {
-    // Omit logs that have never had a message, since a saved empty cursor means that the log must
-    // be read and compared again.
+    // Omit logs that have never had a message, since a saved empty cursor would start a needless
+    // comparison with the relay after a restart.
     const used = this.all.filter(
       ({ key, cursor }) => cursor !== "" || key.id in this.#library.positions.logs,
     );
     const open = Object.fromEntries(used.map(({ key, position }) => [key.id, position]));
-    const current = this.#currentId + (this.keepsOld ? WITH_OLD : "");
+    const current = this.#currentId + (this.keepsOld ? KEEPS_OLD_SUFFIX : "");
     return { logs: { ...this.#library.positions.logs, ...open }, current };
   }
 
-  #follow(key: DataKey, isFromStart: boolean): void {
+  /**
+   * Opens a key's log, or reopens it from its start if the relay has changed or the log must be
+   * read again. Reading the current log from its start resets the record of what is posted.
+   */
+  #openLog(key: DataKey, isFromStart: boolean): void {
     const { relay } = this.#open;
     const logs = relay?.client.logs?.();
     const before = this.#logs.get(key.id);
@@ -200,11 +210,11 @@ export class DocumentLogs {
     const last = before?.position ?? this.#library.positions.logs[key.id];
     const isResumed = before === undefined && !isFromStart;
     const position = isResumed ? last : last && { cursor: "", bytes: 0, fenced: last.fenced };
-    const isBlank = (id: string): boolean => this.#isBlank(id);
+    const isBlank = (id: string): boolean => this.#mayHaveLostDatabase(id);
     this.#logs.set(key.id, new DocumentLog({ ...this.#options, key, logs, position, isBlank }));
     this.mayHaveLost ||= before !== undefined && before.logs !== logs;
     if (key.id !== this.#currentId && !this.keepsOld) return;
-    if (!isResumed) this.#survey();
+    if (!isResumed) this.#startSurvey();
     else if (position?.cursor === "") {
       this.#library.forgetPosted();
       this.mayHaveLost = true;
@@ -215,7 +225,7 @@ export class DocumentLogs {
    * Returns true if this device replaced `lost` in a recovery and found no documents at the relay,
    * which may only mean that the relay's database was lost.
    */
-  #isBlank(lost: string): boolean {
+  #mayHaveLostDatabase(lost: string): boolean {
     const { recoveries } = partsOf(this.#open.account);
     const { id } = this.#open.device;
     const isRecovered = (): boolean =>
@@ -226,12 +236,16 @@ export class DocumentLogs {
     return !this.#hasReadOthers && this.old.every(({ bytes }) => bytes === 0) && isRecovered();
   }
 
+  /**
+   * Adds a log's new parts to the library. They count as posted only if they come from the current
+   * log, or `keepsOld` is true.
+   */
   #read(log: DocumentLog): void {
     const isCurrent = log.key.id === this.#currentId || this.keepsOld;
     log.read({
       onGap: () => {
         this.mayHaveLost = true;
-        if (isCurrent) this.#survey();
+        if (isCurrent) this.#startSurvey();
       },
       onPart: (document) => {
         this.#library.add(document, "relay");
@@ -240,7 +254,7 @@ export class DocumentLogs {
     });
   }
 
-  #survey(): void {
+  #startSurvey(): void {
     this.isSurveying ||= this.#library.documents.size > 0 || this.#logs.size > 1;
     this.#library.forgetPosted();
   }

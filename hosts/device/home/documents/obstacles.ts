@@ -50,15 +50,15 @@ export class Obstacles {
 
   /** True unless this device is a guardian or has been removed. */
   get isDevice(): boolean {
-    return !this.#isRemoved && this.#kind() !== "guardian";
+    return !this.#isRemoved && this.#certainObstacle() !== "guardian";
   }
 
   get mayRead(): boolean {
-    return this.#kind() === undefined;
+    return this.#certainObstacle() === undefined;
   }
 
   get error(): ProtocolError | undefined {
-    const kind = this.#kind() ?? this.#suspected();
+    const kind = this.#certainObstacle() ?? this.#suspectedObstacle();
     if (kind === undefined) return undefined;
     const [why, todo] = OBSTACLES[kind];
     return getOrMake(this.#errors, kind, () =>
@@ -70,13 +70,13 @@ export class Obstacles {
    * Returns an obstacle that is likely but not proven. It is reported, but the device keeps
    * reading, since the events that explain it may still arrive.
    */
-  #suspected(): Kind | undefined {
+  #suspectedObstacle(): Kind | undefined {
     if (partsOf(this.#open.account).outcomes.unfollowedRemoval() === "diverged") return "diverged";
     if (devicesAhead(this.#open).length > 0) return "leftBehind";
     return this.#logs.current?.shutsOutDevice === true ? "removed" : undefined;
   }
 
-  #kind(): Kind | undefined {
+  #certainObstacle(): Kind | undefined {
     const { ledger, device, relay } = this.#open;
     if (this.#isRemoved) return "removed";
     if (ledger.state.member(device.id)?.kind === "guardian") return "guardian";

@@ -4,13 +4,17 @@
  */
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { LogPage } from "../../../wire/log-client.ts";
-import { Assembly, uploadOf } from "./assembly.ts";
+import { Assembly, uploadKey } from "./assembly.ts";
 import type { LogAuthors } from "./authors.ts";
 import { decodeBatch, isAnnouncement } from "./batch.ts";
 import type { DocumentPart } from "./part.ts";
 import { storedSize } from "./pieces.ts";
 import type { PieceCodec } from "./pieces.ts";
 
+/**
+ * One batch of document changes in a log. Its pieces may span several segments, and `start` is the
+ * first of them.
+ */
 export interface Upload {
   readonly start: Segment;
   /** True if the upload is unfinished and another device may still complete it. */
@@ -62,14 +66,14 @@ export function segmentsOf(
       const verdict = authors.judge(piece.author, isSignedBy);
       if (verdict === "ignored") continue;
       const isOpen = piece.author !== self;
-      const upload = getOrMake(uploads, uploadOf(piece), () => ({
+      const upload = getOrMake(uploads, uploadKey(piece), () => ({
         start,
         isOpen,
         parts: [],
         counts: true,
       }));
       upload.counts &&= verdict === "counts";
-      upload.parts = decodeBatch(assembly.add(piece))?.parts.flatMap(outline) ?? upload.parts;
+      upload.parts = decodeBatch(assembly.add(piece))?.parts.flatMap(withoutData) ?? upload.parts;
       start.uploads.add(upload);
     }
     return start;
@@ -78,6 +82,6 @@ export function segmentsOf(
   return segments;
 }
 
-function outline({ id, part }: DocumentPart): readonly DocumentPart[] {
+function withoutData({ id, part }: DocumentPart): readonly DocumentPart[] {
   return isAnnouncement({ id, part }) ? [] : [{ id, part: { ...part, data: new Uint8Array() } }];
 }

@@ -1,6 +1,6 @@
 /**
- * The main loop of document sync. It keeps a device's local documents and the relay's logs
- * consistent, with or without a `Repo`.
+ * The main loop of document sync. It keeps a device's local documents (the *library*) and the
+ * relay's encrypted logs consistent, with or without an automerge-repo `Repo`.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
@@ -103,8 +103,12 @@ export class DocumentSync {
     return this.logs.isCurrent && !this.former.isReading;
   }
 
+  /**
+   * True if a log has messages that were not applied: unverified changes, or those of a newer
+   * release.
+   */
   get hasSkipped(): boolean {
-    return this.#watched.some(({ isUnderstood }) => !isUnderstood);
+    return this.#logsToVerify.some(({ isUnderstood }) => !isUnderstood);
   }
 
   /** True if the library had all the account's documents when the device was last connected. */
@@ -189,12 +193,12 @@ export class DocumentSync {
   }
 
   resolveUnverified(isAccepted: boolean): void {
-    for (const document of this.#watched.flatMap((log) => log.takeUnverified()))
+    for (const document of this.#logsToVerify.flatMap((log) => log.takeUnverified()))
       if (isAccepted) this.library.add(document, "relay");
     this.stepNow();
   }
 
-  get #watched(): readonly DocumentLog[] {
+  get #logsToVerify(): readonly DocumentLog[] {
     return [...this.logs.all, ...this.former.uncopied];
   }
 
@@ -208,6 +212,10 @@ export class DocumentSync {
     );
   }
 
+  /**
+   * Runs one iteration: reads the former and current relays, checks unverified changes, applies
+   * snapshots, saves, and starts the next upload.
+   */
   #step(): void {
     if (this.isClosed) return;
     const { library, logs, keys, former, obstacles } = this;
@@ -216,7 +224,7 @@ export class DocumentSync {
     if (obstacles.mayRead) logs.update(keys.all, keys.currentIds);
     else logs.close();
     if (obstacles.mayRead && logs.knowsMembers) keys.requireOne();
-    this.#unverified.update(this.#watched, this.editors?.ask);
+    this.#unverified.update(this.#logsToVerify, this.editors?.ask);
     library.compact();
     this.#save();
     const isSent = (): boolean =>
@@ -224,11 +232,15 @@ export class DocumentSync {
       (logs.isCurrent && !logs.keepsOld && library.unsent().length === 0);
     const hasKeys = keys.isComplete && keys.all.length > 0;
     if (!library.hasUnsaved && hasKeys && logs.knowsMembers)
-      this.#writing(() => former.forgetRead(isSent));
+      this.#tryWriting(() => former.forgetRead(isSent));
     this.uploader.update();
     this.steps.notify();
   }
 
+  /**
+   * Writes new changes to disk at once. A save that would only move a cursor, or that follows a
+   * disk error, waits for `SAVE_INTERVAL`.
+   */
   #save(): void {
     const { library } = this;
     const now = this.#open.time.epoch();
@@ -241,12 +253,12 @@ export class DocumentSync {
     const isUrgent = library.hasUnsaved && this.diskError === undefined;
     if (!isUrgent && now < this.#nextSave) return this.alarm.set(this.#nextSave);
     this.#nextSave = now + SAVE_INTERVAL;
-    const error = this.#writing(() => library.save(positions));
+    const error = this.#tryWriting(() => library.save(positions));
     this.diskError = error && (this.diskError ?? error);
   }
 
   /** Runs a write. On a disk error, it schedules a retry and returns the error. */
-  #writing(write: () => void): ProtocolError | undefined {
+  #tryWriting(write: () => void): ProtocolError | undefined {
     try {
       write();
       return undefined;
@@ -257,6 +269,10 @@ export class DocumentSync {
     }
   }
 
+  /**
+   * Collects the `Repo`s' last changes, gives them a few seconds to upload, and saves. Throws if an
+   * edit is neither saved nor sent.
+   */
   async #close(): Promise<void> {
     const { clock } = this.#open;
     const { library, uploader, editors } = this;

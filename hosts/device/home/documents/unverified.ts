@@ -1,7 +1,8 @@
 /**
- * Handles document changes whose author cannot be verified. A restored relay can hold a removed
- * device's last edits, or what its thief wrote while the fence was missing, and the two look alike.
- * They stay at the relay until the user decides.
+ * Handles document changes at the relay whose author is a removed or unknown device. A marker in
+ * the log (a *fence*) normally shows where a device was removed, but a restored relay may lack it.
+ * The device's last honest edits then look the same as what its thief wrote later, so they stay
+ * unapplied until the user decides.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
@@ -39,7 +40,7 @@ export class UnverifiedChanges {
    * too long.
    */
   update(logs: readonly DocumentLog[], ask: Ask | undefined): void {
-    for (const log of logs) log.unverified = this.#unknown(log.unverified);
+    for (const log of logs) log.unverified = this.#withoutKnownParts(log.unverified);
     const left = logs.flatMap(({ unverified }) => unverified);
     if (left.length === 0) {
       this.error = undefined;
@@ -66,7 +67,7 @@ export class UnverifiedChanges {
     });
   }
 
-  #unknown(all: readonly DocumentPart[]): DocumentPart[] {
+  #withoutKnownParts(all: readonly DocumentPart[]): DocumentPart[] {
     const ancestors = new Set<string>();
     const isKnown = ({ id, part }: DocumentPart): boolean => {
       const history = this.#library.documents.get(id);

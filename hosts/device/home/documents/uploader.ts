@@ -1,6 +1,10 @@
 /**
- * Posts the document changes that the relay lacks, and deletes superseded messages there to stay
- * within the quota.
+ * Posts the document changes that the relay lacks to the current data key's log, and deletes
+ * superseded messages to stay within the relay's quota. It frees space in four ways:
+ * - A *rewrite* posts every document whole, and deletes everything before that.
+ * - *Retiring* deletes an old key's log once the current log has its documents.
+ * - *Trimming* deletes the start of an old log while its documents are still being moved.
+ * - An *eviction* rewrites the logs in place, page by page, when the quota is full.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";
@@ -31,10 +35,11 @@ const EVICTION_ATTEMPTS = 3;
 /** The longest backoff after a failed task. This constant and the next two are in epochs. */
 const MAX_RETRY = 30;
 /**
- * After finding out afresh what the relay lacks, each online device waits this much longer than the
- * previous one, which may be posting the same changes.
+ * When a device has to find out again what the relay lacks (a *survey*), the other online devices
+ * probably do too, and would post the same changes. Each therefore waits this much longer than the
+ * previous one.
  */
-const NEXT_AFTER = 2;
+const STAGGER_EPOCHS = 2;
 const MAX_HOLD = 60;
 
 export interface UploaderOptions {
@@ -50,6 +55,7 @@ export interface UploaderOptions {
 export class Uploader {
   /** The quota error, from the relay's first refusal until it has all changes. */
   error: ProtocolError | undefined;
+  /** Counts the quota refusals that freeing space did not resolve. */
   refusals = 0;
   isBusy = false;
   /** The number of upload tasks that have ended, with or without success. */
@@ -66,8 +72,8 @@ export class Uploader {
   #failedEvictions = 0;
   #stopWatching: (() => void) | undefined;
   /**
-   * True if the detached parts must be posted again. The library does not track which of them the
-   * relay has, so all are posted after a survey.
+   * True if the detached parts (changes whose predecessors this device lacks) must be posted again.
+   * The library does not track which of them the relay has, so all are posted after a survey.
    */
   #owesDetached = false;
   /** True if the relay has refused a batch since space was last freed. */
@@ -84,6 +90,10 @@ export class Uploader {
     if (this.#failures > 0) this.#notBefore = -Infinity;
   }
 
+  /**
+   * Starts the next upload task, unless one is running, the logs are not fully read, another device
+   * is evicting, or a delay has not passed.
+   */
   update(): void {
     const { open, library, logs, wake } = this.#options;
     const log = logs.current;
@@ -96,7 +106,7 @@ export class Uploader {
       const waitsUntil = log.lastForeignAt + MAX_HOLD;
       return open.time.epoch() < waitsUntil ? wake(waitsUntil) : logs.readAgain();
     }
-    this.#holdBack(log);
+    this.#delayAfterSurvey(log);
     if (open.time.epoch() < this.#notBefore) return wake(this.#notBefore);
     const task = this.#nextTask(log);
     if (task === undefined || !logs.confirmMembers()) return;
@@ -115,7 +125,7 @@ export class Uploader {
   async #makeSpace(): Promise<boolean> {
     for (const old of this.#options.logs.old)
       if (old.bytes > 0 && old.segments === undefined) await old.index();
-    return (await this.#trim()) || (this.#mayEvict() && this.#evict());
+    return (await this.#trimOldLogs()) || (this.#mayEvict() && this.#evict());
   }
 
   #mayPost(log: DocumentLog): boolean {
@@ -128,7 +138,7 @@ export class Uploader {
    * Delays posting after a survey of the relay, so that the `Repo` can find changes that the relay
    * has after all, and other devices can post first.
    */
-  #holdBack(log: DocumentLog): void {
+  #delayAfterSurvey(log: DocumentLog): void {
     const { open, library, logs, reconcile } = this.#options;
     const now = open.time.epoch();
     const unsent = library.unsent();
@@ -137,17 +147,17 @@ export class Uploader {
       const online = onlineMembers(partsOf(open.account));
       const rank = voters.filter(({ id }) => id < open.device.id && online.includes(id)).length;
       this.#hold = { end: now + MAX_HOLD, pieces: log.foreignPieces };
-      this.#notBefore = now + 1 + NEXT_AFTER * rank;
+      this.#notBefore = now + 1 + STAGGER_EPOCHS * rank;
       for (const id of unsent)
         if (library.documents.get(id)?.postedHeads.length !== 0) reconcile(id);
     }
-    this.#owesDetached ||= logs.isSurveying && this.#detached().length > 0;
+    this.#owesDetached ||= logs.isSurveying && this.#detachedParts().length > 0;
     logs.isSurveying = false;
     const hold = this.#hold;
     if (hold === undefined || now < this.#notBefore) return;
     const isOtherPosting = !log.isBetweenUploads && log.foreignPieces > hold.pieces;
     hold.pieces = log.foreignPieces;
-    if (isOtherPosting && now < hold.end) this.#notBefore = now + NEXT_AFTER;
+    if (isOtherPosting && now < hold.end) this.#notBefore = now + STAGGER_EPOCHS;
     else this.#hold = undefined;
   }
 
@@ -162,13 +172,17 @@ export class Uploader {
     if (this.#owesDetached) return () => this.#postDetached(log);
     if (log.hadUnverified && this.#mayTruncate(log)) return () => this.#rewrite(log);
     const old = logs.old.find(({ bytes, isUnderstood }) => bytes > 0 && isUnderstood);
-    if (old !== undefined && this.#mayRetire()) return () => this.#retire(old, log);
+    if (old !== undefined && this.#mayRetire()) return () => this.#retireOldLog(old, log);
     // If the relay refuses the account's own records, removed documents may be filling the quota
     // even though nothing is unsent.
     const isRefused = open.relay?.accountChannel.storedSets.isRefused === true;
     return isRefused && this.#mayEvict() ? () => this.#evict() : undefined;
   }
 
+  /**
+   * Runs a task. If the relay refuses it for lack of quota, tries to free space, and sets `error`
+   * if that fails. Any remaining failure starts a backoff.
+   */
   async #run(task: () => Promise<boolean>): Promise<void> {
     const { open } = this.#options;
     try {
@@ -179,7 +193,7 @@ export class Uploader {
         this.#isFull = !(await this.#makeSpace().catch(() => false));
         if (!this.#isFull) return;
         if (this.#options.library.unsent().length > 0)
-          this.error ??= overQuota(open, error, this.#awaitsGuardians());
+          this.error ??= overQuotaError(open, error, this.#awaitsGuardians());
         this.refusals += 1;
       } else if (code !== "Aborted") open.options.onError(error);
     }
@@ -189,8 +203,9 @@ export class Uploader {
 
   /**
    * Posts one batch with the smallest unsent documents, so that a large one blocks no other. The
-   * batch announces the new documents that must wait, because it may link to them. When moving out
-   * of an old log, documents go in that log's order instead: see `#trim`.
+   * batch also lists the ids of the new documents that must wait, so that a reader that follows a
+   * link to one knows that it is coming. While documents move out of an old log, they go in that
+   * log's order instead, so that `#trimOldLogs` can delete its start.
    */
   async #postUnsent(log: DocumentLog): Promise<boolean> {
     const { open, library, logs } = this.#options;
@@ -209,21 +224,21 @@ export class Uploader {
       ({ id, history }) => !log.announced.has(id) && history.postedHeads.length === 0,
     );
     const parts = first.map(({ id, history }) => ({ id, part: history.unsent() }));
-    // Before the first post to a log, send its data key's escrow, because the documents may use up
-    // the quota.
+    // Before the first post to a log, send its data key's escrow (the copy that a recovery can
+    // decrypt), because the documents may use up the quota.
     if (log.bytes === 0) open.relay?.accountChannel.storedSets.flush();
     if (!(await log.post({ parts: [...parts, ...waiting.map(({ id }) => announcement(id))] })))
       return false;
     if (first.length === unsent.length) this.#sizeAtEviction = Infinity;
-    await this.#trim();
+    await this.#trimOldLogs();
     return true;
   }
 
   /**
-   * Deletes the leading segments of each indexed old log whose documents the current log already
-   * has, so that two logs need little more space than one.
+   * Deletes the leading pages of each indexed old log whose documents the current log already has,
+   * so that two logs need little more space than one. Returns true if it deleted any.
    */
-  async #trim(): Promise<boolean> {
+  async #trimOldLogs(): Promise<boolean> {
     const { library, logs } = this.#options;
     const isNeeded = (id: string): boolean => {
       const history = library.documents.get(id);
@@ -268,14 +283,18 @@ export class Uploader {
     const wholes = [...library.documents]
       .filter(([, { parts }]) => parts.length > 0)
       .map(([id, history]) => ({ id, part: history.whole() }));
-    const posting = this.#postAll(log, [...wholes, ...this.#detached()]);
+    const posting = this.#postAll(log, [...wholes, ...this.#detachedParts()]);
     if (!(await posting.finally(() => (this.#failedRewriteAt = log.bytes)))) return false;
     this.#failedRewriteAt = -Infinity;
     await log.truncate(cursor);
     return log.post({ parts: [], remaining: Math.max(0, log.bytes - bytes) });
   }
 
-  async #retire(old: DocumentLog, log: DocumentLog): Promise<boolean> {
+  /**
+   * Deletes an old key's log once the current log has all documents, and records that on the
+   * ledger.
+   */
+  async #retireOldLog(old: DocumentLog, log: DocumentLog): Promise<boolean> {
     const { cursor, bytes } = old;
     if (!(await this.#postDetached(log))) return false;
     await old.truncate(cursor);
@@ -289,9 +308,9 @@ export class Uploader {
   }
 
   /**
-   * Returns true if an in-place rewrite is safe and worthwhile. All documents must fit in the space
-   * of the logs. A single log must also shrink, and either hold removed documents or need only one
-   * message.
+   * Returns true if an eviction is safe and worthwhile. With old logs, all documents must fit in
+   * the space that the logs take now. A single log must be sure to shrink, and either hold removed
+   * documents or be small enough to repost in one message.
    */
   #mayEvict(): boolean {
     const { open, library, logs } = this.#options;
@@ -307,6 +326,7 @@ export class Uploader {
     return log.bytes >= size + SLACK_BYTES && (isBrief || isAsked);
   }
 
+  /** Runs an eviction. Returns true if one was attempted, even if it did not finish. */
   async #evict(): Promise<boolean> {
     const { open, library, logs } = this.#options;
     const log = logs.current;
@@ -360,6 +380,10 @@ export class Uploader {
     return !isNeeded || isComplete === true || isRefused === true;
   }
 
+  /**
+   * Returns true if old logs must stay, because a recovery through the guardians would not obtain
+   * the current data key yet.
+   */
   #awaitsGuardians(): boolean {
     const { open, logs } = this.#options;
     if (logs.old.every(({ bytes }) => bytes === 0)) return false;
@@ -367,16 +391,20 @@ export class Uploader {
   }
 
   async #postDetached(log: DocumentLog): Promise<boolean> {
-    this.#owesDetached = !(await this.#postAll(log, this.#detached()));
+    this.#owesDetached = !(await this.#postAll(log, this.#detachedParts()));
     return !this.#owesDetached;
   }
 
-  #detached(): readonly DocumentPart[] {
+  #detachedParts(): readonly DocumentPart[] {
     return [...this.#options.library.documents].flatMap(([id, { detached }]) =>
       detached.map((part) => ({ id, part })),
     );
   }
 
+  /**
+   * Posts the parts in batches. Returns true only if all were read back and the connection was not
+   * interrupted meanwhile.
+   */
   async #postAll(log: DocumentLog, all: readonly DocumentPart[]): Promise<boolean> {
     const { interruptions } = log;
     for (const parts of batches(all, Infinity, PIECE_BYTES, ({ part }) => sizeOf([part])))
@@ -385,7 +413,7 @@ export class Uploader {
   }
 }
 
-function overQuota(
+function overQuotaError(
   open: OpenDevice,
   cause: ProtocolError,
   awaitsGuardians: boolean,

@@ -1,7 +1,7 @@
 /** The order of one page's calls on a folder that stays in use. */
 import { expect, it, onTestFinished } from "vitest";
 import { PLATFORM, platformOf } from "../../../../hosts/device/home/platform.ts";
-import { takeTurn } from "../../../../hosts/device/home/turns.ts";
+import { acquireFolderMutex } from "../../../../hosts/device/home/folder-mutex.ts";
 import { flushMicrotasks } from "../../../../runtime/task.ts";
 
 /** A call with a clock of its own, and a function that fires its timer. */
@@ -15,7 +15,7 @@ function call(folder: string, onTurn: () => void): () => Promise<void> {
     return () => (fire = () => undefined);
   };
   const clock = { epoch: () => now, at };
-  void takeTurn({ folder, [PLATFORM]: { ...platformOf({}), clock } }, {}).then(onTurn);
+  void acquireFolderMutex({ folder, [PLATFORM]: { ...platformOf({}), clock } }, {}).then(onTurn);
   return async () => {
     await flushMicrotasks();
     fire();
@@ -26,7 +26,7 @@ function call(folder: string, onTurn: () => void): () => Promise<void> {
 // Of two take-overs the last wins, and in StrictMode only the last is wanted.
 it("calls go on in their order, also if a later one's timer fires first", async () => {
   const folder = "in use";
-  const holder = await takeTurn({ folder }, {});
+  const holder = await acquireFolderMutex({ folder }, {});
   onTestFinished(holder.end);
   holder.setInUse(true);
   const order: string[] = [];
@@ -44,7 +44,7 @@ it.each([0, 1, 2, 3, 4, 5, 6, 7])(
   "a call waits for a Home that starts to close %i microtasks after it has opened",
   async (microtasks) => {
     const folder = "closing";
-    const holder = await takeTurn({ folder }, {});
+    const holder = await acquireFolderMutex({ folder }, {});
     onTestFinished(holder.end);
     let hasTurn = false;
     call(folder, () => (hasTurn = true));

@@ -1,7 +1,9 @@
 /**
- * An in-process queue that serializes the calls on one folder. It is needed because React's
- * StrictMode and hot reloading open a device again while its earlier `Home` is still opening or
- * closing.
+ * An in-process mutex for each device folder. React's StrictMode and hot reloading open a device
+ * again while its earlier `Home` is still opening or closing, which would fail on the folder's real
+ * lock (a file lock, or its browser equivalent). The mutex makes such a call wait instead. It does
+ * not wait for good: if the earlier `Home` stays open, the call proceeds, and gets the real lock's
+ * error.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { flushMicrotasks } from "../../../runtime/task.ts";
@@ -10,20 +12,23 @@ import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { HomeFolder } from "./folder.ts";
 import { PLATFORM, platformOf } from "./platform.ts";
 
+/** The handle of a call that has passed the mutex. Call `end` to release it. */
 export interface Turn {
   /**
    * Marks whether the folder may be held for a long time, because its `Home` is open or waits for
-   * another tab or process.
+   * another tab or process. Other calls then wait only for their grace period.
    */
   readonly setInUse: (isInUse: boolean) => void;
   readonly end: () => void;
 }
 
-export interface Patience {
+export interface MutexWaitOptions {
+  /** Milliseconds to wait for a holder that is in use. Defaults to `GRACE_MS`. */
   readonly grace?: number;
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The state of the call that holds a folder's mutex. */
 interface Holder {
   isInUse: boolean;
   /** Waiting calls with a sequence number up to this one have exceeded their grace period. */
@@ -34,19 +39,20 @@ interface Holder {
  * Milliseconds to wait for an open `Home` to start closing, since a cleanup function may shut other
  * things down first.
  */
-const GRACE = 3000;
+const GRACE_MS = 3000;
 const holders = new Map<string, Holder>();
 const changes = new Notifier();
 let calls = 0;
 
 /**
- * Waits for the earlier calls on the folder. If a `Home` stays in use beyond the grace period, the
- * caller continues and runs into the folder's lock.
+ * Waits until the earlier calls on the folder have released the mutex, and takes it. If the holder
+ * stays in use beyond the grace period, it returns without the mutex, and the caller runs into the
+ * folder's real lock.
  * @throws ProtocolError `Aborted` if the signal fires
  */
-export async function takeTurn(
+export async function acquireFolderMutex(
   options: HomeFolder,
-  { grace = GRACE, signal }: Patience,
+  { grace = GRACE_MS, signal }: MutexWaitOptions,
 ): Promise<Turn> {
   const { folder } = options;
   const time = platformOf(options).clock;
@@ -57,8 +63,8 @@ export async function takeTurn(
     const hasChanged = (): boolean => holders.get(folder) !== holder || holder.isInUse !== isInUse;
     if (isInUse && grace === 0) break;
     const call = (calls += 1);
-    // Timers due at nearly the same time fire in any order, so each also ends the waits of earlier
-    // calls.
+    // Timers due at nearly the same time fire in any order. To keep waiting calls in order, each
+    // timer also ends the waits of earlier calls.
     const expire = (): void => {
       holder.overdue = Math.max(holder.overdue, call);
       changes.notify();
@@ -72,7 +78,7 @@ export async function takeTurn(
     await flushMicrotasks();
   }
   throwIfCancelled(signal);
-  // Do not register a simulated device, which stands for a separate machine.
+  // A simulated device stands for a separate machine, so it never holds this process's mutex.
   if (!holders.has(folder) && options[PLATFORM] === undefined) holders.set(folder, own);
   return {
     setInUse: (isInUse) => {
