@@ -281,5 +281,5 @@ export function optionFault(
   const option = given.find((name) => !names.includes(name));
   if (option === undefined) return deadlineFault(given);
   const what = `'${option}' is not an option of ${verb}`;
-  return { what, todo: `Use ${names.join(", ")}`, option };
+  return { what, todo: `Remove it, or use one of: ${names.join(", ")}`, option };
 }

@@ -316,7 +316,7 @@ class LockWalk<Code> {
       this.refuse(step, {
         code: "AURA1512",
         what: `the lock '${lock}' is taken while '${lower}' is held, but in the opposite order elsewhere`,
-        todo: "Take the locks in one order everywhere, or two sessions can deadlock",
+        todo: "Take the locks in one order everywhere, so that two sessions cannot deadlock",
         also: [opposite],
       });
       return;

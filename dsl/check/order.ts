@@ -216,7 +216,7 @@ function unbound<Code>(label: string): Fault<Code> {
   return {
     code: "AURA1401",
     what: `again names '${label}', which is not an enclosing recursion`,
-    todo: "Name an enclosing loop, or move it inside the loop that it repeats",
+    todo: "Name an enclosing loop",
   };
 }
 

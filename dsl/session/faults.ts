@@ -7,7 +7,10 @@ import { ProtocolError } from "../errors/errors.ts";
 
 const faults = {
   // Errors in a single label.
-  empty: ["AURA1011", "the session has an empty step: write one label between two dots"],
+  empty: [
+    "AURA1011",
+    "the session has an empty step: remove the extra dot, or write a label between the dots",
+  ],
   twice: ["AURA1012", "the session names the step '%' twice: rename one of them"],
   unreadable: [
     "AURA1013",
@@ -45,11 +48,11 @@ const faults = {
   strayBars: ["AURA1016", "the session cannot use '||' here: write a parallel as '( A || B )'"],
   oneBranch: [
     "AURA1017",
-    "the session's choice of '%' has one branch: write two or more as '{ A | B }'",
+    "the session's choice of '%' has one branch: remove the braces, or write two or more as '{ A | B }'",
   ],
   oneBlock: [
     "AURA1017",
-    "the session's parallel of '%' has one block: write two or more as '( A || B )'",
+    "the session's parallel of '%' has one block: remove the brackets, or write two or more as '( A || B )'",
   ],
   unreached: ["AURA1403", "no step can follow '%': remove the later steps, or move them before it"],
   dead: [

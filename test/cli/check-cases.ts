@@ -105,7 +105,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: edited(["action: count", "acton: count"]),
     exit: 1,
-    says: "poll.ts:12:35: 'acton' is not an option of local. Use at, action, result, combines, unblinds, once, undo, retry. (AURA1020)",
+    says: "poll.ts:12:35: 'acton' is not an option of local. Remove it, or use one of: at, action, result, combines, unblinds, once, undo, retry. (AURA1020)",
   },
   {
     code: "AURA1807",

@@ -168,7 +168,7 @@ export const unlawful: readonly Wrong[] = [
     name: "a session with an empty step",
     edits: [["Ask . Answer*", "Ask . . Answer*"]],
     says: [
-      "poll.ts:6:12, protocol poll: the session has an empty step: write one label between two dots. Correct the session type in the header.",
+      "poll.ts:6:12, protocol poll: the session has an empty step: remove the extra dot, or write a label between the dots. Correct the session type in the header.",
     ],
   },
   {

@@ -128,7 +128,7 @@ export const unreadable: readonly Wrong[] = [
     name: "a misspelt option",
     edits: [['combines: "Answer" }', 'combine: "Answer" }']],
     says: [
-      "poll.ts:12:50: 'combine' is not an option of local. Use at, action, result, combines, unblinds, once, undo, retry.",
+      "poll.ts:12:50: 'combine' is not an option of local. Remove it, or use one of: at, action, result, combines, unblinds, once, undo, retry.",
     ],
   },
   {

@@ -157,7 +157,7 @@ export const blockCases: readonly DiagnosticCase[] = [
     code: "AURA1401",
     name: "an again outside of its recursion",
     global: s.poll("Ask", [ask, s.again("Loop")]),
-    says: `Loop: again names 'Loop', which is not an enclosing recursion. Name an enclosing loop, or move it inside the loop that it repeats.`,
+    says: `Loop: again names 'Loop', which is not an enclosing recursion. Name an enclosing loop.`,
   },
   {
     code: "AURA1402",

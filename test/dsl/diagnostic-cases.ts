@@ -142,7 +142,7 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1011",
     name: "an empty step",
     global: s.poll("Ask . . Answer*", []),
-    says: "session: the session has an empty step: write one label between two dots. Correct the session type in the header.",
+    says: "session: the session has an empty step: remove the extra dot, or write a label between the dots. Correct the session type in the header.",
   },
   {
     code: "AURA1012",
@@ -190,13 +190,13 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1017",
     name: "one branch",
     global: s.poll("{ Yes }", []),
-    says: "session: the session's choice of 'Yes' has one branch: write two or more as '{ A | B }'. Correct the session type in the header.",
+    says: "session: the session's choice of 'Yes' has one branch: remove the braces, or write two or more as '{ A | B }'. Correct the session type in the header.",
   },
   {
     code: "AURA1017",
     name: "one block",
     global: s.poll("( Yes )", []),
-    says: "session: the session's parallel of 'Yes' has one block: write two or more as '( A || B )'. Correct the session type in the header.",
+    says: "session: the session's parallel of 'Yes' has one block: remove the brackets, or write two or more as '( A || B )'. Correct the session type in the header.",
   },
   {
     code: "AURA1018",

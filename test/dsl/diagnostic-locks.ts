@@ -112,7 +112,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       s.release("G", "keys"),
       s.release("H", "doors"),
     ]),
-    says: "F: the lock 'keys' is taken while 'doors' is held, but in the opposite order elsewhere. Take the locks in one order everywhere, or two sessions can deadlock. Also: B.",
+    says: "F: the lock 'keys' is taken while 'doors' is held, but in the opposite order elsewhere. Take the locks in one order everywhere, so that two sessions cannot deadlock. Also: B.",
   },
   {
     code: "AURA1512",
@@ -126,7 +126,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       s.release("E", "doors"),
       s.release("F", "keys"),
     ]),
-    says: "D: the lock 'doors' is taken while 'keys' is held, but in the opposite order elsewhere. Take the locks in one order everywhere, or two sessions can deadlock. Also: Sub.",
+    says: "D: the lock 'doors' is taken while 'keys' is held, but in the opposite order elsewhere. Take the locks in one order everywhere, so that two sessions cannot deadlock. Also: Sub.",
   },
   {
     code: "AURA1512",
@@ -138,7 +138,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       s.release("D", "doors"),
       s.call("Sub", { callee: takesDoorsInside }),
     ]),
-    says: "Sub: the lock 'doors' is taken while 'keys' is held, but in the opposite order elsewhere. Take the locks in one order everywhere, or two sessions can deadlock. Also: B.",
+    says: "Sub: the lock 'doors' is taken while 'keys' is held, but in the opposite order elsewhere. Take the locks in one order everywhere, so that two sessions cannot deadlock. Also: B.",
   },
   {
     code: "AURA1514",

@@ -28,8 +28,12 @@ expectType<["A star", "B step", "C star?"]>(parsed("A{p ∈ f}(E) . B(E) . C*(E)
 declare function fault<S extends string>(notation: S): SessionFault<S>;
 
 expectType<never>(fault("A . { B* | rec X { C . { F . X | G } } } . ( D || E? )"));
-expectType<"the session has an empty step: write one label between two dots">(fault(""));
-expectType<"the session has an empty step: write one label between two dots">(fault("A .  . B"));
+expectType<"the session has an empty step: remove the extra dot, or write a label between the dots">(
+  fault(""),
+);
+expectType<"the session has an empty step: remove the extra dot, or write a label between the dots">(
+  fault("A .  . B"),
+);
 expectType<"the session names the step 'A' twice: rename one of them">(fault("A . B . A"));
 expectType<"the session's step 'b' must start with a capital letter">(fault("A . b"));
 expectType<"the session expects '.' before 'B'">(fault("A B"));

@@ -194,7 +194,8 @@ describe("parseSession", () => {
 });
 
 describe("parseSession refuses", () => {
-  const empty = "the session has an empty step: write one label between two dots";
+  const empty =
+    "the session has an empty step: remove the extra dot, or write a label between the dots";
   const unreadable = (label: string) =>
     `the session cannot read '${label}': write steps as 'A . B' and families as 'A*'`;
   const twice = (label: string) =>
@@ -248,8 +249,14 @@ describe("parseSession refuses", () => {
     ["A | B", "the session cannot use '|' here: write a choice as '{ A | B }'"],
     ["rec X { A | B }", "the session cannot use '|' here: write a choice as '{ A | B }'"],
     ["{ A || B }", "the session cannot use '||' here: write a parallel as '( A || B )'"],
-    ["{ A . B }", "the session's choice of 'A' has one branch: write two or more as '{ A | B }'"],
-    ["( A . B )", "the session's parallel of 'A' has one block: write two or more as '( A || B )'"],
+    [
+      "{ A . B }",
+      "the session's choice of 'A' has one branch: remove the braces, or write two or more as '{ A | B }'",
+    ],
+    [
+      "( A . B )",
+      "the session's parallel of 'A' has one block: remove the brackets, or write two or more as '( A || B )'",
+    ],
     [
       "rec x { A }",
       "the session cannot read 'rec x': write a recursion as 'rec Loop { A . { B . Loop | C } }'",
