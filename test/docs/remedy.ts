@@ -7,14 +7,30 @@ export interface Remedy {
   readonly right: string;
 }
 
+export type Edit = readonly [from: string, to: string];
+
 export function remedyOf(code: string): Remedy {
-  const lines = readFileSync(`docs/reference/rules/${code}.diff`, "utf8").split("\n");
-  const without = (mark: string) =>
-    lines
-      .filter((line) => !line.startsWith(mark))
-      .map((line) => line.slice(2))
-      .join("\n");
-  return { wrong: program(without("+")), right: program(without("-")) };
+  return { wrong: program(linesOf(code, "+")), right: program(linesOf(code, "-")) };
+}
+
+/** Returns the program that breaks the rule, with the first occurrence of each edit's text replaced. */
+export function editedExample(code: string, edits: readonly Edit[]): string {
+  const edited = edits.reduce(
+    (text, [from, to]) => {
+      if (!text.includes(from)) throw new Error(`the example of ${code} does not have: ${from}`);
+      return text.replace(from, () => to);
+    },
+    linesOf(code, "+"),
+  );
+  return program(edited);
+}
+
+function linesOf(code: string, without: "+" | "-"): string {
+  return readFileSync(`docs/reference/rules/${code}.diff`, "utf8")
+    .split("\n")
+    .filter((line) => !line.startsWith(without))
+    .map((line) => line.slice(2))
+    .join("\n");
 }
 
 /** What stands around the lines of a remedy, and what `…` in them stands for. */
@@ -64,6 +80,7 @@ const options: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   broadcast: sent,
   send: sent,
   collect: sent,
+  distribute: sent,
   local: { action: "act" },
   choice: { decide: "decide" },
   call: called,
