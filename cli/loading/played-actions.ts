@@ -3,7 +3,7 @@ import { relative } from "node:path";
 import type { CommandHost } from "../../codegen/command.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 import { takesActions } from "../../runtime/session/actions/empty-message.ts";
-import { bindRoles, unattended } from "../../runtime/session/host/passed-actions.ts";
+import { bindRoles, requireNoPrompts } from "../../runtime/session/host/passed-actions.ts";
 import { loadActions, trialBeside } from "./load.ts";
 import { actionsInAll, actionsOfTrial, requirePassed } from "./contract-actions.ts";
 import type { ActionsByRole } from "./contract-actions.ts";
@@ -34,7 +34,7 @@ export async function actionsToPlay(
       ? await fromTrial(protocol, roles, file, host)
       : actionsInAll(await loadActions(modules, Object.keys(scripts), host.cwd), roles);
   requirePassed(scripts, roles, actions);
-  unattended(bindRoles(scripts, roles, actions));
+  requireNoPrompts(bindRoles(scripts, roles, actions));
   // List every played role, even without actions, because a handler declines a role that its
   // `actions` omit.
   return { ...Object.fromEntries(roles.map((role) => [role, {}])), ...actions };

@@ -41,13 +41,13 @@ export function arrivalAt(
   const now = loops.map(({ recursion, steps, ends, isBeginning }): Turn => {
     const before = turns.find(({ loop }) => loop === recursion.label);
     if (isNew || last === undefined || !steps.has(last) || before === undefined)
-      return turnOf(recursion, 0, {});
+      return describeIteration(recursion, 0, {});
     if (!isBeginning || !ends.has(last)) return before;
     // A new iteration begins, so inner loops restart and the previous iteration's values are
     // dropped.
     isNew = true;
     if (againOf(recursion) === undefined) known = without(known, steps);
-    return turnOf(recursion, before.turn + 1, facts);
+    return describeIteration(recursion, before.turn + 1, facts);
   });
   return { facts: known, turns: now, latest: { step, turns: now } };
 }
@@ -82,8 +82,8 @@ function isUnderWay({ sent, performed }: InterpreterState, node: ScriptNode): bo
 }
 
 /**
- * Returns the current iterations as a shared computation sees them, with `last` restricted to
- * agreed values.
+ * Returns the current iterations as a computation that every role runs sees them. Their `last`, the
+ * previous iteration's values, has only the values that all roles agree on.
  */
 export function commonTurns({
   script,
@@ -92,7 +92,7 @@ export function commonTurns({
   return turns.map((turn) => {
     if (turn.last === undefined) return turn;
     const { agreed = [] } = script.recursions?.find(({ label }) => label === turn.loop) ?? {};
-    return { ...turn, last: only(turn.last, agreed) };
+    return { ...turn, last: pickLabels(turn.last, agreed) };
   });
 }
 
@@ -112,17 +112,21 @@ export function iterationContext(turns: readonly Turn[]): Facts {
   return { turn: innermost.turn, last: detached(last) };
 }
 
-function only(facts: Facts, labels: readonly string[]): Facts {
+function pickLabels(facts: Facts, labels: readonly string[]): Facts {
   return Object.freeze(Object.fromEntries(labels.map((label) => [label, facts[label]])));
 }
 
 /** Describes one iteration of a loop. `before` holds the values of the previous iteration. */
-function turnOf({ label, atMost, last, ends }: Recursion, turn: number, before: Facts): Turn {
+function describeIteration(
+  { label, atMost, last, ends }: Recursion,
+  turn: number,
+  before: Facts,
+): Turn {
   return {
     loop: label,
     turn,
     ...(atMost !== undefined && { atMost }),
-    ...(atMost !== undefined && last && { last: only(before, last) }),
+    ...(atMost !== undefined && last && { last: pickLabels(before, last) }),
     ...(ends.length === 0 && { isOnce: true }),
   };
 }
@@ -167,24 +171,25 @@ function without(facts: Facts, labels: ReadonlySet<string>): Facts {
 }
 
 /** A loop that encloses a step, with its labels as sets. */
-interface Enclosing {
+interface EnclosingLoop {
   readonly recursion: Recursion;
   readonly steps: ReadonlySet<string>;
   readonly ends: ReadonlySet<string>;
-  /** Whether an iteration can begin with the step. */
+  /** True if an iteration of the loop can begin with the step. */
   readonly isBeginning: boolean;
 }
 
-const found = new WeakMap<Script, Map<string, readonly Enclosing[]>>();
-const sets = new WeakMap<readonly string[], ReadonlySet<string>>();
+const enclosingLoopsCache = new WeakMap<Script, Map<string, readonly EnclosingLoop[]>>();
+const labelSetCache = new WeakMap<readonly string[], ReadonlySet<string>>();
 
 /** Returns the loops around a step, outermost first. */
-function enclosingLoops(script: Script, step: string): readonly Enclosing[] {
-  return found.get(script)?.get(step) ?? findAround(script, step);
+function enclosingLoops(script: Script, step: string): readonly EnclosingLoop[] {
+  return enclosingLoopsCache.get(script)?.get(step) ?? findEnclosingLoops(script, step);
 }
 
-function findAround(script: Script, step: string): readonly Enclosing[] {
-  const setOf = (labels: readonly string[]) => getOrMake(sets, labels, () => new Set(labels));
+function findEnclosingLoops(script: Script, step: string): readonly EnclosingLoop[] {
+  const setOf = (labels: readonly string[]) =>
+    getOrMake(labelSetCache, labels, () => new Set(labels));
   const loops = (script.recursions ?? [])
     .filter(({ steps }) => setOf(steps).has(step))
     .map((recursion) => ({
@@ -193,6 +198,9 @@ function findAround(script: Script, step: string): readonly Enclosing[] {
       ends: setOf(recursion.ends),
       isBeginning: recursion.begins.includes(step),
     }));
-  getOrMake(found, script, () => new Map<string, readonly Enclosing[]>()).set(step, loops);
+  getOrMake(enclosingLoopsCache, script, () => new Map<string, readonly EnclosingLoop[]>()).set(
+    step,
+    loops,
+  );
   return loops;
 }

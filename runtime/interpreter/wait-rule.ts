@@ -52,7 +52,10 @@ export function quorumOf(wait: EventsWait, participants: Participants): Quorum {
   };
 }
 
-/** The conditions that end a wait before its deadline and below its quorum. Any one of them is enough. */
+/**
+ * Returns the conditions that end a wait before its deadline and below its quorum. Any one of them
+ * is enough.
+ */
 export function shortfallsOf({
   authors: { length },
   need,
@@ -60,7 +63,8 @@ export function shortfallsOf({
 }: Quorum): readonly Shortfall[] {
   if (!isOptional || need !== length || length === 1)
     return [{ states: ["declined", "absent"], least: length - need + 1 }];
-  // An optional wait for all skips absent members, but stops at the first that declines.
+  // An optional wait for all members continues without the absent ones, but ends as soon as one
+  // member's event is declined.
   return [
     { states: ["counted", "absent"], least: length },
     { states: ["declined"], least: 1 },

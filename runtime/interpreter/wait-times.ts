@@ -9,12 +9,18 @@ import { turnIn } from "./turns.ts";
 
 type Timed = Pick<ScriptNode, "instruction"> & Timing & { readonly delay?: Delay<AnyAmount> };
 
-/** Whether the wait is for an interrupt, which has no deadline of its own. */
+/**
+ * Checks whether the wait is for an interrupt: a message that stays open while another block of its
+ * race can end, and so has no deadline of its own.
+ */
 export function awaitsInterrupt({ within }: Pick<WaitTimes, "within">): boolean {
   return within === Infinity;
 }
 
-/** @param within the node's `within` in epochs, with its delay */
+/**
+ * Returns the limits of a node's wait: its length, and the date that ends or extends it, if any.
+ * @param within the node's `within` in epochs, with its delay
+ */
 export function timesOf(
   { until, interrupts, delay }: Timed,
   scope: DateScope,

@@ -15,7 +15,7 @@ import type { AccountKeeper } from "../membership/keeper.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import type { FactsOf, ResultOf } from "../session/run/outcome-type.ts";
-import { bindRoles, unattended } from "../session/host/passed-actions.ts";
+import { bindRoles, requireNoPrompts } from "../session/host/passed-actions.ts";
 import type { ActionsOfScripts, InputsOf, ParamsOf } from "./needs-type.ts";
 
 /** The simulated devices and account that a trial's `begin` receives. @tier advanced */
@@ -132,7 +132,7 @@ export function trialOf({ actions, ...trial }: Trial & { readonly actions?: unkn
  */
 export function withActions(scripts: ScriptsByRole, actions: unknown): ScriptsByRole {
   if (actions === undefined) return scripts;
-  const bound = unattended(bindRoles(scripts, Object.keys(scripts), actions));
+  const bound = requireNoPrompts(bindRoles(scripts, Object.keys(scripts), actions));
   return Object.fromEntries(bound.map((script) => [script.role, script]));
 }
 

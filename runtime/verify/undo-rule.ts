@@ -5,7 +5,7 @@ import type { EventFilter } from "../ledger/filter.ts";
 import { hasOnceStep, hasUndoSteps } from "../monitor/local-types.ts";
 import type { Finishing } from "../session/finish/complete.ts";
 import { isLateCancellation, serverRoles } from "../session/finish/server-rule.ts";
-import { sendersOf } from "../session/finish/role-progress.ts";
+import { pendingSenders } from "../session/finish/role-progress.ts";
 import { deviceHosting } from "../session/journal/hosting.ts";
 import { decisiveRoles, requiredRoles } from "../session/role/required-roles.ts";
 import {
@@ -73,7 +73,7 @@ export class UndoRule {
    * rule.
    */
   get servedRoles(): readonly string[] {
-    const senders = sendersOf(this.#role).map(({ role }) => role);
+    const senders = pendingSenders(this.#role).map(({ role }) => role);
     return [...serverRoles(this.#role.env), ...decisiveRoles(this.#role.env), ...senders];
   }
 

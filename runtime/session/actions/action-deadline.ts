@@ -1,6 +1,8 @@
 /**
- * The deadlines that an author enforces on its own actions, where no receiver's timeout would stop them: a message with
- * a date, an arbiter's message in a race, and an action that can stall while its receivers are offline.
+ * Sets deadlines on a role's own actions. Usually a slow action is ended by the timeout of the role
+ * that waits for its message. The author must enforce the limit itself in three cases: the message
+ * has a date (`until`); the author is the arbiter, which decides the race around the step; or the
+ * action can stall (wait for an operator's retry) while its receivers are offline.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
@@ -20,7 +22,7 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { isAsk } from "./asking.ts";
 import { nextDate, nextWrites } from "./next-writes.ts";
 
-interface Acting {
+interface RunningAction {
   readonly step: Extract<Instruction, { readonly kind: "Compute" }>;
   readonly call: string;
   readonly state: InterpreterState | undefined;
@@ -38,7 +40,7 @@ const deadlines = new WeakMap<InterpreterState, number>();
 export function withActionDeadline(
   watch: Watch<unknown, unknown>,
   env: RoleEnv,
-  { step, call, state }: Acting,
+  { step, call, state }: RunningAction,
 ): Watch<unknown, unknown> {
   if (state === undefined) return watch;
   const isOwnStep = step.open === undefined && step.isCommon !== true;
@@ -46,7 +48,7 @@ export function withActionDeadline(
   if (date !== undefined)
     return nextWrites(state).some(({ onTimeout }) => onTimeout)
       ? watch
-      : untilDate(watch, env, { step, call }, date);
+      : withDateDeadline(watch, env, { step, call }, date);
   const isArbiter = env.blocks.get(step.label)?.options.isArbiter === true;
   // A quorum may not need a family member, so a member's action is stalled only by a role that
   // waits for it.
@@ -56,25 +58,30 @@ export function withActionDeadline(
   if (within === undefined) return watch;
   const proposed = Math.max(nowOf(env.time) + within, env.minDeadline ?? 0);
   const what = `its action did not answer within ${within} epochs`;
-  const kept = (): number => getOrMake(deadlines, state, () => env.keepDeadline(call, proposed));
+  const journalledDeadline = (): number =>
+    getOrMake(deadlines, state, () => env.keepDeadline(call, proposed));
   return {
     ...watch,
     // The deadline is journalled lazily, because an action that answers at once needs no entry.
     get deadline() {
-      return kept();
+      return journalledDeadline();
     },
     get awaited() {
-      return requiredOnServer(env, env.script.role, kept() - within, [step.label]);
+      return requiredOnServer(env, env.script.role, journalledDeadline() - within, [step.label]);
     },
     atDeadline: () =>
       new ProtocolError({ code: "Timeout", what, todo: checkBeforeRepeat, where: watch.place }),
   };
 }
 
-function untilDate(
+/**
+ * Makes the wait for an action fail with a `Timeout` at the date of the message that the action
+ * leads to.
+ */
+function withDateDeadline(
   watch: Watch<unknown, unknown>,
   env: RoleEnv,
-  { step, call }: Omit<Acting, "state">,
+  { step, call }: Omit<RunningAction, "state">,
   date: () => number,
 ): Watch<unknown, unknown> {
   const { deadline, awaited } = deadlineFor(

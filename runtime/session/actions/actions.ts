@@ -1,9 +1,11 @@
 /**
- * Runs a role's actions durably: after a restart, the role uses the journalled answer.
- *
- * An unsealed payload is not journalled, because the ledger holds it. A payload that never reached
- * the ledger is computed again, which FROST relies on: a commitment must not outlive its nonces,
- * and those stay in memory.
+ * Calls the user's actions for a role, and journals their answers (return values), so that a replay
+ * after a restart continues with the same values. A `once` action has a side effect, so its intent
+ * is journalled before it starts. An action may be retried, or stall the session until an operator
+ * retries it.
+ * An unencrypted payload is not journalled, because the ledger holds it. A payload that never
+ * reached the ledger is computed again, which FROST relies on: a commitment must not outlive its
+ * nonces, and those stay in memory.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -68,6 +70,7 @@ interface ActionsHooks {
       open: OpenStep | undefined,
       isWritten: boolean,
     ): Watch<unknown, unknown>;
+    /** Checks whether this device's own wait for the step already has enough contributions. */
     hasQuorum(open: OpenStep): Task<boolean>;
     hurry(open: OpenStep): void;
   };
@@ -91,8 +94,8 @@ interface ActionsHooks {
 interface Answer {
   readonly value: unknown;
   /**
-   * Set if the answer differs from the one before the restart. It says why that one could not be
-   * journalled.
+   * Set if the action answered differently than before the restart. The text says why the earlier
+   * answer could not be journalled.
    */
   readonly diverged?: string;
 }
@@ -111,9 +114,15 @@ interface OpenCall {
  */
 const OPAQUE = "#";
 
+/**
+ * Performs the `Compute` instructions of one role. `run` is the entry point. A call that has no
+ * earlier answer passes through `#callWithRetries`, `#attempt`, `#startAttempt` and `#invoke`, in
+ * that order.
+ */
 export class Actions {
   readonly #env: RoleEnv;
   readonly #hooks: ActionsHooks;
+  /** The number of calls so far of each action, from which the calls are named. */
   readonly #counts = new Map<string, number>();
   /**
    * True once a `local` step was skipped, so that later actions that could read its value are
@@ -147,12 +156,13 @@ export class Actions {
     const { computed, rules } = this.#env;
     if (step.writes !== undefined) computed.writing.set(label, step);
     if (isAgreed === true && rules.comparesResults) computed.beforeSharedStep(step);
-    // Recover the role's own choice from its first message on the ledger. That does not work for a
-    // choice by everyone, where the same write may follow another branch.
+    // If the role's first message of a branch is already on the ledger, the role has made this
+    // choice before. That does not work for a choice that every role computes, where the same
+    // message may follow another branch.
     const decided =
       firsts === undefined || isAgreed === true ? undefined : branchWritten(this.#env, firsts);
     const answer =
-      decided === undefined ? yield* this.#answer(step, call, state) : { value: decided };
+      decided === undefined ? yield* this.#getAnswer(step, call, state) : { value: decided };
     if (answer === undefined)
       return step.open === undefined
         ? { kind: "Computed", value: undefined }
@@ -185,11 +195,15 @@ export class Actions {
     }
   }
 
+  /**
+   * Calls an action again during a replay, so that it can rebuild its state on `device`. Returns
+   * the new answer, if the call was needed and answered in time.
+   */
   *#rerun(step: Compute, call: string, replay: Replay, needs: Needs): Task<Answer | undefined> {
     const env = this.#env;
     const { label } = step;
-    // Hold the timeline, which would otherwise mistake the wait for the backlog for the end of the
-    // replay.
+    // The timeline treats the replay as finished once all roles are idle. Hold it, because `mayAct`
+    // can leave this role idle while unread events are fetched.
     const hold = env.timeline.hold();
     try {
       yield* this.#hooks.mayAct(label, false);
@@ -197,7 +211,7 @@ export class Actions {
       hold.release();
     }
     const use = new DeviceUse(env, label);
-    const run = this.#caller(step, call, use);
+    const run = this.#bindContext(step, call, use);
     const key = this.#keyOf(call);
     const answer = needsRerun(env, key, use)
       ? yield* rerunAction({ env, replay, label, use }, run, this.#hooks.waitAt(label), needs)
@@ -225,6 +239,7 @@ export class Actions {
     return `action ${this.#env.session.id} ${call}`;
   }
 
+  /** Describes a call for the role's table of side effects. */
   #effectOf({ label, isCommon, action, writes }: Compute, call: string): ActionCall {
     const idempotencyKey = idempotencyKeyOf(this.#env, call, isCommon === true);
     return {
@@ -237,7 +252,8 @@ export class Actions {
     };
   }
 
-  #intend(step: Compute, call: string): ActionCall {
+  /** Journals that a `once` action is about to start, and prepares the context for its `undo`. */
+  #recordIntent(step: Compute, call: string): ActionCall {
     const { session, script, effects } = this.#env;
     const { facts, turns, to } = step;
     const effect = this.#effectOf(step, call);
@@ -247,7 +263,11 @@ export class Actions {
     return effect;
   }
 
-  #answered(step: Compute, call: string, payload: unknown): void {
+  /**
+   * Journals a `once` action's original payload for `undo` and `onOrphan`, and calls the
+   * `onPayload` hook.
+   */
+  #keepPayload(step: Compute, call: string, payload: unknown): void {
     const effect = this.#effectOf(step, call);
     this.#env.effects.answered(effect.key, payload);
     this.#hooks.onPayload(effect, { call, to: step.to });
@@ -257,7 +277,7 @@ export class Actions {
    * Gets a call's answer from the journal, a prompt or the action. Returns `undefined` if the step
    * ended without this device's part.
    */
-  *#answer(step: Compute, call: string, at?: InterpreterState): Task<Answer | undefined> {
+  *#getAnswer(step: Compute, call: string, at?: InterpreterState): Task<Answer | undefined> {
     const { secret } = this.#env;
     const { label, open, once, writes, purpose, isCommon, action } = step;
     const state = open === undefined ? "open" : contributionState(this.#env, open);
@@ -267,16 +287,16 @@ export class Actions {
       return undefined;
     }
     const entry = secret.journal.recovered(key);
-    const earlier = this.#earlier(step, entry);
+    const earlier = this.#recoveredAnswer(step, entry);
     if (isAsk(action) && at !== undefined) {
-      // Treat a prompt's answer as derived, because a person may have read any value and is not
-      // asked again.
+      // Mark the step as derived from computed values, because the person may have read any of
+      // them, and a replay does not ask again to find out.
       this.#env.computed.derived.add(label);
       const asking = this.#ask({ ...step, action }, call, at, state === "written");
       return earlier ?? (yield* this.#unlessSkipped(step, call, asking));
     }
-    // Treat a replayed `once` answer as derived, because the action is not called again to show
-    // which values it read.
+    // Mark a replayed `once` step as derived from computed values, because its action is not called
+    // again to show which values it read.
     if (earlier !== undefined && once === true) this.#env.computed.derived.add(label);
     if (earlier !== undefined && (once === true || purpose === "branch")) return earlier;
     const replay = earlier && replayOf(secret);
@@ -289,24 +309,24 @@ export class Actions {
       yield* this.#attempt(wanted);
       return earlier;
     }
-    const answer = yield* this.#unlessSkipped(step, call, this.#retried(wanted));
+    const answer = yield* this.#unlessSkipped(step, call, this.#callWithRetries(wanted));
     if (answer === undefined) return undefined;
     const value = isForEmptyMessage(action) ? {} : answer.value;
     if (entry?.startsWith(OPAQUE) === true) warnOfRepeat(this.#env, step, "opaque");
     if (!isJournalled(step) && !(step.isAgreed === true && isSingleCall(step))) return { value };
     if (writes === undefined)
-      return yield* this.#record(step, key, value, once === true && isCommon !== true);
-    if (once === true) this.#answered(step, call, answer.value);
+      return yield* this.#journalAnswer(step, key, value, once === true && isCommon !== true);
+    if (once === true) this.#keepPayload(step, call, answer.value);
     // Journal the wire form, which includes the defaults that the schema chose.
     const wire = yield* encodePayload({ ...writes, label: step.label }, value, this.#env);
-    yield* this.#record(step, key, wire);
+    yield* this.#journalAnswer(step, key, wire);
     return { value: new EncodedPayload(wire) };
   }
 
   /**
-   * Runs `calling`, and journals it if the step ends without an answer. A replay then skips the
-   * step too, although the ledger may not show that end. Inline code is still called, to rebuild
-   * its state on `device`.
+   * Runs `calling`. If the step ends without an answer, journals that the call was skipped, so that
+   * a replay skips it too, although the ledger may not show that end. Such a replay still calls
+   * inline code, to rebuild its state on `device`.
    */
   *#unlessSkipped(
     step: Compute,
@@ -330,13 +350,20 @@ export class Actions {
     return undefined;
   }
 
-  *#retried(wanted: OpenCall): Task<Answer | undefined> {
+  /**
+   * Attempts an action until it answers, as far as its `retry` option and the operator's retries
+   * allow. Returns `undefined` if the step ends first.
+   */
+  *#callWithRetries(wanted: OpenCall): Task<Answer | undefined> {
     const attempts = Attempts.of(this.#env, this.#keyOf(wanted.call), wanted.step);
     if (attempts === undefined) return yield* this.#attempt(wanted);
     try {
       for (;;) {
         const { number } = attempts;
-        const isDue = yield* attempts.awaitNext(() => this.#watch(wanted), this.#hooks.notices);
+        const isDue = yield* attempts.awaitNext(
+          () => this.#unneededWatch(wanted),
+          this.#hooks.notices,
+        );
         const answer = isDue ? yield* this.#attempt(wanted, attempts) : undefined;
         if (answer !== undefined && attempts.canStall)
           yield* this.#stallIfInvalid(wanted, answer, attempts);
@@ -389,9 +416,9 @@ export class Actions {
     yield* this.#awaitTimeline(step, call, attempts?.number);
     const { timeline } = this.#env;
     const block = blockAt(this.#env, step.label);
-    if (block === undefined || this.#isPast(step, call))
-      return yield* this.#start(wanted, attempts);
-    const answer = yield* timeline.attempt(this.#start(wanted, attempts));
+    if (block === undefined || this.#mayHavePassed(step, call))
+      return yield* this.#startAttempt(wanted, attempts);
+    const answer = yield* timeline.attempt(this.#startAttempt(wanted, attempts));
     block.reach(Math.floor(timeline.position));
     return answer;
   }
@@ -400,7 +427,7 @@ export class Actions {
    * Checks whether an earlier run may already have passed this call: its outcome is journalled, or
    * it is of a kind that never is.
    */
-  #isPast(step: Compute, call: string): boolean {
+  #mayHavePassed(step: Compute, call: string): boolean {
     const { journal } = this.#env.secret;
     const key = this.#keyOf(call);
     if (step.writes === undefined && !isJournalled(step)) return true;
@@ -417,7 +444,7 @@ export class Actions {
       secret: { journal },
     } = this.#env;
     const key = this.#keyOf(call);
-    if (this.#isPast(step, call)) return;
+    if (this.#mayHavePassed(step, call)) return;
     const wait = (): SessionWait => this.#hooks.waitAt(step.label);
     const block = blockAt(this.#env, step.label);
     if (block === undefined) return yield* timeline.awaitEarlierWork("step", 0, wait);
@@ -430,7 +457,11 @@ export class Actions {
     );
   }
 
-  *#start(wanted: OpenCall, attempts?: Attempts): Task<Answer | undefined> {
+  /**
+   * Starts one attempt, unless its step is over or its date has passed. The intent of a `once`
+   * action is made durable first.
+   */
+  *#startAttempt(wanted: OpenCall, attempts?: Attempts): Task<Answer | undefined> {
     const { secret, effects } = this.#env;
     const { step, call, state } = wanted;
     const { label, once, isCommon } = step;
@@ -439,21 +470,22 @@ export class Actions {
     if (once === true) {
       secret.requireJournal();
       if (!(yield* this.#mayStart(step, state))) return undefined;
-      this.#intend(step, call);
+      this.#recordIntent(step, call);
       yield* secret.journal.flush();
     }
     // Flush the host's storage first, so that a crash in this action loses neither its intent nor
     // an earlier `once` answer.
     if (once === true || effects.device.hasNewAnswer)
       yield* attempting(attempt, stored(effects.device.stored()));
-    // A shared computation cannot reach the device, so it needs no check. A `once` action is
-    // checked a second time, because the flush took time.
+    // Check that the session and the step are still open. A shared computation needs no check,
+    // because it cannot reach the device. A `once` action is checked a second time, because the
+    // flush took time.
     if ((once === true || isCommon !== true) && !(yield* this.#mayStart(step, state))) {
       const key = this.#keyOf(call);
       if (once === true && !effects.all.has(key)) effects.drop(key);
       return undefined;
     }
-    return yield* attempting(attempt, this.#call(wanted, attempts));
+    return yield* attempting(attempt, this.#invoke(wanted, attempts));
   }
 
   /**
@@ -463,9 +495,9 @@ export class Actions {
    */
   #isPastDate(wanted: OpenCall): boolean {
     const { step, call, state } = wanted;
-    if (state === undefined || this.#isPast(step, call) || nextDate(state) === undefined)
+    if (state === undefined || this.#mayHavePassed(step, call) || nextDate(state) === undefined)
       return false;
-    const watch = this.#watch(wanted);
+    const watch = this.#unneededWatch(wanted);
     if (nowOf(watch.time) < endOf(watch)) return false;
     const end = watch.atDeadline();
     if (end instanceof ProtocolError) throw end;
@@ -519,7 +551,7 @@ export class Actions {
   }
 
   /** Returns a watch that ends when the action's answer is not needed any more. */
-  #watch({ step, call, state, isWritten }: OpenCall): Watch<unknown, unknown> {
+  #unneededWatch({ step, call, state, isWritten }: OpenCall): Watch<unknown, unknown> {
     const { waits } = this.#hooks;
     const { label, open } = step;
     const watch = withActionDeadline(waits.answerWatch(label, open, isWritten), this.#env, {
@@ -550,7 +582,8 @@ export class Actions {
     const { once, facts, turns, to } = step;
     const key = this.#keyOf(call);
     if (once === true) env.secret.requireJournal();
-    const watch = (): Watch<unknown, unknown> => this.#watch({ step, call, state, isWritten });
+    const watch = (): Watch<unknown, unknown> =>
+      this.#unneededWatch({ step, call, state, isWritten });
     if (!(yield* awaitEarlierStall(env, key, step.label, watch))) return undefined;
     yield* this.#awaitTimeline(step, call);
     if (!(yield* this.#mayStart(step, state))) return undefined;
@@ -567,18 +600,18 @@ export class Actions {
       context: (signal) => actionContext(env, { facts, turns, call }, signal, present({ to })),
       keep: (answer, journalled) => {
         if (once === true) {
-          const effect = this.#intend(step, call);
+          const effect = this.#recordIntent(step, call);
           env.effects.began(effect, this.#hooks.sessions);
           env.effects.ended(effect, { status: "answered", answer });
-          if (step.writes !== undefined) this.#answered(step, call, answer);
+          if (step.writes !== undefined) this.#keepPayload(step, call, answer);
         }
-        return this.#record(step, key, journalled);
+        return this.#journalAnswer(step, key, journalled);
       },
     });
   }
 
   /** Returns the call's answer from before the restart, out of the journal or the ledger. */
-  #earlier({ label, writes, to }: Compute, entry: string | undefined): Answer | undefined {
+  #recoveredAnswer({ label, writes, to }: Compute, entry: string | undefined): Answer | undefined {
     if (entry !== undefined && !entry.startsWith(OPAQUE))
       return { value: writes === undefined ? restore(entry) : new EncodedPayload(restore(entry)) };
     if (writes === undefined || writes.isSealed) return undefined;
@@ -589,11 +622,16 @@ export class Actions {
     return written && { value: new EncodedPayload(written.payload) };
   }
 
-  *#call(
+  /**
+   * Calls the user's function and waits for it. Records the outcome in the table of side effects,
+   * even if it arrives after the wait has ended. Returns `undefined` if the step ended first, or if
+   * another attempt follows.
+   */
+  *#invoke(
     { step, call, state, isWritten }: OpenCall,
     attempts?: Attempts,
   ): Task<Answer | undefined> {
-    const watch = this.#watch({ step, call, state, isWritten });
+    const watch = this.#unneededWatch({ step, call, state, isWritten });
     const onPending =
       blockAt(this.#env, step.label) &&
       (() => recordAttempt(this.#env.secret.journal, this.#keyOf(call), attempts?.number ?? 1));
@@ -602,7 +640,7 @@ export class Actions {
     const effect = step.once === true ? this.#effectOf(step, call) : undefined;
     const row = effect && effects.began(effect, this.#hooks.sessions);
     const use = new DeviceUse(this.#env, step.label);
-    const run = this.#caller(step, call, use);
+    const run = this.#bindContext(step, call, use);
     const followed: typeof run =
       effect === undefined ? run : (signal) => effects.follow(run(signal));
     let isOverdue = false;
@@ -629,8 +667,8 @@ export class Actions {
     if (effect !== undefined && end.status !== "over") {
       if (isLost) effects.late(effect, end, true);
       else effects.ended(effect, end);
-      // If the action's block loses its race, the error fails no session, so report it as late
-      // instead.
+      // An error normally reaches the application by failing the session. If the action's block
+      // loses its race, the session continues, so report the error as a late outcome instead.
       if (!isLost && !effects.all.has(effect.key))
         blockAt(this.#env, step.label)?.onLoss(() => effects.late(effect, end, true));
     }
@@ -643,7 +681,12 @@ export class Actions {
     return undefined;
   }
 
-  #caller(step: Compute, call: string, use: DeviceUse): (signal: () => AbortSignal) => unknown {
+  /** Returns a function that builds the action's context and calls the action with it. */
+  #bindContext(
+    step: Compute,
+    call: string,
+    use: DeviceUse,
+  ): (signal: () => AbortSignal) => unknown {
     const { action, to, isCommon, facts, turns } = step;
     const known = { facts, turns, call };
     const receiver = to === undefined ? {} : { to };
@@ -653,7 +696,7 @@ export class Actions {
           action,
           isCommon === true
             ? commonContext(this.#env, known)
-            : this.#watched(
+            : this.#trackDerivedReads(
                 step,
                 actionContext(this.#env, { facts, turns, call, onDeviceRead }, signal, receiver),
               ),
@@ -662,16 +705,20 @@ export class Actions {
   }
 
   /**
-   * Marks the step as derived if its action reads a computed value, because it then differs between
-   * devices whenever that value does.
+   * Wraps a context so that reading a value that every role computes marks this step as derived. If
+   * devices disagree on that value, this step's answer differs between them too.
    */
-  #watched({ label, isAgreed }: Compute, context: Facts): Facts {
+  #trackDerivedReads({ label, isAgreed }: Compute, context: Facts): Facts {
     const { labels, derived } = this.#env.computed;
     if (labels.size === 0 || isAgreed === true || !this.#env.rules.comparesResults) return context;
     return watchReads(context, new Set([...labels, ...derived]), () => derived.add(label));
   }
 
-  *#record(
+  /**
+   * Journals an answer and flushes the journal. An answer that is not plain data is stored only as
+   * a hash, which shows after a restart whether the action answered differently.
+   */
+  *#journalAnswer(
     { label, once, writes, to }: Compute,
     key: string,
     value: unknown,

@@ -37,10 +37,18 @@ export const ask: (context: unknown) => never = /* @__PURE__ */ Object.assign(
 
 const questions = /* @__PURE__ */ acrossCopies("questions.1", new WeakMap<Prompt, Question>());
 
+/**
+ * Returns the runtime's internal description of a prompt, or `undefined` for an object that is not
+ * one of its prompts.
+ */
 export function questionOf(prompt: Prompt): Question | undefined {
   return questions.get(prompt);
 }
 
+/**
+ * Shows a prompt, waits for a valid answer and makes it durable. Returns `undefined` if the step
+ * ends without an answer.
+ */
 function* askPerson(question: Question): Task<{ readonly value: unknown } | undefined> {
   const { env, progress, keep } = question;
   if (progress === undefined) {
@@ -63,7 +71,7 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
       yield* env.timeline.awaitEarlierWork("timer", endOf(watch), question.wait);
     const end = yield* waitFor({
       ...watch,
-      check: () => open.valid ?? overOf(watch.check()),
+      check: () => open.valid ?? wrapEnd(watch.check()),
       atDeadline: () => ({ over: watch.atDeadline() }),
       listen: (wake) => open.listen(wake),
       isBusy: () => false,
@@ -98,8 +106,9 @@ function* askPerson(question: Question): Task<{ readonly value: unknown } | unde
 }
 
 /**
- * Returns the prompt's watch, which ignores a lost connection or a stall if the step has a date. A
- * host that stores prompts closes them itself.
+ * Returns the watch that closes the prompt. A lost connection or a stall (a failed step that waits
+ * for an operator's retry) normally holds timeouts back, but must not keep a prompt open past its
+ * step's date. A host that stores prompts closes them itself.
  */
 function promptWatch(question: Question): Question["watch"] {
   const { watch } = question;
@@ -109,6 +118,10 @@ function promptWatch(question: Question): Question["watch"] {
   return { ...watch, backlog: { ...backlog, isUnread: () => false, isStalled: () => false } };
 }
 
+/**
+ * Describes the prompt's step and the messages that follow it, with the epoch at which the prompt
+ * opened, for a server that extends waits when it is late.
+ */
 function messagesAfter({ env, key, idempotencyKey, step, state }: Question): Awaited {
   const { openingOf } = env.backlog?.lateness ?? {};
   const session = env.session.id;
@@ -156,7 +169,7 @@ function ownDate({ state, watch }: Question): number | undefined {
  * Returns a getter for an open prompt's deadline, which only a stall changes. It is computed lazily
  * on a host that stores prompts.
  */
-function movingDeadline(question: Question): () => Prompt["deadline"] {
+function deadlineGetter(question: Question): () => Prompt["deadline"] {
   const { backlog } = question.env;
   const stalled = (): number => stalledTime(backlog?.stallPeriods?.() ?? []);
   const current = () => ({ stalled: stalled(), deadline: deadlineOf(question) });
@@ -168,10 +181,14 @@ function movingDeadline(question: Question): () => Prompt["deadline"] {
   };
 }
 
-function overOf(over: unknown): { readonly over: unknown } | undefined {
+function wrapEnd(over: unknown): { readonly over: unknown } | undefined {
   return over === undefined ? undefined : { over };
 }
 
+/**
+ * A prompt that is being shown. It validates the answers that the application gives, and keeps the
+ * first valid one.
+ */
 class OpenPrompt {
   /** The first valid answer. */
   valid: ValidAnswer | undefined;
@@ -180,7 +197,7 @@ class OpenPrompt {
   readonly #closed = new Promise<undefined>((resolve) =>
     this.#closing.signal.addEventListener("abort", () => resolve(undefined)),
   );
-  #kept: ValidAnswer | undefined;
+  #storedAnswer: ValidAnswer | undefined;
   #wake: (() => void) | undefined;
   /**
    * Serialises the checks of answers, so that they run in the order in which the answers were
@@ -197,7 +214,7 @@ class OpenPrompt {
     const { path: [role = env.script.role, ...calls] = [], params } = step.action;
     const { signal } = this.#closing;
     const given = context(() => signal);
-    const deadline = movingDeadline(this.#question);
+    const deadline = deadlineGetter(this.#question);
     const prompt = {
       step: [...calls, step.label].join("."),
       role,
@@ -227,10 +244,14 @@ class OpenPrompt {
    * @param kept the answer that was stored, if any
    */
   close(kept?: ValidAnswer): void {
-    this.#kept ??= kept;
+    this.#storedAnswer ??= kept;
     fire(this.#closing);
   }
 
+  /**
+   * Implements `prompt.answer`. Resolves once this answer is stored, and rejects if it is invalid
+   * or the prompt closes without it.
+   */
   async #answer(given: unknown): Promise<void> {
     // Copy the answer, because a form may mutate it while an asynchronous schema runs.
     const value = mutableCopy(given);
@@ -244,12 +265,13 @@ class OpenPrompt {
     this.#queue = checking.catch(() => undefined);
     await Promise.race([checking, this.#closed]);
     await this.#closed;
-    if (valid !== undefined && valid === this.#kept) return this.#question.env.hosting.sent?.();
+    if (valid !== undefined && valid === this.#storedAnswer)
+      return this.#question.env.hosting.sent?.();
     const { env, step } = this.#question;
     throw new ProtocolError({
       code: "InvalidState",
       what:
-        this.#kept === undefined
+        this.#storedAnswer === undefined
           ? "the prompt has closed: its step or its session is over, or the device was closed"
           : "the prompt has already been answered",
       todo: "Remove a prompt from view when its signal fires",

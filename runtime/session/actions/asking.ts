@@ -29,6 +29,10 @@ export interface Audience {
   readonly callees: () => readonly string[];
 }
 
+/**
+ * The internal description of one prompt: its step, the role's state there, and the means to wait
+ * for and store its answer.
+ */
 export interface Question extends Audience {
   readonly env: RoleEnv;
   readonly step: Extract<Instruction, { readonly kind: "Compute" }> & { readonly action: Asks };

@@ -1,5 +1,6 @@
 /**
- * Tracks the attempts of one call of an action that has `retry` or can stall. The number of
+ * Tracks the attempts of one call of an action that has `retry` or can stall. To stall is to wait
+ * for an operator's retry after the last attempt, instead of failing the session. The number of
  * failures and the time of the next attempt are journalled.
  */
 import * as v from "valibot";
@@ -102,11 +103,14 @@ export class Attempts {
     return this.#state.failures + 1;
   }
 
-  /** Schedules the next attempt, or stalls the session. Returns false if this error ends the role. */
+  /**
+   * Handles an attempt's error: schedules the next attempt or stalls the session, and returns true.
+   * Returns false if the error ends the role.
+   */
   retries(error: unknown): boolean {
     const { attempts, delay = "1s", maxDelay = Infinity } = this.#call.retry;
     const isLast = this.#recentFailures + 1 >= attempts;
-    const verdict = isLast && !this.canStall ? "final" : this.#judge(error);
+    const verdict = isLast && !this.canStall ? "final" : this.#classifyError(error);
     if (verdict === "final" || (verdict === "unknown" && !this.canStall)) {
       this.#error = undefined;
       return false;
@@ -114,14 +118,17 @@ export class Attempts {
     if (isLast || verdict === "unknown") this.stall(error);
     else {
       const max = Math.min(this.#epochs(maxDelay), this.#epochs(`${MAX_SECONDS}s`));
-      this.#fail(error, backoff(this.#recentFailures, { first: this.#epochs(delay), max }));
+      this.#recordFailure(
+        error,
+        backoff(this.#recentFailures, { first: this.#epochs(delay), max }),
+      );
     }
     return true;
   }
 
   /** Counts the running attempt as failed, and stalls the session. */
   stall(error: unknown): void {
-    this.#fail(error, 0);
+    this.#recordFailure(error, 0);
     this.#beginStall();
   }
 
@@ -147,7 +154,7 @@ export class Attempts {
     const { retryAt } = this.#state;
     if (retryAt === undefined) return false;
     if (this.#recentFailures > 0) {
-      const end = yield* this.#pause(retryAt, this.limited(needed()), notices);
+      const end = yield* this.#awaitBackoff(retryAt, this.limited(needed()), notices);
       if (end !== OVERDUE) return end === DUE;
       this.#beginStall();
     }
@@ -167,7 +174,7 @@ export class Attempts {
     return Math.max(0, this.#state.failures - (this.#stall?.attempts ?? 0));
   }
 
-  #fail(error: unknown, pause: number): void {
+  #recordFailure(error: unknown, pause: number): void {
     const { time, secret } = this.#env;
     this.#error = error;
     keepError(secret.journal, this.#call.key, error);
@@ -183,7 +190,15 @@ export class Attempts {
     this.#stall?.begin(failure, this.#error);
   }
 
-  *#pause(retryAt: number, needed: Watch<unknown, unknown>, notices: Notices): Task<unknown> {
+  /**
+   * Waits out the backoff before the next attempt. Returns `DUE`, or the result of `needed` if that
+   * ends first.
+   */
+  *#awaitBackoff(
+    retryAt: number,
+    needed: Watch<unknown, unknown>,
+    notices: Notices,
+  ): Task<unknown> {
     const { label: step } = this.#call;
     const attempt = this.number;
     yield* this.#env.secret.journal.flush();
@@ -226,7 +241,11 @@ export class Attempts {
       Reflect.defineProperty(error, "cause", { value: this.#error, configurable: true });
   }
 
-  #judge(thrown: unknown): "final" | "transient" | "unknown" {
+  /**
+   * Classifies an error by the step's `retry.isFinal`. The result is `"unknown"` if that function
+   * throws or returns a promise.
+   */
+  #classifyError(thrown: unknown): "final" | "transient" | "unknown" {
     if (isRefusal(thrown)) return "final";
     try {
       const verdict: unknown = this.#call.retry.isFinal?.(thrown);

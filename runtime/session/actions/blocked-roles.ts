@@ -1,6 +1,7 @@
 /**
  * Finds where each role blocks while a message is missing. The message's receivers block on it and
- * send nothing later, which blocks further roles.
+ * send nothing later, which blocks further roles. `later-deadlines.ts` uses this to find the
+ * timeouts that limit an unanswered prompt.
  */
 import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { CallingNode, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -56,6 +57,7 @@ export function stopsWithout(unsent: readonly string[], scripts: ScriptsByRole):
   return getOrMake(byUnsent, unsent.join("\n"), () => findStops(unsent, scripts));
 }
 
+/** Walks all scripts repeatedly, until no further step turns out to be blocked. */
 function findStops(unsent: readonly string[], scripts: ScriptsByRole): StopsByRole {
   const stops = new Map<string, readonly Stop[]>();
   const missing = new Set(unsent);
@@ -82,6 +84,10 @@ type Surroundings = Pick<Stop, "calls" | "choice"> & {
   readonly loops: ScriptBody;
 };
 
+/**
+ * Walks a list of steps, and returns true if the role can be blocked at its end. Adds the role's
+ * stops, and the messages that it cannot send, to `walk`.
+ */
 function isBlockedAfter(
   body: ScriptBody,
   isBlockedBefore: boolean,

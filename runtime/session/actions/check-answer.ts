@@ -117,6 +117,10 @@ export function branchesAt({ env, step, state }: Question): readonly string[] | 
   return Object.freeze(open.map(({ name }) => name));
 }
 
+/**
+ * Takes an answer that a server has validated and stored. If the schema's output was stored with
+ * it, that output is used, and the schema does not run again.
+ */
 function* takeAccepted(question: Question, { value, reading }: CheckedAnswer): Task<ValidAnswer> {
   const {
     env,
@@ -146,7 +150,7 @@ export function* acceptAnswer(
   const { writes, branches } = expected;
   const snapshot = requireSnapshot(answer, where);
   if (snapshot.length > MAX_SNAPSHOT)
-    throw refusal(
+    throw invalidAnswerError(
       where,
       "the answer is over 1 MiB",
       "Store it elsewhere, and answer with its name",
@@ -158,7 +162,8 @@ export function* acceptAnswer(
   const { schema } = writes.event;
   if (!mayVary(schema)) return { value: snapshot };
   const parsed = yield* parseTask(schema, fromWire(wire));
-  if ("issue" in parsed) throw refusal(where, parsed.issue, "Answer again", [], parsed.cause);
+  if ("issue" in parsed)
+    throw invalidAnswerError(where, parsed.issue, "Answer again", [], parsed.cause);
   const entry = readingOf(snapshotOf(fromWire(wire)), parsed.value);
   return { value: snapshot, reading: requireSnapshot({ wire, entry }, where) };
 }
@@ -189,9 +194,10 @@ function payloadOf(event: AnyEvent, answer: unknown, where: ErrorPlace): unknown
 function refuseFalse(answer: unknown, where: ErrorPlace): void {
   if (answer !== false) return;
   const todo = "Leave the prompt unanswered to decline, or give the step a schema";
-  throw refusal(where, "the message is empty, so it cannot say false", todo);
+  throw invalidAnswerError(where, "the message is empty, so it cannot say false", todo);
 }
 
+/** Runs `encoding`, and adds the schema's issues to an `InvalidInput` error that it throws. */
 function* withIssues(
   encoding: Task<unknown>,
   { schema }: AnyEvent,
@@ -204,7 +210,7 @@ function* withIssues(
     if (!(error instanceof ProtocolError) || error.code !== "InvalidInput") throw error;
     const issues = yield* settled(issuesOf(schema, answer));
     const todo = issues.length > 0 ? "Correct this error's issues, and answer again" : error.todo;
-    throw refusal(where, error.what, todo, issues, error.cause);
+    throw invalidAnswerError(where, error.what, todo, issues, error.cause);
   }
 }
 
@@ -216,7 +222,11 @@ function requireBranch(
   if (open.some((branch) => branch === answer)) return;
   const named = branches.find((branch) => branch === answer);
   if (named !== undefined) throw closedBranch(named, open, where);
-  throw refusal(where, "the answer names no branch", `Answer with one of: ${open.join(", ")}`);
+  throw invalidAnswerError(
+    where,
+    "the answer names no branch",
+    `Answer with one of: ${open.join(", ")}`,
+  );
 }
 
 export function closedBranch(
@@ -225,7 +235,11 @@ export function closedBranch(
   where: ErrorPlace,
 ): ProtocolError {
   const what = `the branch '${name}' is not open: it would exceed its loop's atMost, or its date has passed`;
-  return refusal(where, what, `Answer with one of the prompt's branches: ${open.join(", ")}`);
+  return invalidAnswerError(
+    where,
+    what,
+    `Answer with one of the prompt's branches: ${open.join(", ")}`,
+  );
 }
 
 /** Validates the value given with a branch whose first step is not a prompt, and so takes none. */
@@ -233,13 +247,17 @@ export function requireNoValue(isEmpty: boolean, answer: unknown, where: ErrorPl
   if (isEmpty) return refuseFalse(answer, where);
   if (answer === undefined) return;
   const what = "the branch's first step has a function, so it takes no value";
-  throw refusal(where, what, "Pass undefined as the value, or pass ask as the step's action");
+  throw invalidAnswerError(
+    where,
+    what,
+    "Pass undefined as the value, or pass ask as the step's action",
+  );
 }
 
 function requireSnapshot(answer: unknown, where: ErrorPlace): string {
   const snapshot = snapshotOf(answer);
   if (typeof snapshot === "string") return snapshot;
-  throw refusal(
+  throw invalidAnswerError(
     where,
     `the answer cannot be stored: ${snapshot.message}`,
     snapshot.kind === TOO_DEEP
@@ -248,7 +266,7 @@ function requireSnapshot(answer: unknown, where: ErrorPlace): string {
   );
 }
 
-function refusal(
+function invalidAnswerError(
   where: ErrorPlace,
   what: string,
   todo: string,

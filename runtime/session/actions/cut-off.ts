@@ -1,6 +1,7 @@
 /**
- * Recognises an action's attempt in a race that a restart interrupted. Its time has kept running,
- * so overdue timers fire before it is repeated.
+ * Recognises an attempt of an action, inside a race, that a restart interrupted. The other blocks'
+ * timers kept running meanwhile, so those that are overdue must fire before the attempt is
+ * repeated.
  */
 import { drive } from "../../task.ts";
 import type { Journal } from "../journal/journal.ts";

@@ -41,7 +41,8 @@ export class DeviceUse {
     const isRebuilt = rules.comparesResults && script.rerun !== false && Object(inputs) === inputs;
     if (this.#hasRead || !isRebuilt) return;
     this.#hasRead = true;
-    // Journal a read that follows an `await`, because a replay could not foresee it.
+    // Journal a read that happens after the function's first `await`. A replay must know in advance
+    // that the call will read `device`, in order to wait for it.
     if (this.#hasReturned) secret.journal.record(this.#key, "");
   }
 }

@@ -1,6 +1,8 @@
 /**
- * Finds the deadlines of later steps that also limit a prompt. A role that waits for such a step
- * can time out before the prompt's receivers do, and so end the session.
+ * Finds the deadlines of later steps that also limit a prompt. If A's prompt leads to a message to
+ * B, and C waits for B's next message, C can time out before B does, and so end the session. A
+ * *stop* is the step at which a role blocks while the prompt is unanswered (see
+ * `blocked-roles.ts`).
  */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
@@ -17,7 +19,7 @@ import { calleesOf } from "../role/callees.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { pathOf, stopsWithout } from "./blocked-roles.ts";
 import type { Place, Stop } from "./blocked-roles.ts";
-import { endOfWait, pathsTo, spanOf, withoutOtherBranches } from "./peers-deadline.ts";
+import { endOfWait, pathsTo, totalWaitEpochs, withoutOtherBranches } from "./peers-deadline.ts";
 
 /**
  * Returns the epochs at which the roles that wait for a later step time out, in this session and in
@@ -33,18 +35,20 @@ export function laterDeadlines(
   const isLater = ({ node, calls }: Stop): boolean =>
     !unsent.some((path) => path.split(" ")[0] === (calls[0] ?? node).label);
   const ends = [...stopsWithout(unsent, scripts)].flatMap(([role, stops]) => {
-    // The session can continue without a member of a family.
+    // Ignore a family (a role with several devices), because the session can continue after one
+    // member has timed out.
     if (typeof session.participants[role] !== "string") return [];
     const latest = new Map<unknown, number>();
     for (const stop of stops) {
-      const end = isLater(stop) ? endOfStop(env, state, stop, role) : Infinity;
+      const end = isLater(stop) ? timeoutAtStop(env, state, stop, role) : Infinity;
       // At a choice, a peer waits as long as the slowest branch allows.
       const wait = stop.choice ?? stop;
       latest.set(wait, Math.max(end, latest.get(wait) ?? end));
     }
     return [...latest.values()];
   });
-  // Ignore an estimate in the past, which means that its role was offline and began to wait later.
+  // Ignore an estimate in the past. The session is still running, so that role must have been
+  // offline and begun to wait later.
   const ahead = ends.filter((end) => end > nowOf(time));
   if (call?.from === undefined) return ahead;
   const { from } = call;
@@ -52,7 +56,11 @@ export function laterDeadlines(
   return [...ahead, ...laterDeadlines(from.env, from.state, paths)];
 }
 
-function endOfStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: string): number {
+/**
+ * Estimates the epoch at which a role times out at its blocking step. Returns `Infinity` if that is
+ * unknown, or would not end the session.
+ */
+function timeoutAtStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: string): number {
   const { node, calls, omitted } = stop;
   const turn = turnIn(state);
   // The session can continue after an optional call or one member's call has timed out.
@@ -66,7 +74,10 @@ function endOfStop(env: RoleEnv, state: InterpreterState, stop: Stop, role: stri
   if (path === undefined) return Infinity;
   const before = path[1].filter((each) => !omitted.some((wait) => wait.node === each));
   if (!hasReached(env, stop, before)) return Infinity;
-  const span = [...omitted, stop].reduce((sum, each) => sum + lengthOf(env, turn, each, role), 0);
+  const span = [...omitted, stop].reduce(
+    (sum, each) => sum + waitLengthAt(env, turn, each, role),
+    0,
+  );
   const eventsIn = (passed: readonly CallingNode[]): readonly SignedEvent[] =>
     passed.flatMap((each) => messagesIn(env, each));
   return endOfWait(
@@ -90,8 +101,8 @@ function hasUnknownEnd({ node, calls }: Place, isEvaluated: boolean): boolean {
 }
 
 /**
- * Checks that the ledger shows only sleeps left before the role's blocking step. Otherwise the
- * start of its wait is unknown.
+ * Checks that the role has reached its blocking step, or has only sleeps left before it, according
+ * to the ledger. Otherwise the start of its wait is unknown.
  */
 function hasReached(env: RoleEnv, { node, calls, choice }: Stop, before: ScriptBody): boolean {
   const raced = new Set(
@@ -120,7 +131,7 @@ function hasReached(env: RoleEnv, { node, calls, choice }: Stop, before: ScriptB
  * Returns the epochs that a role waits at a blocking step, including the delays that the enclosing
  * calls add.
  */
-function lengthOf(env: RoleEnv, turn: number, { node, calls }: Place, role: string): number {
+function waitLengthAt(env: RoleEnv, turn: number, { node, calls }: Place, role: string): number {
   const { session, call } = env;
   const delayOf = (...block: readonly string[]): number => {
     const pathFrom = (depth: number): string =>
@@ -131,7 +142,7 @@ function lengthOf(env: RoleEnv, turn: number, { node, calls }: Place, role: stri
       call?.delayAt?.(pathFrom(0), role) ?? 0,
     );
   };
-  if (!isRaceNode(node)) return spanOf([node], env, turn) + delayOf();
+  if (!isRaceNode(node)) return totalWaitEpochs([node], env, turn) + delayOf();
   const spans = delaysOf(node.delays ?? {}, session, turn);
   return spans.size === 0
     ? Infinity

@@ -15,7 +15,8 @@ export function nextDate(state: InterpreterState): (() => number) | undefined {
   const names = nextWrites(state).map(({ until }) => until);
   const dates = names.filter((name) => name !== undefined);
   if (dates.length === 0 || dates.length < names.length) return undefined;
-  // The date is unknown while a shared computation that it may read is still ahead.
+  // The date may depend on a value that every role computes. It is unknown while such a computation
+  // is still ahead.
   const first = remaining(state.frames).find(
     (node) => node.instruction !== "Compute" || "given" in node,
   );

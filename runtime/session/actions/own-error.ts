@@ -9,14 +9,14 @@ import { causeOf } from "../journal/cause.ts";
  * the function ran, and would be false of this one. A peer that read `ServerFull`, for example,
  * would retry and repeat the function's side effects.
  */
-const KEPT = new Set<ProtocolErrorReason | undefined>([
+const REASONS_PASSED_ON = new Set<ProtocolErrorReason | undefined>([
   "Declined",
   "Rejected",
   "Outdated",
   "Failed",
 ]);
 
-const thrown = acrossCopies("thrown.1", new WeakSet<ProtocolError>());
+const userErrors = acrossCopies("thrown.1", new WeakSet<ProtocolError>());
 
 /**
  * Rethrows the error of a user's function. A `ProtocolError` keeps its code, and usually gets the
@@ -24,8 +24,8 @@ const thrown = acrossCopies("thrown.1", new WeakSet<ProtocolError>());
  */
 export function rethrowOwn(cause: unknown): never {
   if (!(cause instanceof ProtocolError)) throw cause;
-  thrown.add(cause);
-  if (KEPT.has(cause.reason)) throw cause;
+  userErrors.add(cause);
+  if (REASONS_PASSED_ON.has(cause.reason)) throw cause;
   const { code, what, todo, where, blamed, missing } = cause;
   throw new ProtocolError({
     code,
@@ -42,7 +42,7 @@ export function rethrowOwn(cause: unknown): never {
 /** Checks whether an error came from a user's function, and not from the runtime itself. */
 export function isOwnError(error: unknown): boolean {
   if (!(error instanceof ProtocolError)) return true;
-  return [error, error.cause].some((each) => each instanceof ProtocolError && thrown.has(each));
+  return [error, error.cause].some((each) => each instanceof ProtocolError && userErrors.has(each));
 }
 
 /**
@@ -60,7 +60,7 @@ export function concealed(error: ProtocolError): ProtocolError {
 export function thrownCause(failure: unknown): string | undefined {
   if (!(failure instanceof ProtocolError)) return causeOf(failure);
   const { cause, reason, what } = failure;
-  if (thrown.has(failure)) return causeOf(what);
+  if (userErrors.has(failure)) return causeOf(what);
   // Skip a cancellation's `cause`, which only repeats its reason.
   if (cause !== undefined && cause !== failure.detail) return thrownCause(cause);
   return reason === undefined || reason === "ActionFailed" ? causeOf(what) : undefined;

@@ -1,8 +1,9 @@
 /**
- * Computes when the peers stop waiting for a role's next message. A peer begins to wait after the
- * last event that it wrote or received, so the deadline follows from the scripts and the ledger. It
- * is thus the same for a choice and the message that follows it, and after a restart. A peer that
- * was busy or offline began later, and waits longer.
+ * Estimates when the peers stop waiting for a role's next message, which gives a prompt its
+ * `deadline` and bounds a replay. Peers do not announce their deadlines. But a peer begins to wait
+ * after the last event that it wrote or received, so its deadline follows from its script and the
+ * ledger, and is the same after a restart. A peer that was busy or offline began later, and waits
+ * longer than the estimate.
  */
 import { allNodes, bodiesIn, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { CallingNode, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -30,10 +31,10 @@ import type { RoleEnv } from "../role/role-env.ts";
 import type { Question } from "./asking.ts";
 
 /** A peer's wait, with the nodes that the peer may have performed before it. */
-type Path = readonly [wait: ScriptNode, before: ScriptBody];
+type WaitPath = readonly [wait: ScriptNode, before: ScriptBody];
 
 /** The position of the sending role, from which its peers' deadlines are computed. */
-interface Position extends Pick<Question, "env"> {
+interface SenderPosition extends Pick<Question, "env"> {
   /** Returns the events that show when the peer finished these calls. */
   readonly eventsIn: (calls: readonly CallingNode[]) => readonly SignedEvent[];
   readonly turn: number;
@@ -59,7 +60,8 @@ export function nextDeadline(env: RoleEnv): number {
   const ends = Object.values(scripts).flatMap(({ role, steps }) =>
     pathsTo(isWaitFor(labels), steps).map((path) => endOfWait(position, path, role)),
   );
-  // A peer may be waiting inside a call, whose session is not known yet.
+  // A peer may be waiting inside a call, whose session is not known yet. Assume that such a wait
+  // begins at this moment.
   const called = nodes.flatMap(({ label = "" }) => Object.values(calledScripts(scripts, label)));
   const inCalls = nodesWithin(called)
     .filter(isEventWait)
@@ -77,7 +79,7 @@ export function nextDeadline(env: RoleEnv): number {
 export function peersDeadline(question: Question): number {
   const { env, state, watch } = question;
   const labels = nextMessages(state);
-  const position: Position = {
+  const position: SenderPosition = {
     env,
     eventsIn: () => question.callees().flatMap((id) => env.ledger.events({ session: id })),
     turn: turnIn(state),
@@ -138,16 +140,16 @@ export function pathsTo(
   isWanted: (node: ScriptNode) => boolean,
   body: ScriptBody,
   earlier: ScriptBody = [],
-): Path[] {
-  const none = (): Path[] => [];
-  const inside = (node: ScriptNode, before: ScriptBody): Path[] =>
+): WaitPath[] {
+  const none = (): WaitPath[] => [];
+  const inside = (node: ScriptNode, before: ScriptBody): WaitPath[] =>
     bodiesIn<ScriptNode>(node).flatMap((inner) => pathsTo(isWanted, inner, before));
   // An earlier iteration of a loop precedes a wait, but a parallel block does not.
-  const parallel = (node: ScriptNode, passed: ScriptBody): Path[] => {
+  const parallel = (node: ScriptNode, passed: ScriptBody): WaitPath[] => {
     const blocks = allNodes([node]);
     return inside(node, [...earlier.filter((each) => !blocks.includes(each)), ...passed]);
   };
-  const cases: Cases<ScriptBody, Path[]> = {
+  const cases: Cases<ScriptBody, WaitPath[]> = {
     Branch: (node, passed) => inside(node, [...earlier, ...passed]),
     Loop: (node, passed) => inside(node, [...earlier, ...allNodes<ScriptNode>([node]), ...passed]),
     Fork: parallel,
@@ -166,7 +168,7 @@ export function pathsTo(
     Abort: none,
     Return: none,
   };
-  return body.flatMap((node, index): Path[] => {
+  return body.flatMap((node, index): WaitPath[] => {
     if (!allNodes([node]).some(isWanted)) return [];
     const passed = allNodes(body.slice(0, index));
     return isWanted(node) ? [[node, [...earlier, ...passed]]] : visit(node, passed, cases);
@@ -174,12 +176,14 @@ export function pathsTo(
 }
 
 /**
- * Estimates the epoch at which a peer's wait times out.
+ * Estimates the epoch at which a peer's wait times out. The wait starts at the latest event of the
+ * steps before it, plus any sleeps since. Its end is that start plus its length, moved by dates and
+ * by a server's outages.
  * @param span the length of the wait, if its node alone does not give it
  */
 export function endOfWait(
-  { env, eventsIn, turn, state, isAwaited }: Position,
-  [wait, before]: Path,
+  { env, eventsIn, turn, state, isAwaited }: SenderPosition,
+  [wait, before]: WaitPath,
   peer: string,
   span?: number,
 ): number {
@@ -193,7 +197,8 @@ export function endOfWait(
   const delay = call?.delayAt?.(wait.label ?? "", peer) ?? 0;
   const openings = ledger.events({ session: session.id, step: openedStep });
   const events = ledger.events({ session: session.id }).filter(({ step, iteration, epoch }) => {
-    // A peer that allows for a delay may have been the first to enter the call.
+    // Count only the call's earliest opening record if the peer's wait includes a delay, because
+    // the peer may have entered the call first and begun to wait then.
     if (step === openedStep && delay > 0) return openings.every((each) => each.epoch >= epoch);
     const label = messageLabel(step);
     return passed.has(label) && !isAwaited(label, iteration);
@@ -210,11 +215,11 @@ export function endOfWait(
   // A member of a family writes its own contribution just before it waits for the others'.
   const earlier = before.at(-1)?.label === wait.label ? before.slice(0, -1) : before;
   const sent = events.flatMap(({ step, epoch }) => (epoch === latest ? messageLabel(step) : []));
-  const { start, sleeps } = lastStep(
+  const { start, sleeps } = lastMessageEnd(
     { env, turn, state, peer, heard, sent, dated },
     withoutOtherBranches(earlier, events),
   );
-  const own = spanOf([wait], env, turn);
+  const own = totalWaitEpochs([wait], env, turn);
   const deadline = Math.max(
     afterWaits({ env, turn, state }, start, sleeps) + (span ?? delay + own),
     ((state && timesOf(wait, state, own).notBefore?.()) ?? 0) + delay,
@@ -227,8 +232,9 @@ export function endOfWait(
     state?.script.dates ? deadline - (span ?? delay + own) : start,
     [wait.label ?? ""],
   );
-  // After a skipped optional message, prefer the running wait's own deadline: the ledger does not
-  // show which outages extended the skipped wait.
+  // If the peer has skipped an optional message, its start is only an estimate, because the ledger
+  // does not show which outages extended the skipped wait. Prefer the deadline of the running wait,
+  // if this host has it.
   const lateness = start > heard ? latenessOf({ awaited, backlog: env.backlog }) : undefined;
   const running = lateness?.endOfWait(session.id, wait.label ?? "");
   return running ?? endOf({ deadline, awaited, backlog: env.backlog });
@@ -248,9 +254,10 @@ export function withoutOtherBranches(
   return nodes.filter((node) => !others.some((body) => body.includes(node)));
 }
 
-interface PeersPast extends Pick<Position, "env" | "turn" | "state"> {
+/** The evidence of how far a peer had come before its wait. */
+interface PeerProgress extends Pick<SenderPosition, "env" | "turn" | "state"> {
   readonly peer: string;
-  /** The epoch of the peer's latest events. `sent` has their labels. */
+  /** The epoch of the latest event that the peer wrote or received before its wait. */
   readonly heard: number;
   readonly sent: readonly string[];
   /** The races and calls, whose end the ledger shows although they have no message of their own. */
@@ -262,7 +269,10 @@ interface PeersPast extends Pick<Position, "env" | "turn" | "state"> {
  * is an optional message to this role, its deadline is used, because no event shows that the peer
  * skipped it.
  */
-function lastStep(past: PeersPast, nodes: ScriptBody): { start: number; sleeps: ScriptBody } {
+function lastMessageEnd(
+  past: PeerProgress,
+  nodes: ScriptBody,
+): { start: number; sleeps: ScriptBody } {
   const { env, peer, heard, sent, dated } = past;
   const index = nodes.findLastIndex((node) => "event" in node || dated.includes(node));
   const sleeps = nodes.slice(index + 1).filter((node) => "epochs" in node);
@@ -274,7 +284,7 @@ function lastStep(past: PeersPast, nodes: ScriptBody): { start: number; sleeps: 
     !sent.includes(node.label) &&
     nodesOf(env.script, node.label).some(isEventWait);
   if (!mayBeOmitted) return { start: heard, sleeps };
-  const before = lastStep(past, nodes.slice(0, index));
+  const before = lastMessageEnd(past, nodes.slice(0, index));
   const since = afterWaits(past, before.start, before.sleeps);
   const deadline = afterWaits(past, since, [node]);
   const now = env.time.epoch();
@@ -286,7 +296,7 @@ function lastStep(past: PeersPast, nodes: ScriptBody): { start: number; sleeps: 
 
 /** Returns the epoch at which a peer that begins at `start` has waited out these nodes. */
 function afterWaits(
-  { env, turn, state }: Pick<Position, "env" | "turn" | "state">,
+  { env, turn, state }: Pick<SenderPosition, "env" | "turn" | "state">,
   start: number,
   nodes: ScriptBody,
 ): number {
@@ -294,12 +304,13 @@ function afterWaits(
     (at, node) =>
       "until" in node && state
         ? Math.max(at, latestDate(node.until, state))
-        : at + spanOf([node], env, turn),
+        : at + totalWaitEpochs([node], env, turn),
     start,
   );
 }
 
-export function spanOf(nodes: ScriptBody, { session }: RoleEnv, turn: number): number {
+/** Returns the total epochs of these nodes' timeouts and sleeps. */
+export function totalWaitEpochs(nodes: ScriptBody, { session }: RoleEnv, turn: number): number {
   return nodes.reduce((span, node) => {
     const amounts = amountsOf(node, session, turn);
     return "what" in amounts ? span : span + amounts.within + amounts.epochs;

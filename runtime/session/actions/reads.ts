@@ -1,4 +1,7 @@
-/** Observes which facts a user function reads from its context, through any helper. */
+/**
+ * Observes which step values a user's function reads from its context, even if it reads them in a
+ * helper.
+ */
 import type { Facts } from "../../interpreter/instruction.ts";
 
 /**

@@ -1,7 +1,8 @@
 /**
- * Calls a function again during a replay, although the role already has its answer. Errors are
- * ignored, and the role waits only briefly, unless the function may leave state on `device`. If
- * such a call hangs, the session is stalled, and the call is repeated.
+ * Calls a function again during a replay, although the role already has its answer, because the
+ * function may keep state on `device` (the private inputs) that later steps need. Errors are
+ * ignored. The role waits only briefly, unless the function reads `device`. If such a call hangs,
+ * the session is reported as stalled, and the call is repeated.
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -79,7 +80,7 @@ export function* rerunAction(
         return undefined;
       }
       if (end.over instanceof ProtocolError) throw end.over;
-      if (end.over !== "late" || !repeats(rerun, attempt, hold)) return undefined;
+      if (end.over !== "late" || !handleOverrun(rerun, attempt, hold)) return undefined;
       const error = aborted.check();
       if (error !== undefined) throw error;
     }
@@ -113,7 +114,7 @@ export function rerunCheck(
     };
     const follow = (call: Promise<unknown> | undefined, attempt: number): void => {
       cancel = time.at(deadlineOf(rerun, attempt), () =>
-        repeats(rerun, attempt, hold) ? follow(ignoringError(run), attempt + 1) : end(),
+        handleOverrun(rerun, attempt, hold) ? follow(ignoringError(run), attempt + 1) : end(),
       );
       void Promise.resolve(call).then(end);
     };
@@ -142,7 +143,7 @@ function deadlineOf({ env, replay, label, use }: Rerun, attempt: number): number
 /**
  * Handles a repeated call that has exceeded its time limit. Returns true if it must be made again.
  */
-function repeats({ env, replay, label, use }: Rerun, attempt: number, hold: Hold): boolean {
+function handleOverrun({ env, replay, label, use }: Rerun, attempt: number, hold: Hold): boolean {
   if (!use.mayLeaveState) {
     replay.outlasted(label);
     return false;

@@ -1,6 +1,7 @@
 /**
- * Finds the dates at which the other blocks of a step's races end, even before the arbiter has
- * reached their `wait`.
+ * Finds the date at which a prompt's block will lose its race, because a rival block ends with a
+ * `wait` until that date. This works even before the arbiter, the role that decides the race, has
+ * reached that `wait`.
  */
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { latestDate } from "../../interpreter/dates.ts";

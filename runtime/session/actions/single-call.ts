@@ -1,6 +1,7 @@
 /**
- * An action with `commits` or `retry` usually reaches another system, so a replay does not call it once it has answered.
- * It is still called, with a warning, if the role needs its state on `device` or cannot journal its answer.
+ * Avoids repeating an action with `commits` or `retry` during a replay, because such an action
+ * usually reaches another system. It is still called again, with a warning, if the role needs its
+ * state on `device` or cannot journal its answer.
  */
 import type { Instruction } from "../../interpreter/instruction.ts";
 import { warnOnce } from "../../warning.ts";
@@ -34,6 +35,10 @@ export function noteAnswered(env: RoleEnv, step: Compute, key: string, use: Devi
     env.secret.journal.record(STATELESS + key, "");
 }
 
+/**
+ * Checks whether a replay must call the action again. It need not if the journal shows that the
+ * action answered without reading `device`.
+ */
 export function needsRerun({ secret }: RoleEnv, key: string, use: DeviceUse): boolean {
   return use.mayLeaveState || secret.journal.recovered(STATELESS + key) === undefined;
 }

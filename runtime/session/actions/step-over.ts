@@ -37,19 +37,21 @@ export function isStepOver(
       purpose === "value" &&
       isAgreed !== true &&
       !isReplicaWrite(env, step) &&
-      leadsNowhere(env, state)
+      isUselessLocalStep(env, state)
     );
   const node = nodeOf(state.frames);
   const family = node?.instruction === "WriteToLedger" ? node.toEach : undefined;
-  // A role writes to the members in order, and can only skip all the remaining ones together.
+  // A role sends to a family's members one by one, and can only skip all the remaining ones
+  // together.
   const to = family === undefined ? undefined : addresseesAt(family, state).slice(state.sent);
   return receiversHavePassed(env, label, open.iteration, to, isAsk(step.action));
 }
 
 /**
- * Checks whether a prompt needs its receivers' tallies to close at a quorum, which their next
- * events may show only days later. Peers do not ask, because a member that has asked would be
- * awaited at the end.
+ * Checks whether a prompt must ask its receivers for tallies, their records of which messages they
+ * counted. A tally closes the prompt as soon as a quorum is reached without it, which the
+ * receivers' next events may show only days later. Only served sessions ask, because among peers a
+ * member that has asked would be awaited at the end.
  */
 export function needsTallies(env: RoleEnv, { label, open }: Compute): boolean {
   const { hosting, session, script } = env;
@@ -60,8 +62,8 @@ export function needsTallies(env: RoleEnv, { label, open }: Compute): boolean {
 }
 
 /**
- * Checks whether all other players have aborted an optional call. This needs its own check, because
- * a family's aborts alone end no session.
+ * Checks whether all other roles have aborted an optional call. This needs its own check, because a
+ * family's aborts alone end no session.
  */
 export function isCallOver(env: RoleEnv): boolean {
   if (env.call?.isOptional !== true) return false;
@@ -116,7 +118,7 @@ function isReplicaWrite({ session, script }: RoleEnv, { action }: Compute): bool
  * Checks whether a `local` step is useless: it directly precedes an optional message, and only
  * messages whose receivers have finished could read it.
  */
-function leadsNowhere(env: RoleEnv, { frames, outer }: InterpreterState): boolean {
+function isUselessLocalStep(env: RoleEnv, { frames, outer }: InterpreterState): boolean {
   const { body = [], index = 0 } = frames.at(-1) ?? {};
   const end = body.findIndex(
     (node, at) => at > index && (node.instruction !== "Compute" || node.given !== undefined),

@@ -1,4 +1,8 @@
-/** Stalls one call of an action, `accept` or `save` until the operator retries it. The stall is journalled, so a replay stops there too. */
+/**
+ * Stalls one call of an action, `accept` or `save`: after a failure, the call waits for an operator
+ * to retry it, instead of failing the session. The stall is journalled, so a replay stops there
+ * too.
+ */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Task } from "../../task.ts";
@@ -95,9 +99,9 @@ export class StepStall {
   }
 
   /**
-   * Stalls the call: journals the failure, and notifies the host. `since` is the epoch of the first
-   * attempt, from which a retry restores the lost time.
-   * @param since when the first attempt began. A retry gets back the time since then
+   * Stalls the call: journals the failure, and notifies the host.
+   * @param failure its `since` is the epoch of the first attempt. After the retry, deadlines are
+   * extended by the time since then
    */
   begin(failure: { attempts: number; cause: string; since: number }, thrown: unknown): void {
     const { stalls } = this.#env.timeline;
@@ -134,8 +138,8 @@ export class StepStall {
       });
       if (end instanceof ProtocolError) throw end;
       if (end !== RETRIED) return false;
-      // Add the period first, so that the host stores it with this entry. No replay finds the stall
-      // after that.
+      // Add the stall's period before clearing its journal entry, so that the host stores both
+      // together. Once the entry is cleared, a replay could not recover the period.
       addPeriod();
       this.#record({ attempts });
       yield* secret.journal.flush();

@@ -13,12 +13,13 @@ import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 
 /** A verdict that blames nobody, with an explanation for the error. */
-export interface Explained extends Uncounted {
+export interface ExplainedVerdict extends Uncounted {
   readonly explanation: string;
   /** True if the author is known to hold a different value. */
   readonly differs?: boolean;
 }
 
+/** The labels of one role's steps whose values are Views. */
 export class Views {
   readonly labels = new Set<string>();
 
@@ -58,7 +59,7 @@ export class Views {
   judge(accept: AnyAccept, payload: unknown, context: Facts): Awaitable<Verdict> {
     let view: string | undefined;
     const watched = watchReads(context, this.labels, (label) => (view ??= label), true);
-    const withoutBlame = (verdict: Verdict): Verdict | Explained => {
+    const withoutBlame = (verdict: Verdict): Verdict | ExplainedVerdict => {
       if (view === undefined || verdict.accepted || verdict.reason === undefined) return verdict;
       const explanation = `accept rejected it as ${verdict.reason} after reading '${view}', which can differ between honest devices; compare with a pin or a broadcast instead`;
       return { accepted: false, explanation };
@@ -72,6 +73,7 @@ export class Views {
   }
 }
 
+/** Checks whether a step's own value can differ between honest devices. */
 function givesView({ instruction, state }: Step): boolean {
   const node = nodeOf(state.frames);
   const isWrite = node?.instruction === "WriteToLedger";

@@ -50,6 +50,10 @@ export function* awaitLock(
   return end === "held" ? undefined : end;
 }
 
+/**
+ * Checks whether the ledger shows that the lock was acquired: an event inside the critical section
+ * exists, or a role has completed the acquire's session.
+ */
 function isAcquired(
   { acquire, labels }: CriticalSection,
   iteration: number,

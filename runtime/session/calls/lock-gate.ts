@@ -37,7 +37,7 @@ export type LockGate = (
  */
 export function lockGate(env: RoleEnv): LockGate | undefined {
   const sections = Object.values(env.scripts)
-    .flatMap(sectionsOf)
+    .flatMap(findCriticalSections)
     .filter(({ acquire }) => !Object.values(acquire.roles).includes(env.script.role));
   if (sections.length === 0) return undefined;
   return ({ frames, performed }, label) => {
@@ -50,7 +50,11 @@ export function lockGate(env: RoleEnv): LockGate | undefined {
   };
 }
 
-function sectionsOf({ steps }: Script): readonly CriticalSection[] {
+/**
+ * Finds a script's critical sections: the steps between a required `takeLock` call and the last
+ * `giveLock` call of the same block.
+ */
+function findCriticalSections({ steps }: Script): readonly CriticalSection[] {
   const all = scriptFacts({ steps }).nodes;
   if (!all.some((node) => isCallOf(GIVE_LOCK, node))) return [];
   const labelsOf = (nodes: readonly ScriptNode[]): readonly string[] =>

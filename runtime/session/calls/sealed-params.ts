@@ -1,6 +1,7 @@
 /**
- * Keeps sealed values out of `SessionOpened`. Every player computes a call's params itself, so params
- * derived from a sealed value are left off the ledger. Even a hash would let a reader test guesses.
+ * Keeps sealed values (those encrypted to one device) out of a call's `SessionOpened` record, which
+ * normally lists its params. Every participant computes a call's params itself, so params derived
+ * from a sealed value can be left off the ledger. Even a hash would let a reader test guesses.
  */
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";

@@ -56,9 +56,11 @@ export class RoleAbort {
   }
 
   /**
-   * Checks whether the abort record must ask devices that are not running the session to record
-   * their ends. They never resume it after the abort of a single-device role. If a dispensable role
-   * has missed their message, nothing else shows the failure to roles with side effects.
+   * Checks whether the abort record must ask the other devices to record their ends, even if they
+   * are not running the session. Roles with side effects read those records to decide on their
+   * `undo`, and a device never resumes a session after a single-device role has aborted. A role
+   * that the session can do without also asks after a timeout, because nothing else would show that
+   * the awaited message is missing.
    */
   #asksForEnds({ code }: ProtocolError): boolean {
     const { effects, hosting, session, device, script } = this.env;
@@ -111,7 +113,8 @@ export class RoleAbort {
   /** Returns the error as the abort record states it, without private text. */
   #forPeers(error: ProtocolError): ProtocolError {
     const { env, caller } = this;
-    // With any other reason, clients and members would undo steps that may be in a saved result.
+    // The interrupted `save` may have succeeded. With any reason but `OutcomeUnknown`, clients and
+    // members would undo steps that may be in a saved result.
     if (caller === undefined && isServer(env) && serverState(env) === "unknown") {
       return new ProtocolError({
         code: "Aborted",
@@ -166,8 +169,8 @@ export class RoleAbort {
    * @param isOptional true if the wait can continue without that role
    */
   aborts(from?: string, isOptional?: boolean): Aborts {
-    // A stream's segment has the roles of its caller, so an abort in the caller counts in the
-    // segment too.
+    // A segment (the nested session that runs some iterations of a stream) has the roles of its
+    // caller, so an abort in the caller counts in the segment too.
     const base = this.env.session.segment && this.caller?.aborts(from, isOptional);
     if (base?.decided === true) return base;
     const aborts = this.#hooks.records.aborts(base ?? this.caller?.aborts(), from, isOptional);

@@ -1,8 +1,9 @@
 /**
- * The commitment to agreed values in a role's `SessionConfirmed` record.
- *
- * It is a public hash if the values follow from the ledger alone, since a reader could compute them anyway. If they may
- * depend on a secret, a hash would allow guessing, so it is sealed to each participant's one-time key.
+ * Builds and reads the commitment in a role's `SessionConfirmed` record: a hash of its result and
+ * computed values, by which devices check that they agree.
+ * The hash is public if the values follow from the ledger alone, since a reader could compute them
+ * anyway. If they may depend on a secret, a hash would allow guessing, so it is encrypted to each
+ * participant's one-time key.
  */
 import * as v from "valibot";
 import { isBytes } from "../../../dsl/support/built-ins.ts";

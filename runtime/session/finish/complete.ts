@@ -55,6 +55,7 @@ export interface Finishing {
   readonly hold: () => Hold | undefined;
 }
 
+/** A wait that keeps a role with side effects from completing while a later step can still fail. */
 export interface Hold {
   /** True if peers need a record, during the wait, that the role's script has returned. */
   readonly needsRecord: boolean;
@@ -65,7 +66,8 @@ export interface Hold {
   readonly wait: (label: string, onFollowing: () => void) => Task<ProtocolError | undefined>;
 }
 
-export interface Returned {
+/** The outcome of a script that has reached its `Return`. */
+export interface ScriptReturn {
   readonly result: unknown;
   /** The step whose value is the result, if the script returns one. */
   readonly label?: string | undefined;
@@ -88,7 +90,7 @@ export interface CompleteOptions {
  */
 export function* complete(
   role: Finishing,
-  returned: Returned,
+  returned: ScriptReturn,
   options: CompleteOptions,
 ): Task<void> {
   const { env, abort, writer, notices, caller } = role;
@@ -136,7 +138,7 @@ function* awaitOutcome(
   siblings?.reach(env.script.role, "returned");
   return (
     (yield* confirm(role, label, commitment, hold?.needsRecord === true, confirmWithin)) ??
-    (yield* stay(role, label, options)) ??
+    (yield* stayWhileVetoPossible(role, label, options)) ??
     (hold && (yield* answeringRequests(env, hold.wait(label, onFollowing), record))) ??
     (siblings && (yield* awaitSiblings(role, siblings, label, record)))
   );
@@ -172,7 +174,7 @@ export function finalAbort({ env, records }: Finishing, label: string): Protocol
 /** Makes the journal durable before the role's last records, and commits to its agreed values. */
 function* commit(
   { env, results, abort, writer }: Finishing,
-  { result, label, lastStep }: Returned,
+  { result, label, lastStep }: ScriptReturn,
 ): Task<Commitment | undefined> {
   try {
     yield* env.secret.journal.flush();
@@ -211,7 +213,7 @@ function* confirm(
     ? undefined
     : yield* awaitPeers(role, label, {
         judge: () => judgeRemaining(all),
-        missing: () => all.flatMap(unconfirmed),
+        missing: () => all.flatMap(unconfirmedDevices),
         deadline: env.keepDeadline("confirm", Math.min(confirmBy, nowOf(env.time) + within)),
       });
   if (error !== undefined) return error;
@@ -279,7 +281,7 @@ function failureOf(role: Finishing, label: string): ProtocolError | undefined {
  * Keeps the role in the session while it can still veto. Returns the error if the session fails
  * meanwhile.
  */
-function* stay(
+function* stayWhileVetoPossible(
   role: Finishing,
   label: string,
   { maxVetoStay }: CompleteOptions,
@@ -289,7 +291,8 @@ function* stay(
   return (yield* stayForVetoes(roles, role.abort.waitAt(label), failure, maxVetoStay)) ?? failure();
 }
 
-function unconfirmed({ env, confirmation, notices }: Finishing): readonly string[] {
+/** Returns the devices whose confirmation the role still awaits, except blamed ones. */
+function unconfirmedDevices({ env, confirmation, notices }: Finishing): readonly string[] {
   const blamed = new Set(notices.blamed().map(({ device }) => device));
   return confirmation.missing(env.time.epoch()).filter((device) => !blamed.has(device));
 }

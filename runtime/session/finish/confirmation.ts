@@ -1,7 +1,9 @@
 /**
- * Tracks which peers have confirmed the agreed events that this role counted. Each event names its causal past, so a
- * peer that counted another version reveals that with its next event. After the last round there is no next event, so
- * each role writes a confirmation and waits for those of its peers.
+ * Detects equivocation in a session's last messages, by tracking which peers have confirmed the
+ * agreed events (those that all receivers must see alike) that this role counted. Each event names
+ * its causal past, so a peer that counted another version reveals that with its next event. After
+ * the last round there is no next event, so each role writes a confirmation and waits for those of
+ * its peers.
  */
 import type { Contribution } from "../../../dsl/model/action.ts";
 import type { SignedEvent } from "../../event/envelope.ts";

@@ -58,7 +58,8 @@ export class EndRecords {
     const ofRole = events.filter(({ step }) => step === abortedStep(from));
     const spared = isOptional ? ofRole.filter((event) => !this.#isServersEnd(event)) : [];
     const deciding = events.find(
-      (event) => this.#isOwn(event) || (this.#isDecisive(event) && !spared.includes(event)),
+      (event) =>
+        this.#isOwn(event) || (this.#isFromSingleDeviceRole(event) && !spared.includes(event)),
     );
     const ending = deciding ?? (outer.decided ? undefined : (ofRole[0] ?? events[0]));
     const last = ending === undefined ? outer.cause : abortCauseOf(ending);
@@ -83,7 +84,9 @@ export class EndRecords {
    */
   finalAborts(): Aborts {
     const isEnd = (event: SignedEvent): boolean =>
-      this.#isDecisive(event) && !this.#isOwn(event) && !isOptionalRole(this.#env, roleOf(event));
+      this.#isFromSingleDeviceRole(event) &&
+      !this.#isOwn(event) &&
+      !isOptionalRole(this.#env, roleOf(event));
     return {
       ...this.aborts(),
       decided: this.#validAborts().some(isEnd) && !ownEnd(this.#env).isCompleted,
@@ -92,15 +95,15 @@ export class EndRecords {
 
   /**
    * Returns the aborts if the ledger has this role's own, or a single-device role's for which
-   * `stops` is true. The abort's causal past may be incomplete: that is too early to continue
-   * without its author, but not too early to stop.
+   * `stops` is true. Unlike `aborts`, it accepts a record whose causal past is incomplete, which is
+   * enough to stop an action, although not to continue without the record's author.
    */
   recorded(stops: (abort: SignedEvent) => boolean): Aborts | undefined {
     const { monitor } = this.#env;
     const end = this.#recordedAborts().find(
       (event) =>
-        (this.#isOwn(event) || (this.#isDecisive(event) && stops(event))) &&
-        (this.#counts(event) || monitor.judge(event).status === "waiting"),
+        (this.#isOwn(event) || (this.#isFromSingleDeviceRole(event) && stops(event))) &&
+        (this.#isValid(event) || monitor.judge(event).status === "waiting"),
     );
     if (end === undefined || ownEnd(this.#env).isCompleted) return undefined;
     const aborts = this.aborts();
@@ -117,7 +120,8 @@ export class EndRecords {
     // Keep a family member's late abort, because it ends only a wait that needs that member, such
     // as a quorum that rejected another's message.
     this.#aborts ??= this.#recordedAborts().filter(
-      (event) => this.#counts(event) && !(this.#isDecisive(event) && this.isLate(event)),
+      (event) =>
+        this.#isValid(event) && !(this.#isFromSingleDeviceRole(event) && this.isLate(event)),
     );
     return this.#aborts;
   }
@@ -146,7 +150,7 @@ export class EndRecords {
   }
 
   /** Checks whether the abort belongs to a single-device role. */
-  #isDecisive(event: SignedEvent): boolean {
+  #isFromSingleDeviceRole(event: SignedEvent): boolean {
     return this.#env.session.participants[roleOf(event)] === event.author;
   }
 
@@ -174,7 +178,7 @@ export class EndRecords {
    * event can name it and peers can see why it acted. Only a completion that the monitor accepts
    * overrides it.
    */
-  #counts(abort: SignedEvent): boolean {
+  #isValid(abort: SignedEvent): boolean {
     const { ledger, session, monitor, past } = this.#env;
     const isKnown = (event: SignedEvent): boolean => {
       if (monitor.judge(event).status !== "waiting") return true;

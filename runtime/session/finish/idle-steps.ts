@@ -6,7 +6,7 @@ import type { Script } from "../../../dsl/projection/script.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { hasOnceStep, nodesWithin } from "../../monitor/local-types.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import type { Reader } from "./ledger-view.ts";
+import type { ProgressReader } from "./ledger-view.ts";
 
 /**
  * Returns the labels of the steps that are side effects only because an `undo` was passed for them.
@@ -25,15 +25,15 @@ export function hasClientPassedUndo(env: RoleEnv): boolean {
  * Returns a view of the session that ignores its clients' idle steps, unless another party must
  * reach the same decision.
  */
-export function withoutIdleSteps(env: RoleEnv): Reader {
+export function withoutIdleSteps(env: RoleEnv): ProgressReader {
   const { ledger, session, scripts, past, choices, hosting } = env;
   const { server = "" } = hosting.rule;
   if (rolesPlayedBy(session.participants, server).length === 0) return env;
-  // Keep idle steps in a call if clients may decide on it, because each party with side effects
-  // there decides by the rule for peers.
+  // In a nested session where clients may have side effects, each party decides the outcome from
+  // the ledger, by the rule for peers. All must reach the same decision, so no step is ignored.
   if (session.origin.kind !== "opened" && (env.device.id !== server || mayClientsAct(env)))
     return env;
-  const isIdle: Reader["isIdle"] = (device, step) =>
+  const isIdle: ProgressReader["isIdle"] = (device, step) =>
     device !== server &&
     step.instruction === "Compute" &&
     step.once !== true &&

@@ -18,7 +18,10 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { isAction } from "./remaining.ts";
 import type { LocalStep } from "./remaining.ts";
 
-export interface Reader extends Pick<
+/**
+ * The parts of a role's environment that are needed to read a session's progress from the ledger.
+ */
+export interface ProgressReader extends Pick<
   RoleEnv,
   "ledger" | "session" | "scripts" | "past" | "choices"
 > {
@@ -30,7 +33,7 @@ export interface Reader extends Pick<
  * Takes a snapshot of a session's progress on the ledger.
  * @param returned a role whose script has returned, although no record may show that yet
  */
-export function ledgerViewOf(env: Reader, returned?: string): LedgerView {
+export function ledgerViewOf(env: ProgressReader, returned?: string): LedgerView {
   // Use locally known choices only in the outermost session. All devices must reach the same
   // decision on an optional call, so that reads the ledger alone.
   const choices = env.choices && env.session.origin.kind === "opened" ? env.choices : undefined;
@@ -38,7 +41,7 @@ export function ledgerViewOf(env: Reader, returned?: string): LedgerView {
 }
 
 export class LedgerView {
-  readonly env: Reader;
+  readonly env: ProgressReader;
   readonly records: RoleRecords;
   /**
    * The labels of the messages and calls that are over, because a role that waits for them has
@@ -52,7 +55,7 @@ export class LedgerView {
   readonly #events = new Map<string, Map<number, SignedEvent[]>>();
   readonly #callees = new Map<string, ReadonlyMap<number, readonly LedgerView[]>>();
 
-  constructor(env: Reader, choices: SharedChoices | undefined, returned?: string) {
+  constructor(env: ProgressReader, choices: SharedChoices | undefined, returned?: string) {
     const { ledger, session, scripts, past } = env;
     this.env = env;
     this.records = causalRecords(env);
@@ -109,7 +112,7 @@ export class LedgerView {
     const taken = this.#choices?.at(this.env.session.id, choice) ?? [];
     if (taken.length > 0) return taken;
     return Object.values(this.env.scripts)
-      .flatMap((script) => this.#shownBy(script, choice))
+      .flatMap((script) => this.#inferBranch(script, choice))
       .slice(0, 1);
   }
 
@@ -136,7 +139,7 @@ export class LedgerView {
   /**
    * Infers the branch of a choice outside any loop from a sent message that only that branch has.
    */
-  #shownBy({ role, steps }: Script, choice: string): readonly string[] {
+  #inferBranch({ role, steps }: Script, choice: string): readonly string[] {
     const { nodes, looped, writes } = scriptFacts({ steps });
     const node = nodes.find(({ label }) => label === choice);
     if (node?.instruction !== "Branch" || looped.some(({ label }) => label === choice)) return [];

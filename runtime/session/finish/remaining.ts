@@ -218,14 +218,20 @@ function raceMarks(node: RaceNode, role: string): readonly string[] {
     .map(({ label }) => label);
 }
 
+/**
+ * Returns the blocks of a race in which this role may still have steps when the arbiter records
+ * their end.
+ */
 function trailingBlocks({ blocks, trailing = [] }: RaceNode): readonly ScriptBody[] {
   return trailing.map((name) => blocks[name] ?? []);
 }
 
+/** Summarises work that may or may not happen. */
 export function perhaps(left: Remaining): Remaining {
   return either([left, NOTHING]);
 }
 
+/** Summarises alternative paths, of which one is taken. */
 export function either(paths: readonly Remaining[]): Remaining {
   return {
     mayAct: paths.some(({ mayAct }) => mayAct),
@@ -235,6 +241,7 @@ export function either(paths: readonly Remaining[]): Remaining {
   };
 }
 
+/** Summarises parts that all run, in sequence or in parallel. */
 export function both(parts: readonly Remaining[]): Remaining {
   return {
     mayAct: parts.some(({ mayAct }) => mayAct),

@@ -1,11 +1,11 @@
 /**
- * Compares the devices' agreed values before any of them returns. No static analysis sees every
- * source of difference, such as a library's version, a locale or a time zone.
- *
- * The confirmation holds a hash that every release computes alike. That hash omits the order of
- * Sets and the state of instances, and includes a role's changes to its own copy. For such values,
- * an exact hash is written first, and takes precedence if both devices have one.
- *
+ * Compares the values that all devices compute, and the result, before any device returns. No
+ * static analysis sees every source of difference, such as a library's version, a locale or a time
+ * zone.
+ * Each role's confirmation holds a commitment: a hash that every release computes alike. That hash
+ * omits the order of Sets and the state of instances, and includes a role's changes to its own
+ * copy. For such values, an exact hash is written first, and takes precedence if both devices have
+ * one.
  * A false commitment cannot be proved false, so it gets no more power than an abort. Only required
  * devices can fail the others. Any other device that differs fails alone.
  */
@@ -70,7 +70,7 @@ export class ResultCheck {
    * The steps whose values need an exact hash, each mapped to true if that hash covers the value
    * completely.
    */
-  readonly #special = new Map<string, boolean>();
+  readonly #needsExactHash = new Map<string, boolean>();
   /** True if a peer's exact hash was missing, or differed only in its detail. */
   #isInexact = false;
   #hash: Uint8Array = new Uint8Array();
@@ -113,13 +113,16 @@ export class ResultCheck {
       text === "" ? "" : computed.hashOf({ text: `${call} = ${text}`, detail: "" });
     this.#exact.push({ text: hashOf(description.text), detail: hashOf(description.detail) });
     if (!description.isPlain)
-      this.#special.set(label, description.isComplete && this.#special.get(label) !== false);
+      this.#needsExactHash.set(
+        label,
+        description.isComplete && this.#needsExactHash.get(label) !== false,
+      );
   }
 
   /** Writes the exact hash, if any value needs it. Call before the confirmation. */
   *writeExact({ sealed }: Commitment, writer: EventWriter): Task<void> {
     const env = this.#env;
-    if (this.#special.size === 0) return;
+    if (this.#needsExactHash.size === 0) return;
     const step = confirmedStep(env.script.role);
     const result = env.computed.hashOf(this.#description());
     const hashes = { result, ...(env.computed.describer.hasTouched && { touched: "" }) };
@@ -132,7 +135,7 @@ export class ResultCheck {
    * Returns the steps whose values may differ between devices although the comparison has passed.
    */
   uncompared(): readonly string[] {
-    const special = [...this.#special].flatMap(([label, isComplete]) =>
+    const special = [...this.#needsExactHash].flatMap(([label, isComplete]) =>
       this.#peers.length === 0 || (isComplete && !this.#isInexact) ? [] : label,
     );
     return [...special, ...this.#env.computed.uncompared];
@@ -184,20 +187,23 @@ export class ResultCheck {
   /** Reads the commitments that have arrived. */
   *read(): Task<void> {
     for (const peer of this.#peers)
-      if (peer.status === "pending") peer.status = yield* this.#statusOf(peer);
+      if (peer.status === "pending") peer.status = yield* this.#compareWith(peer);
   }
 
   /** Returns the devices whose commitments could still change the verdict. */
   missing(): readonly string[] {
-    const pending = this.#with("pending");
-    if (pending.length === 0 || this.#with("differs").some(({ isRequired }) => isRequired))
+    const pending = this.#peersWithStatus("pending");
+    if (
+      pending.length === 0 ||
+      this.#peersWithStatus("differs").some(({ isRequired }) => isRequired)
+    )
       return [];
     if (
       isRequiredToAgree(this.#env, this.#env.script.role) ||
       this.#peers.some(({ isRequired }) => isRequired)
     )
       return devicesOf(pending.filter(({ isRequired }) => isRequired));
-    const hasMajority = 2 * (this.#with("same").length + 1) > this.#peers.length + 1;
+    const hasMajority = 2 * (this.#peersWithStatus("same").length + 1) > this.#peers.length + 1;
     return hasMajority ? [] : devicesOf(pending).filter((device) => this.#hasTakenPart(device));
   }
 
@@ -206,8 +212,8 @@ export class ResultCheck {
    * device must be in the majority.
    */
   verdict(where: ErrorPlace): ProtocolError | undefined {
-    const same = this.#with("same");
-    const differing = this.#with("differs");
+    const same = this.#peersWithStatus("same");
+    const differing = this.#peersWithStatus("differs");
     if (differing.length === 0) return undefined;
     const isBacked =
       isRequiredToAgree(this.#env, this.#env.script.role) ||
@@ -217,7 +223,11 @@ export class ResultCheck {
     return disagreement(this.#env.device.id, devicesOf(differing), where);
   }
 
-  *#statusOf({ device, role }: Peer): Task<Peer["status"]> {
+  /**
+   * Compares a peer's recorded hashes with this role's. The result is `pending` until the peer's
+   * record arrives, and `unknown` if no comparison is possible.
+   */
+  *#compareWith({ device, role }: Peer): Task<Peer["status"]> {
     const { monitor } = this.#env;
     // Read a record only once its causal past has arrived, which shows whether an equivocation
     // caused the difference.
@@ -244,7 +254,7 @@ export class ResultCheck {
     return hash === "none" && this.#computed.length === 0 ? "differs" : "unknown";
   }
 
-  #with(status: Peer["status"]): readonly Peer[] {
+  #peersWithStatus(status: Peer["status"]): readonly Peer[] {
     const blamed = new Set(this.#hooks.notices.blamed().map(({ device }) => device));
     return this.#peers.filter((peer) => peer.status === status && !blamed.has(peer.device));
   }

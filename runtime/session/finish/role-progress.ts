@@ -15,22 +15,28 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { placeOf } from "../role/role-env.ts";
 import { abortCauseOf } from "../role/abort-record.ts";
 import { ledgerViewOf } from "./ledger-view.ts";
-import type { LedgerView, Reader } from "./ledger-view.ts";
+import type { LedgerView, ProgressReader } from "./ledger-view.ts";
 import { messagesIn, progressMarks, remainingAfter } from "./remaining.ts";
 import { trace } from "./trace.ts";
-import type { Counted } from "./trace.ts";
+import type { WorkFilter } from "./trace.ts";
 
 /** The progress of one role on one device, according to the ledger. */
 export interface Standing {
   readonly device: string;
   readonly role: string;
   readonly abort: SignedEvent | undefined;
-  /** The role's completion record. Absent if the role has also aborted. */
+  /**
+   * The role's completion record, which it writes last, once its result is final. Absent if the
+   * role has also aborted.
+   */
   readonly completion: SignedEvent | undefined;
+  /** True if the role has recorded its completion or its abort. */
   readonly hasEnded: boolean;
-  /** True if the role's script has returned. */
+  /** True if the role's script has returned, although the role may still wait for the outcome. */
   readonly hasFinished: boolean;
-  /** True if the role has no message or action left. */
+  /**
+   * True if the role has no message or action left, although it may still have messages to receive.
+   */
   readonly isThrough: boolean;
   /** True if the role may have a message left to send. */
   readonly maySend: boolean;
@@ -52,12 +58,12 @@ export interface Role {
  * @param script absent if the session can do without the role's steps, so that only its end counts
  */
 export function progressOf(
-  env: Reader,
+  env: ProgressReader,
   role: string,
   device: string,
   script?: Script,
   view?: LedgerView,
-  counted: Counted = "needed",
+  counted: WorkFilter = "needed",
 ): Standing {
   const { ledger, session, past } = env;
   const own = { session: session.id, authors: [device] };
@@ -123,7 +129,11 @@ export function progressOf(
 }
 
 /** Builds the error that an abort record stands for. */
-export function abortOf(env: RoleEnv, label: string, record: SignedEvent): ProtocolError {
+export function errorOfAbortRecord(
+  env: RoleEnv,
+  label: string,
+  record: SignedEvent,
+): ProtocolError {
   const aborts = { by: [record.author], left: [], decided: true, cause: abortCauseOf(record) };
   return abortedError(aborts, placeOf(env, label), []);
 }
@@ -133,7 +143,7 @@ export function abortOf(env: RoleEnv, label: string, record: SignedEvent): Proto
  * family that has not sent enough. A session with a stream has none, because a cancellation is its
  * normal end.
  */
-export function sendersOf(
+export function pendingSenders(
   role: Role,
   view: LedgerView = ledgerViewOf(role.env),
 ): readonly Standing[] {
@@ -159,7 +169,7 @@ export function sendersOf(
  * senders' messages will not come.
  */
 export function receivingFamilies(
-  { session, scripts }: Reader,
+  { session, scripts }: ProgressReader,
   senders: readonly Pick<Standing, "role">[],
 ): readonly string[] {
   const sends = (name: string): boolean => senders.some(({ role }) => role === name);

@@ -1,4 +1,7 @@
-/** Calls `save`. After a failure, a device can try again at its next start. A server aborts or stalls. */
+/**
+ * Calls the application's `save` with a role's result. If it fails, a device tries again at its
+ * next start. A server aborts the session, or stalls it until an operator retries.
+ */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { settled } from "../../task.ts";

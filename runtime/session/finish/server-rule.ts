@@ -1,6 +1,7 @@
 /**
- * A served session is over when its steps are. The server orders all events, so no client can equivocate through it, and
- * confirmations would add nothing.
+ * Decides when a session on a server is over: as soon as its steps are. Peers exchange
+ * confirmations to detect equivocation. A server orders all events, so no client can equivocate
+ * through it, and confirmations would add nothing.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -16,7 +17,7 @@ import type { ServerState } from "../journal/hosting.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { abortCauseOf } from "../role/abort-record.ts";
 import { ledgerViewOf } from "./ledger-view.ts";
-import type { Reader } from "./ledger-view.ts";
+import type { ProgressReader } from "./ledger-view.ts";
 import { withoutIdleSteps } from "./idle-steps.ts";
 import { progressOf } from "./role-progress.ts";
 
@@ -81,7 +82,7 @@ export function serverFailure(cause?: AbortCause): ProtocolError {
  * Checks that no role has a message left, and no single-device role has an action left. A family
  * member whose messages are not needed may have aborted instead.
  */
-export function areStepsOver(env: Reader): boolean {
+export function areStepsOver(env: ProgressReader): boolean {
   const { participants } = env.session;
   const view = ledgerViewOf(env);
   return Object.values(env.scripts).every((script) =>
@@ -104,8 +105,8 @@ export function areStepsOver(env: Reader): boolean {
 }
 
 /**
- * Checks whether a client cancelled, or failed in an idle step, after the session's last step. Such
- * an abort ends only the client's own run.
+ * Checks whether a client aborted after the session's last step, by a cancellation or in a `local`
+ * step without side effects. Such an abort ends only the client's own run.
  */
 export function isLateCancellation(env: RoleEnv, abort: SignedEvent): boolean {
   const { device, hosting, past } = env;

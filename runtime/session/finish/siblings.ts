@@ -12,7 +12,7 @@ import { isDispensableRole, isOptionalRole, requiredRoles } from "../role/requir
 import type { RoleAbort } from "./abort.ts";
 import { isServer, isServerAlone } from "./server-rule.ts";
 import type { Role } from "./role-progress.ts";
-import { abortOf } from "./role-progress.ts";
+import { errorOfAbortRecord } from "./role-progress.ts";
 
 /**
  * A role's progress towards completion. A `returned` role may still wait for its peers, and a
@@ -85,7 +85,7 @@ export function* awaitSiblings(
   const stateOf = (name: string): ProtocolError | boolean => {
     const stage = siblings.stageOf(name);
     const { abort: record, completion } = causalRecords(env).endOf(name, device.id);
-    if (record !== undefined) return abortOf(env, label, record);
+    if (record !== undefined) return errorOfAbortRecord(env, label, record);
     if (typeof stage === "object") throw stage.error;
     // Count a following role as ready, because it may be waiting for this required role's
     // completion.

@@ -46,15 +46,15 @@ import type { LocalStep, Remaining } from "./remaining.ts";
  * Selects the steps that count as remaining work: only the `needed` ones, or `all`, including
  * optional messages and calls.
  */
-export type Counted = "needed" | "all";
+export type WorkFilter = "needed" | "all";
 
-interface Traced {
+interface TraceResult {
   readonly left: Remaining;
   /** True if the role has written an event on this path, so that its earlier steps are done. */
   readonly hasWritten: boolean;
 }
 
-interface Path extends Traced, Pick<Arrival, "turns" | "latest"> {
+interface Path extends TraceResult, Pick<Arrival, "turns" | "latest"> {
   /**
    * The next iteration of each step. The count stops at the last known iteration, because all later
    * ones are alike.
@@ -68,7 +68,7 @@ interface Path extends Traced, Pick<Arrival, "turns" | "latest"> {
 }
 
 const END = "the end";
-const IDLE: Traced = { left: NOTHING, hasWritten: false };
+const IDLE: TraceResult = { left: NOTHING, hasWritten: false };
 const START: Path = { ...IDLE, counts: {}, turns: [], latest: undefined };
 /** Limits the number of paths, which unknown choices in a loop can multiply with each iteration. */
 const MAX_PATHS = 64;
@@ -86,8 +86,8 @@ export function trace(
   view: LedgerView,
   script: Script,
   device: string,
-  counted: Counted,
-): Traced | undefined {
+  counted: WorkFilter,
+): TraceResult | undefined {
   if (view.records.endOf(script.role, device).hasReturned)
     return { left: NOTHING, hasWritten: true };
   const tracer = new Tracer(view, script, device, counted);
@@ -105,16 +105,18 @@ export function trace(
   };
 }
 
+/** Walks one role's script, and keeps every path through it that fits the session's events. */
 class Tracer {
+  /** True if the walk was abandoned because it exceeded `MAX_PATHS` or `MAX_GAP`. */
   isCut = false;
   readonly #view: LedgerView;
   readonly #script: Script;
   readonly #device: string;
-  readonly #counted: Counted;
+  readonly #counted: WorkFilter;
   readonly #acts: (node: LocalStep) => boolean;
   /** The waits, of all roles, that can end without some message. */
-  readonly #partial: readonly EventWait[];
-  readonly #known = new Map<string, number>();
+  readonly #partialWaits: readonly EventWait[];
+  readonly #knownIterations = new Map<string, number>();
   readonly #cases: Cases<Path, Path | readonly Path[]> = {
     WriteToLedger: (node, path) => this.#write(node, path),
     AwaitEvent: (node, path) => this.#pastMessage(node, path),
@@ -136,13 +138,13 @@ class Tracer {
     CheckForEvent: skip,
   };
 
-  constructor(view: LedgerView, script: Script, device: string, counted: Counted) {
+  constructor(view: LedgerView, script: Script, device: string, counted: WorkFilter) {
     this.#view = view;
     this.#script = script;
     this.#device = device;
     this.#counted = counted;
     this.#acts = view.actionsOf(device);
-    this.#partial = protocolFacts(view.env.scripts).partialWaits;
+    this.#partialWaits = protocolFacts(view.env.scripts).partialWaits;
   }
 
   body(body: ScriptBody, from: readonly Path[]): readonly Path[] {
@@ -171,7 +173,11 @@ class Tracer {
     return { ...path, turns, latest };
   }
 
-  #take({ decide, only, branches }: NodeOf<"Branch">, name: string, path: Path): readonly Path[] {
+  #followBranch(
+    { decide, only, branches }: NodeOf<"Branch">,
+    name: string,
+    path: Path,
+  ): readonly Path[] {
     return this.body(branches[name] ?? [], [
       (decide ?? only) === undefined ? path : this.#arrive(path, name),
     ]);
@@ -192,11 +198,17 @@ class Tracer {
   }
 
   #pastMessage(node: EventWrite | EventWait, path: Path): Path {
-    const known = getOrMake(this.#known, node.label, () => this.#view.iterations(node.label));
+    const known = getOrMake(this.#knownIterations, node.label, () =>
+      this.#view.iterations(node.label),
+    );
     this.isCut ||= known > this.#view.size + MAX_GAP;
-    return past(node, path, known);
+    return advancePast(node, path, known);
   }
 
+  /**
+   * Follows one of the role's messages. If the ledger lacks it, it is remaining work, and a message
+   * that its receivers cannot do without ends the path.
+   */
   #write(node: EventWrite, path: Path): Path {
     const { label, only } = node;
     const {
@@ -209,7 +221,7 @@ class Tracer {
     const next = followedBy(this.#pastMessage(node, path), NOTHING, own > 0);
     if (own >= eventsAt(node, session) || (own === 0 && over.has(label))) return next;
     if (only !== undefined && own === 0 && events.length > 0) return next;
-    const wait = this.#partial.find((each) => each.label === label);
+    const wait = this.#partialWaits.find((each) => each.label === label);
     if ((wait ?? only) === undefined) return { ...followedBy(next, SENDING), exit: END };
     const others = new Set(events.flatMap(({ author }) => (author === this.#device ? [] : author)));
     const isOptional =
@@ -227,7 +239,7 @@ class Tracer {
     const known = this.#view.branches(node.label);
     const taken = known[iterationAt(node, path)];
     return (taken === undefined ? Object.keys(node.branches) : [taken]).flatMap((name) =>
-      this.#take(node, name, past(node, path, known.length)),
+      this.#followBranch(node, name, advancePast(node, path, known.length)),
     );
   }
 
@@ -251,7 +263,7 @@ class Tracer {
     const events = branches.flatMap(({ firsts }) => firsts);
     const first = events.find((event) => !events.some((other) => this.#isBefore(other, event)));
     return branches.flatMap(({ name, firsts }) =>
-      first === undefined || firsts.includes(first) ? this.#take(node, name, path) : [],
+      first === undefined || firsts.includes(first) ? this.#followBranch(node, name, path) : [],
     );
   }
 
@@ -260,6 +272,7 @@ class Tracer {
     return this.#view.env.past.isBefore(one.hash, other.hash);
   }
 
+  /** Follows a loop's iterations until every path has left it or repeats an earlier state. */
   #loop({ label, steps, atMost }: NodeOf<"Loop">, first: Path): readonly Path[] {
     const seen = new Set<string>();
     const ends: Path[] = [];
@@ -285,7 +298,7 @@ class Tracer {
     const { first, blocks, trailing = [] } = node;
     const iteration = iterationAt(node, path);
     const [record] = this.#view.messages(first, wonStep(node.label), iteration);
-    const next = past(node, path, record === undefined ? 0 : Infinity);
+    const next = advancePast(node, path, record === undefined ? 0 : Infinity);
     if (first === this.#script.role)
       return record ? followedBy(next, NOTHING, true) : { ...followedBy(path, SENDING), exit: END };
     const left = trailing
@@ -330,6 +343,10 @@ class Tracer {
     );
   }
 
+  /**
+   * Follows a call, by tracing the role through each nested session that the ledger has for this
+   * iteration.
+   */
   #call(node: CallingNode, path: Path): Path {
     const { label, script, onAbort } = node;
     const callees = this.#view.callees(label);
@@ -339,10 +356,10 @@ class Tracer {
     const sessions = (callees.get(iteration) ?? []).filter(({ env }) =>
       membersOf(env.session.participants, script.role).includes(this.#device),
     );
-    const parts = sessions.map((callee) => this.#partIn(callee, script, this.#device));
+    const parts = sessions.map((callee) => this.#traceInCallee(callee, script, this.#device));
     const known = callees.has(iteration) ? iteration + 1 : iteration;
     const next = followedBy(
-      past(node, path, known),
+      advancePast(node, path, known),
       NOTHING,
       parts.some(({ hasWritten }) => hasWritten),
     );
@@ -362,11 +379,11 @@ class Tracer {
       : followedBy(next, perhaps(remainingAfter(script, [], undefined, this.#acts)));
   }
 
-  #partIn(
+  #traceInCallee(
     callee: LedgerView,
     script: Script,
     device: string,
-  ): Traced & { readonly callee: LedgerView; readonly hasAborted: boolean } {
+  ): TraceResult & { readonly callee: LedgerView; readonly hasAborted: boolean } {
     const { left = perhaps(SENDING), hasWritten = false } =
       trace(callee, script, device, this.#counted) ?? {};
     const hasAborted = callee.records.endOf(script.role, device).abort !== undefined;
@@ -383,7 +400,7 @@ class Tracer {
     const { scripts, session } = callee.env;
     return Object.values(scripts).some((script) =>
       membersOf(session.participants, script.role).some(
-        (device) => this.#partIn(callee, script, device).left.maySend,
+        (device) => this.#traceInCallee(callee, script, device).left.maySend,
       ),
     );
   }
@@ -398,6 +415,10 @@ function eventsAt({ toEach, toOnly, addressed }: EventWrite, { participants }: S
   return membersOf(participants, toEach).length - (addressed ? 1 : 0);
 }
 
+/**
+ * Appends work to a path. A written event shows that all earlier steps are done, so it discards the
+ * work before it.
+ */
 function followedBy(path: Path, left: Remaining, hasWritten = false): Path {
   return hasWritten ? { ...path, left, hasWritten } : { ...path, left: both([path.left, left]) };
 }
@@ -410,7 +431,7 @@ function iterationAt({ instruction, label }: ScriptNode, { counts }: Path): numb
  * Advances the path's iteration count for a node, up to the number of known iterations.
  * @param known the number of the node's iterations that the ledger shows
  */
-function past(node: ScriptNode, path: Path, known: number): Path {
+function advancePast(node: ScriptNode, path: Path, known: number): Path {
   const next = iterationAt(node, path) + 1;
   return next > known
     ? path

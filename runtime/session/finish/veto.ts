@@ -1,6 +1,7 @@
 /**
  * Keeps a role that may veto another role's cooldown in the session until that cooldown is over. A
- * veto is a cancellation, and a completed role cannot cancel.
+ * cooldown is a `wait` step with `vetoedBy`, and the device that performs it is the sleeper. A veto
+ * is a cancellation, and a role that has completed cannot cancel.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -114,8 +115,9 @@ export function* stayForVetoes(
   };
   const onTime = yield* stay(() => cooldowns, after("cooldowns", duration));
   if (onTime !== "over") return onTime;
-  // Keep waiting, because no deadline bounds a sleeping device's actions or downtime. Once one
-  // sleeper has passed the cooldown, a veto is too late anyway.
+  // The cooldown should be over by this time, but a sleeper may have been offline or busy, and
+  // begun it late. Keep waiting until one sleeper has passed it, after which a veto is too late
+  // anyway.
   const notPassed = (): readonly Cooldown[] => {
     const passed = cooldowns.filter(hasPassed);
     return cooldowns.filter(

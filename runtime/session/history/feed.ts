@@ -8,7 +8,7 @@ import type { Message } from "./message.ts";
 import { HistoryReader } from "./reader.ts";
 import type { HistorySource } from "./reader.ts";
 
-interface Shown {
+interface YieldedMessage {
   reader: HistoryReader;
   message: Message;
   /** The last known status, which remains after the ledger has dropped the message. */
@@ -18,7 +18,7 @@ interface Shown {
 export class HistoryFeed {
   readonly #onEvent: () => void;
   /** The messages already yielded, by event hash. */
-  readonly #shown = new Map<string, Shown>();
+  readonly #shown = new Map<string, YieldedMessage>();
   #reader: HistoryReader | undefined;
   #unsubscribe: (() => void) | undefined;
   /**
@@ -31,9 +31,10 @@ export class HistoryFeed {
     this.#onEvent = onEvent;
   }
 
+  /** Yields the entries that the reader has not seen yet. */
   async *news(source: HistorySource): AsyncGenerator<HistoryEntry, void> {
     const reader = this.#reader?.source === source ? this.#reader : this.#follow(source);
-    if (this.#hasLeftSegment) this.#review();
+    if (this.#hasLeftSegment) this.#refreshAll();
     for (const message of reader.news()) {
       const earlier = this.#shown.get(message.event.hash);
       if (earlier !== undefined) Object.assign(earlier, { reader, message });
@@ -44,7 +45,7 @@ export class HistoryFeed {
       yield {
         ...entry,
         get status() {
-          return refreshed(shown);
+          return refreshStatus(shown);
         },
       };
     }
@@ -65,15 +66,16 @@ export class HistoryFeed {
     return reader;
   }
 
-  #review(): void {
+  /** Updates the status of each yielded message, and forgets those that the ledger has dropped. */
+  #refreshAll(): void {
     this.#hasLeftSegment = false;
     for (const [hash, shown] of this.#shown)
-      if (shown.reader.isKept(shown.message)) refreshed(shown);
+      if (shown.reader.isKept(shown.message)) refreshStatus(shown);
       else this.#shown.delete(hash);
   }
 }
 
-function refreshed(shown: Shown): MessageStatus {
+function refreshStatus(shown: YieldedMessage): MessageStatus {
   const { reader, message } = shown;
   if (reader.isKept(message)) shown.status = reader.statusOf(message);
   return shown.status;

@@ -18,32 +18,34 @@ import type { RaceSite } from "./steps.ts";
 type Finality = "discarded" | "provisional" | "settled";
 
 export function finalityOf(message: Message): Finality {
-  const all = new Set([...inOwnRaces(message), ...inCallers(message.scope)]);
+  const all = new Set([...finalityInOwnRaces(message), ...finalityInCallers(message.scope)]);
   if (all.has("discarded")) return "discarded";
   return all.has("provisional") ? "provisional" : "settled";
 }
 
 /** Returns a message's finality in each race of its own session. */
-export function inOwnRaces({ event, scope, races }: Message): readonly Finality[] {
-  return races.map((site) => inRace(scope, site, scope.positions.get(event.hash) ?? Infinity));
+export function finalityInOwnRaces({ event, scope, races }: Message): readonly Finality[] {
+  return races.map((site) =>
+    finalityInRace(scope, site, scope.positions.get(event.hash) ?? Infinity),
+  );
 }
 
-function inCallers(scope: HistoryScope): readonly Finality[] {
+function finalityInCallers(scope: HistoryScope): readonly Finality[] {
   const { caller, position } = scope;
   if (caller === undefined) return [];
   const races = racesAround(caller.scope.scripts, caller.label);
   return [
-    caller.isOptional ? inOptionalCall(scope) : "settled",
-    ...races.map((site) => inRace(caller.scope, site, position)),
-    ...inCallers(caller.scope),
+    caller.isOptional ? finalityInOptionalCall(scope) : "settled",
+    ...races.map((site) => finalityInRace(caller.scope, site, position)),
+    ...finalityInCallers(caller.scope),
   ];
 }
 
 /**
- * Returns the finality of an optional call. Aborts come first, because a collector with its quorum
- * aborts even a session that its member has completed.
+ * Returns the finality of an optional call. Aborts are checked first, because a role that already
+ * has its quorum of members' calls aborts the rest, even one that its member has completed.
  */
-function inOptionalCall(scope: HistoryScope): Finality {
+function finalityInOptionalCall(scope: HistoryScope): Finality {
   const { ledger, session, caller } = scope;
   const { status } = ledger.state.session(session.id) ?? {};
   const singles = Object.entries(session.participants).filter(([, id]) => typeof id === "string");
@@ -57,9 +59,9 @@ function inOptionalCall(scope: HistoryScope): Finality {
   return isLeft ? "discarded" : "provisional";
 }
 
-function inRace(scope: HistoryScope, site: RaceSite, position: number): Finality {
+function finalityInRace(scope: HistoryScope, site: RaceSite, position: number): Finality {
   const { ledger, session } = scope;
-  const { race, block, iteration = runAt(scope, site, position) } = site;
+  const { race, block, iteration = raceIterationAt(scope, site, position) } = site;
   const arbiter = membersOf(session.participants, race.first).join();
   if (hasLost(ledger, { session: session.id, race: race.label, iteration, block, arbiter }))
     return "discarded";
@@ -98,7 +100,7 @@ function hasEndedIn(
 }
 
 /** Returns the iteration of a race that was open at this position in the history. */
-function runAt(scope: HistoryScope, { race, block }: RaceSite, position: number): number {
+function raceIterationAt(scope: HistoryScope, { race, block }: RaceSite, position: number): number {
   const { ledger, session, scripts, positions } = scope;
   if (!isRepeated(scripts, race.label)) return 0;
   const authors = membersOf(session.participants, race.first);

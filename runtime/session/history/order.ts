@@ -4,9 +4,10 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 
 /**
- * Sorts events by time, but never before an event that their author had seen or written. Parents do
- * not cross sessions. Within one epoch a caller's events come first, since those that follow the
- * call also follow their author's end of it.
+ * Sorts events by time, but never before an event that their author had seen or written. An event's
+ * parents are all in its own session, so they do not order a call against its caller. Within one
+ * epoch, a caller's events come first by default. Those written after the call still follow it,
+ * because each follows its author's previous event.
  */
 export function inHistoryOrder(
   ledger: Ledger,

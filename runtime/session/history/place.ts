@@ -1,6 +1,7 @@
 /**
- * Finds an author's position in its script when it wrote an event, among the states that the
- * monitor has reached for it.
+ * Finds an author's position in its script when it wrote an event, so that the history can show the
+ * event's loop iteration and races. It reads the states of the monitor, which replays each author's
+ * script to check its events.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";

@@ -112,6 +112,10 @@ export class HistoryReader {
     };
   }
 
+  /**
+   * Processes the queued events in history order, and collects the messages among them that concern
+   * a viewer.
+   */
   #read(): void {
     if (this.#unread.size === 0) return;
     const { ledger, viewers } = this.source;
@@ -135,6 +139,10 @@ export class HistoryReader {
     for (const event of ledger.events({ session: session.id })) this.#unread.set(event.hash, event);
   }
 
+  /**
+   * Adds a scope for each session whose caller is part of this history, and removes the scopes of
+   * calls that the ledger has dropped.
+   */
   #placeCalls(): void {
     const { ledger } = this.source;
     const isKept = (id: string): boolean => ledger.heads(id).length > 0;

@@ -1,9 +1,12 @@
-/** Decides whether a message has counted, and which roles know it. */
+/**
+ * Decides a message's `status` in the history, and which roles may see it. A message has *counted*
+ * if a receiver continued with it, and not if it was rejected or came too late.
+ */
 import type { MessageStatus } from "../../../dsl/application/history.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import type { Message, Receiver } from "./message.ts";
-import { hasAborted, inOwnRaces, finalityOf } from "./finality.ts";
+import { hasAborted, finalityInOwnRaces, finalityOf } from "./finality.ts";
 import { hasCounted, hasEndedWait, stepCountOf } from "./step-counts.ts";
 import type { StepCount } from "./step-counts.ts";
 
@@ -103,6 +106,10 @@ function roleOutcome(message: Message, receiver: Receiver, host: HostKnowledge):
   return outcomes.has("uncounted") ? "uncounted" : outcomes.has("passed") ? "passed" : "open";
 }
 
+/**
+ * Returns the outcome of one device's wait for a message: from the host's own counts if it has
+ * them, and otherwise as far as the ledger shows.
+ */
 function outcomeOf(
   message: Message,
   receiver: Receiver,
@@ -122,7 +129,7 @@ function outcomeOf(
     recordsIn(ledger, session).endOf(role, device).hasReturned ||
     monitor.hasWaited({ role, device }, { label, iteration }, scope.heads);
   if (!hasPassed) return "open";
-  if (isFaulty(message) || inOwnRaces(message).includes("discarded")) return "uncounted";
+  if (isFaulty(message) || finalityInOwnRaces(message).includes("discarded")) return "uncounted";
   return !isPartial || wasNeeded(message, receiver, device) ? "counted" : "passed";
 }
 

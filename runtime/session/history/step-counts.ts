@@ -1,7 +1,7 @@
 /**
- * Records which messages a host's roles have counted. The ledger cannot show that, because it also
- * holds rejected and late messages. Counts are plain data without payloads, so a server can store
- * them.
+ * Records which messages a host's roles have counted, that is, continued with. The ledger cannot
+ * show that, because it also holds rejected and late messages. Counts are plain data without
+ * payloads, so a server can store them.
  */
 import { openedStep } from "../../event/record.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -67,14 +67,17 @@ export function withCount(
   const stepCount: StepCount = {
     ...before,
     next: hasEnded ? before.next : [...others, [device, iteration + 1]],
-    counted: added.reduce((ranges, author) => extended(ranges, author, iteration), before.counted),
+    counted: added.reduce(
+      (ranges, author) => addToRanges(ranges, author, iteration),
+      before.counted,
+    ),
   };
   if (known !== undefined) return stepCounts.map((each) => (each === known ? stepCount : each));
   if (!isNeeded(stepCount, ledger)) return stepCounts;
   return [...stepCounts.filter((each) => isNeeded(each, ledger)), stepCount];
 }
 
-function extended(
+function addToRanges(
   ranges: StepCount["counted"],
   author: string,
   iteration: number,

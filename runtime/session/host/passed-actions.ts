@@ -1,4 +1,7 @@
-/** Puts the actions that a role passes for a contract into its script, which then runs like any other. */
+/**
+ * Puts the actions that a role passes for a contract into its script, which then runs like any
+ * other. A contract is a choreography that leaves out the code that only one role runs.
+ */
 import type { AnyAccept, Verdict } from "../../../dsl/model/action.ts";
 import { isNativePromise } from "../../../dsl/support/built-ins.ts";
 import { isPassed } from "../../../dsl/model/contract.ts";
@@ -84,7 +87,7 @@ export function ownActions({ scripts, versions }: Versioned, actions: unknown): 
  * Checks that scripts have no prompts, for a host on which nobody could answer them.
  * @throws ProtocolError `InvalidInput` if an action is `ask`
  */
-export function unattended<Bound extends readonly Script[]>(scripts: Bound): Bound {
+export function requireNoPrompts<Bound extends readonly Script[]>(scripts: Bound): Bound {
   for (const script of scripts) {
     const node = nodesWithin([script]).find((each) => Object.values(each).some(isAsk));
     if (node === undefined) continue;
@@ -160,7 +163,7 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
         label,
       );
     const own = { [field]: isEmpty ? forEmptyMessage(run) : run, ...present({ retry }) };
-    return withUndo(changed(checked, own), take(label, "undo"));
+    return withUndo(withFields(checked, own), take(label, "undo"));
   };
   const steps = changedBody(script.steps, (body) =>
     body.map((node) => requireRetry(script, bindNode(node))),
@@ -172,7 +175,11 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
 function withUndo(node: ScriptNode, compensate?: (...given: unknown[]) => unknown): ScriptNode {
   if (compensate === undefined) return node;
   const undo = (_: unknown, orphan: Orphan): unknown => compensate(returnedAnswer(orphan), orphan);
-  return changed(node, { undo, once: true, ...(!("once" in node) && { isPrivatelyOnce: true }) });
+  return withFields(node, {
+    undo,
+    once: true,
+    ...(!("once" in node) && { isPrivatelyOnce: true }),
+  });
 }
 
 /**
@@ -217,7 +224,7 @@ function refuseUnused(
 
 /**
  * Checks that a script has its role's code.
- * @throws ProtocolError `InvalidInput` for an outline
+ * @throws ProtocolError `InvalidInput` for an outline, a script that has only the role's steps
  */
 export function requireCode(script: Script): void {
   const { role, outline } = script;
@@ -251,10 +258,10 @@ function withCheck(node: ScriptNode, own: AnyAccept | undefined): ScriptNode {
       : andThen(callAuthor(shared, ...given), (verdict: Verdict) =>
           verdict.accepted ? own(...given) : verdict,
         );
-  return changed(node, { accept, given: undefined, isPrivatelyChecked: true });
+  return withFields(node, { accept, given: undefined, isPrivatelyChecked: true });
 }
 
-function changed(node: ScriptNode, fields: object): ScriptNode {
+function withFields(node: ScriptNode, fields: object): ScriptNode {
   return { ...node, ...fields };
 }
 

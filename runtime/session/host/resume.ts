@@ -36,20 +36,20 @@ interface Offer {
  */
 export type Join = <Run extends FollowedRun<unknown, unknown>>(start: () => Run) => Run;
 
-interface Answering {
+interface HandlerOptions {
   readonly attempt: (join: Join) => Promise<void>;
   readonly onError: (error: unknown) => void;
   readonly signal: AbortSignal;
 }
 
 /**
- * Answers an invitation. If the host has taken part before, a failure stalls the session, and the
- * answer is retried with backoff.
+ * Runs the application's handler for an invitation. If the host has taken part in the session
+ * before, a failing handler does not abort it, but is retried with backoff.
  */
 export async function retryStalled(
   host: SessionHost,
   { session, resumed, undoes, outdated }: Offer,
-  { attempt, onError, signal }: Answering,
+  { attempt, onError, signal }: HandlerOptions,
 ): Promise<void> {
   if (resumed !== true || outdated === true) return attempt((start) => start());
   const { ledger, time, device } = host.options;
@@ -68,7 +68,7 @@ export async function retryStalled(
     const why = `the process has stopped ${crashes} times in a row while resuming it`;
     const todo = "Correct the action that ends the process. The session is retried automatically";
     onError(stalledError({ protocol, session: id, attempts: crashes, why, todo }));
-    await sleepUntil(Math.min(retryAt, after(host, MAX_CRASH_PAUSE_SECONDS)));
+    await sleepUntil(Math.min(retryAt, epochAfterSeconds(host, MAX_CRASH_PAUSE_SECONDS)));
     if (!isWaiting()) return;
   }
   const state = { hasJoined: false };
@@ -80,7 +80,7 @@ export async function retryStalled(
       state.hasJoined = true;
       return run;
     } finally {
-      void survived(host, id, run?.["~progress"], signal).then(() => count.clear());
+      void awaitSurvival(host, id, run?.["~progress"], signal).then(() => count.clear());
     }
   };
   for (let attempts = 1; attempts === 1 || isWaiting(); attempts += 1) {
@@ -97,7 +97,7 @@ export async function retryStalled(
           : stalledError({ protocol, session: id, attempts, why: causeOf(cause), todo, cause }),
       );
     }
-    await sleepUntil(after(host, stallPause(id, attempts - 1)));
+    await sleepUntil(epochAfterSeconds(host, stallPause(id, attempts - 1)));
   }
 }
 
@@ -105,7 +105,7 @@ export async function retryStalled(
  * Resolves once the session's code has returned or is waiting, the host closes, or
  * `SURVIVAL_SECONDS` have passed.
  */
-function survived(
+function awaitSurvival(
   host: SessionHost,
   session: string,
   progress: RunProgress<unknown, unknown> | undefined,
@@ -118,15 +118,15 @@ function survived(
     const stops = [settlement.watch(wake), progress?.watch(wake)];
     return () => stops.forEach((stop) => stop?.());
   };
-  const deadline = { time: options.time, epoch: after(host, SURVIVAL_SECONDS) };
+  const deadline = { time: options.time, epoch: epochAfterSeconds(host, SURVIVAL_SECONDS) };
   return waitUntil(isAtRest, { watch, signal, deadline });
 }
 
 function retryTime(host: SessionHost, session: string, crashes: number): number {
   if (crashes < CRASH_LOOP_THRESHOLD) return 0;
-  return after(host, Math.min(crashPause(session, crashes), MAX_CRASH_PAUSE_SECONDS));
+  return epochAfterSeconds(host, Math.min(crashPause(session, crashes), MAX_CRASH_PAUSE_SECONDS));
 }
 
-function after({ options: { time } }: SessionHost, seconds: number): number {
+function epochAfterSeconds({ options: { time } }: SessionHost, seconds: number): number {
   return time.epoch() + epochsIn(seconds, time);
 }

@@ -131,7 +131,7 @@ export class SessionHost {
     scripts: Scripts,
     inputs: unknown,
     more: RoleSettings,
-    own = this.#bound(scripts, session, undefined),
+    own = this.#boundScripts(scripts, session, undefined),
   ): Promise<OutcomesByRole<Scripts>> {
     requireRunnable(Object.values(scripts), session);
     return this.#runChecked(session, scripts, inputs, more, own);
@@ -210,7 +210,7 @@ export class SessionHost {
     const confirmWithin = confirmEpochs(options.confirmWithin, this.options.time);
     // A device that declines runs no action, and may have none.
     const isDeclined = signal?.reason instanceof Cancellation;
-    const own = this.#bound(scripts, session, ownActions(protocol, actions), isDeclined);
+    const own = this.#boundScripts(scripts, session, ownActions(protocol, actions), isDeclined);
     const { progress = new Progress() } = options;
     const { ledger, device, time } = this.options;
     progress.begin(session.participants);
@@ -294,7 +294,7 @@ export class SessionHost {
   }
 
   /** Returns the scripts of this device's roles, with their actions bound. */
-  #bound(
+  #boundScripts(
     scripts: ScriptsByRole,
     { participants }: Session,
     actions: unknown,

@@ -1,6 +1,7 @@
 /**
  * Settles a host's side effects: waits for the running ones, undoes or reports those of ended
- * sessions, and erases their journals.
+ * sessions, and erases their journals. An effect that is neither part of a result nor undone is an
+ * *orphan*, and is reported to `onOrphan`.
  */
 import { recordStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";

@@ -1,4 +1,7 @@
-/** The details of an error with the reason `InDoubt`. */
+/**
+ * The details of an error with the reason `InDoubt`: a role has failed, but a silent peer may have
+ * completed the session, so the role can neither keep nor undo its side effects yet.
+ */
 import { isError } from "../../../dsl/support/built-ins.ts";
 import type { Session } from "../../event/session.ts";
 import type { Orphan } from "./orphan.ts";

@@ -1,6 +1,8 @@
 /**
- * Lists the `once` actions of a role and of its calls, from before each starts until it is kept, undone or reported.
- * The table records how each action ended and whether the role used its answer. `../undo/fate.ts` decides on the rows.
+ * Tracks the side effects of a role and of its calls. The table has a row for each call of a `once`
+ * action, from before it starts until it is settled: kept, undone, or reported to the application
+ * as an orphan. A row records how the action ended and whether the role used its answer.
+ * `../undo/fate.ts` decides how each row is settled.
  */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Session } from "../../event/session.ts";
@@ -161,8 +163,8 @@ export class EffectTable {
   }
 
   /**
-   * Keeps the overdue or invalid answer of an attempt that stalled its step. The role does not use
-   * the answer, but `undo` may need it.
+   * Keeps an answer that came too late or was invalid, so that its step waits for an operator's
+   * retry. The role does not use the answer, but `undo` may need it.
    */
   setAside(attempt: Effect, answer: unknown): void {
     const { key } = attempt.call;
@@ -212,7 +214,7 @@ export class EffectTable {
     // signal fired.
     if (end.status !== "answered" && (!once || this.resumes)) {
       this.remove(effect);
-      return this.#changed([effect]);
+      return this.#notifyListeners([effect]);
     }
     if (once && this.isEndRecorded && end.status === "answered") {
       this.answered(call.key, end.answer);
@@ -269,7 +271,7 @@ export class EffectTable {
     // steps.
     yield* this.options.journal.flush();
     for (const effect of discarded) effect.use = "unused";
-    this.#changed(discarded);
+    this.#notifyListeners(discarded);
   }
 
   /**
@@ -287,7 +289,7 @@ export class EffectTable {
       effect.lostBlock = name;
       recordDiscard(this.options.journal, effect.call.key, name);
     }
-    this.#changed(lost.toReversed());
+    this.#notifyListeners(lost.toReversed());
     return this.acting.filter(({ call }) => isInside(call));
   }
 
@@ -297,7 +299,7 @@ export class EffectTable {
    */
   stopAwaiting(effects: readonly Effect[]): void {
     for (const effect of effects) effect.use = "unused";
-    this.#changed(effects);
+    this.#notifyListeners(effects);
   }
 
   /**
@@ -351,7 +353,7 @@ export class EffectTable {
           effect.use = "late";
     }
     this.#stop = { end, isRecorded };
-    this.#changed(rows);
+    this.#notifyListeners(rows);
   }
 
   /** Removes a row from memory, but leaves its journal entry for a later run. */
@@ -372,7 +374,7 @@ export class EffectTable {
     recordSettled(this.options.journal, key);
     if (effect === undefined) return;
     this.remove(effect);
-    this.#changed([effect]);
+    this.#notifyListeners([effect]);
   }
 
   /** Lets `close` wait for the promise that a user's function has returned. */
@@ -394,10 +396,14 @@ export class EffectTable {
     this.#tasks += 1;
     void andThen(work(), () => {
       this.#tasks -= 1;
-      this.#changed([]);
+      this.#notifyListeners([]);
     });
   }
 
+  /**
+   * Adds a row for a call. If it replaces the row of an earlier attempt, it keeps that attempt's
+   * outcome as `earlier`.
+   */
   #add(call: ActionCall, once: boolean): Effect {
     const replaced = this.#rows.get(call.key);
     if (replaced !== undefined) this.#running.delete(replaced);
@@ -423,15 +429,15 @@ export class EffectTable {
     Object.assign(effect, change);
     if (effect.end?.status === "threw" && effect.earlier?.status === "answered")
       effect.end = effect.earlier;
-    this.#changed([effect]);
+    this.#notifyListeners([effect]);
   }
 
   #endSave(save: "cutOff" | "done" | undefined): void {
     this.#save = save;
-    this.#changed(this.hasStopped ? [...this.#rows.values()] : []);
+    this.#notifyListeners(this.hasStopped ? [...this.#rows.values()] : []);
   }
 
-  #changed(effects: readonly Effect[]): void {
+  #notifyListeners(effects: readonly Effect[]): void {
     for (const listener of this.#listeners) listener(effects);
   }
 }

@@ -1,4 +1,7 @@
-/** A row of a role's table of effects, and its entries in the journal. */
+/**
+ * Defines `Effect`, the record of one call of an action with a side effect, and its entries in the
+ * journal. `effect-table.ts` holds a role's effects.
+ */
 import * as v from "valibot";
 import type { Session } from "../../event/session.ts";
 import type { Knowledge } from "../../interpreter/instruction.ts";

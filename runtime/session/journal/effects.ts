@@ -35,10 +35,12 @@ export interface TrackedRole {
   readonly undoing?: "pending" | "unfinished" | undefined;
   /** True while the role needs a peer's records to learn whether a step is an orphan. */
   readonly awaitsRecords?: boolean;
+  /** Reports the role's running actions with an unknown outcome, because the process may exit. */
   abandon?(): void;
   /** Called when `isHeld` is set. */
   onHold?(): void;
   reportRunning?(): void;
+  /** Decides again whether to keep, undo or report each of the role's effects. */
   review?(): void;
 }
 
@@ -49,6 +51,10 @@ export interface EffectsOptions extends OrphanHandlers {
   readonly off?: AbortSignal | undefined;
 }
 
+/**
+ * Tracks the roles of one host that have unsettled side effects, including ended roles that wait to
+ * be joined again to run their `undo`.
+ */
 export class Effects {
   readonly options: EffectsOptions;
   readonly hosting: Hosting;
@@ -147,6 +153,7 @@ export class Effects {
     this.#joinable = undefined;
   }
 
+  /** Flushes the host's storage, and clears `hasNewAnswer`. */
   stored(): Promise<void> | undefined {
     this.hasNewAnswer = false;
     return this.hosting.flush?.();

@@ -1,10 +1,14 @@
-/** Each host's settings and outcome rule. `docs/reference/failures.md` has a row for each preset. */
+/**
+ * Defines how the hosts (a device, a server, a client) differ: their storage and retry settings,
+ * and their outcome rule, which says whose records decide whether side effects are kept or undone.
+ * `docs/reference/failures.md` has a row for each preset.
+ */
 import type { drive } from "../../task.ts";
 import type { SharedRun } from "./shared-run.ts";
 
 /**
- * The outcome rule of a served session: the server's end decides whether side effects are kept. In
- * a room where it has no role, the clients' records decide.
+ * The outcome rule of a served session: the server's end decides whether side effects are kept. If
+ * the server plays no role, the clients' records decide.
  */
 export interface ServerRule {
   readonly decider: "server";

@@ -204,6 +204,10 @@ export class Journal {
     return this.#unsaved.length === 0 && (mayDefer || !this.#isUnsynced);
   }
 
+  /**
+   * Writes as many queued lines as fit to the last page, or to a new page if that is full. Returns
+   * a promise only if the store is asynchronous.
+   */
   #savePage(mayDefer: boolean): Promise<void> | undefined {
     const logs = textLogsOf(this.#store);
     const length = logs && !this.#recorded ? LOG_PAGE_LENGTH : PAGE_LENGTH;

@@ -1,6 +1,7 @@
 /**
- * The two rules by which a timeline holds its roles back. They are separate so that tests can
- * disable each and check that this is detected.
+ * The two rules by which a `Timeline` delays the roles of a host that is catching up after a
+ * restart. They are separate functions so that tests can disable each and check that this is
+ * detected.
  */
 import type { RoleSecret } from "./secret.ts";
 

@@ -104,14 +104,15 @@ export function* beginSecret(
   const isNew = before === undefined;
   const hasWritten = hasActed(identity);
   const isLost = isNew && hasWritten;
-  // Store nothing in these cases: a new secret must not pass for the lost one after the next
-  // restart, nor a declined session for a joined one.
+  // Keep the secret only in memory in two cases. If the original is lost, a stored replacement
+  // would pass for it after the next restart. If the session is declined, a stored secret would
+  // make it look joined.
   const store =
     isLost || (isNew && identity.isDeclined === true) ? memorySecrets() : device.erasable;
   const journal = new Journal(store, name, hasStream(script));
   if (!isNew) yield* journal.recover();
-  const isBound = hasWritten || journal.keys.some((key) => key.startsWith("action "));
-  const inputs = (isBound ? resumedInputs : renewedInputs)(
+  const areInputsFixed = hasWritten || journal.keys.some((key) => key.startsWith("action "));
+  const inputs = (areInputsFixed ? resumedInputs : renewedInputs)(
     before && inputsIn(before, journal),
     identity.inputs,
   );
@@ -125,7 +126,7 @@ export function* beginSecret(
     yield* save();
     return end;
   };
-  if (!isBound) {
+  if (!areInputsFixed) {
     const { snapshot, isWhole } = storedInputs(inputs);
     const isLong = snapshot !== undefined && snapshot.length > MAX_INLINE_INPUTS;
     saved = { version: FORMAT, secret, pauses, isWhole, ...(isLong ? {} : present({ snapshot })) };

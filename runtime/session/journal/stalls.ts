@@ -1,7 +1,8 @@
 /**
- * Tracks the actions and the `save` that can stall one session on a server with
- * `onFailure: "stall"`. While one is stalled, no timer of the session fires. Messages, answers and
- * aborts still take effect.
+ * Tracks the stalls of one session on a server with `onFailure: "stall"`. There, an action or
+ * `save` that fails or runs out of time stalls: it waits for an operator's retry instead of failing
+ * the session. During a stall, no timer of the session fires. Messages, answers and aborts still
+ * take effect.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { Notifier } from "../../time/notifier.ts";
@@ -33,7 +34,10 @@ type WorkState =
   | { readonly status: "overdue" }
   | { readonly status: "stalled"; readonly failure: StepFailure; readonly retries: number };
 
-/** A `wait` until a date, in a race. A stall holds its timer, but must not let a later step of another block win. */
+/**
+ * A `wait` until a date, in a race. A stall delays its timer, but must not let another block win
+ * with a step taken after that date.
+ */
 export interface DatedSleep {
   readonly date: number;
   /** The race block of the sleep, followed by the blocks around it. */

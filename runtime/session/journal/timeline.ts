@@ -1,6 +1,7 @@
 /**
  * Lets the roles of one host catch up on a session after a restart or a suspension, in the order in
- * which things happened. It has three phases:
+ * which things would have happened. Otherwise all overdue timers would fire at once, and a race
+ * could be won by the block with the later deadline. There are three phases:
  *
  * - `replaying`: the roles run up to the point where they stopped. Peers' aborts are hidden, and
  *   nothing new begins.
@@ -24,15 +25,18 @@ import { waitFor } from "../../wait/watch.ts";
 import { waitsForEarlier } from "./resume-rules.ts";
 import { Stalls } from "./stalls.ts";
 
-/** The order within one epoch: timers fire, then blocks end, and only then does a step start. */
+/**
+ * The order of queue entries within one epoch: timers fire, then race blocks end, and only then
+ * does a step start.
+ */
 const RANKS = { timer: 0, end: 1, step: 2 } as const;
 
 /**
- * The seconds for which one promise, such as that of a new `accept`, may hold up the queue.
- * `TIMER_PATIENCE` applies if a timer is queued.
+ * The seconds for which one pending promise, such as that of an `accept`, may hold up the queue.
+ * `MAX_BUSY_SECONDS_BEFORE_TIMER` applies if a timer is queued.
  */
-const PATIENCE = 5;
-const TIMER_PATIENCE = 30;
+const MAX_BUSY_SECONDS = 5;
+const MAX_BUSY_SECONDS_BEFORE_TIMER = 30;
 
 interface QueueEntry {
   readonly kind: keyof typeof RANKS;
@@ -63,11 +67,13 @@ export class Timeline {
   readonly #roles = new Set<FollowedRole>();
   /** The active holds, each with the cause of its stall, if any. */
   readonly #holds = new Map<Hold, string | undefined>();
+  /** The time at which each pending promise of the application's code was first seen. */
   readonly #busySince = new WeakMap<object, number>();
   readonly #changes = new Notifier();
   readonly #onResumed: (() => void)[] = [];
   #phase: "replaying" | "behind" | "live" = "live";
   #queue: QueueEntry[] = [];
+  /** The clock's time at which the `behind` phase began. */
   #behindSince = 0;
   /**
    * The epoch that the session has caught up to, and the clock's time at that moment. From there,
@@ -75,7 +81,7 @@ export class Timeline {
    */
   #reached = { epoch: 0, at: 0 };
   /** The epoch up to which deadlines have been released. */
-  #released = -Infinity;
+  #releasedUntil = -Infinity;
   /** The running attempts in races that have begun since the session fell behind. */
   readonly #lateAttempts = new Set<Task<unknown>>();
   #cancelTimer: (() => void) | undefined;
@@ -136,7 +142,7 @@ export class Timeline {
    */
   beginReplay(lastActive: number): void {
     this.#phase = "replaying";
-    this.#reach(Math.max(lastActive, this.#reached.epoch));
+    this.#setPosition(Math.max(lastActive, this.#reached.epoch));
   }
 
   /** Calls back once, when the replay is over and the roles have opened their prompts again. */
@@ -144,6 +150,9 @@ export class Timeline {
     this.#onResumed.push(callback);
   }
 
+  /**
+   * Keeps the queue from advancing, and a replay from ending, until the returned hold is released.
+   */
   hold(): Hold {
     const hold: Hold = {
       stall: (cause) => {
@@ -151,7 +160,7 @@ export class Timeline {
         this.#changes.notify();
       },
       release: () => {
-        if (this.#holds.delete(hold)) this.#review();
+        if (this.#holds.delete(hold)) this.#advanceQueue();
       },
     };
     this.#holds.set(hold, undefined);
@@ -184,7 +193,7 @@ export class Timeline {
   findOverdue(): void {
     if (this.#phase !== "live" || !this.#isRunning()) return;
     const now = this.#time.epoch();
-    if (!this.#parts().some(({ wake }) => wake?.().some(({ epoch }) => epoch < now) === true))
+    if (!this.#allPauses().some(({ wake }) => wake?.().some(({ epoch }) => epoch < now) === true))
       return;
     this.#fallBehind();
     this.#changes.notify();
@@ -210,7 +219,10 @@ export class Timeline {
     }
   }
 
-  /** Runs an attempt in a race. If it starts late, it gets as much time before an overdue timer as it would have had. */
+  /**
+   * Runs one attempt of an action in a race. If the attempt starts late, overdue timers wait for as
+   * long as it would have had before them on a punctual host.
+   */
   *attempt<Result>(task: Task<Result>): Task<Result> {
     if (this.#phase !== "behind") return yield* task;
     this.#lateAttempts.add(task);
@@ -221,6 +233,7 @@ export class Timeline {
     }
   }
 
+  /** Runs a role's task, and records each time that it pauses or is woken. */
   *#run<Result>(role: FollowedRole, task: Iterator<Pause, Result, void>): Task<Result> {
     try {
       for (;;) {
@@ -243,7 +256,7 @@ export class Timeline {
     } finally {
       task.return?.();
       this.#roles.delete(role);
-      this.#review();
+      this.#advanceQueue();
     }
   }
 
@@ -252,7 +265,7 @@ export class Timeline {
     role.parts = pause.parts ?? [pause];
     for (const { acting } of role.parts)
       if (acting !== undefined) getOrMake(this.#busySince, acting, () => nowOf(this.#time));
-    this.#review();
+    this.#advanceQueue();
   }
 
   /**
@@ -263,7 +276,7 @@ export class Timeline {
     const now = nowOf(this.#time);
     const epoch = Math.ceil(deadline);
     if (!this.#isRunning() || (this.#phase === "live" && now < deadline + 1)) return false;
-    if (!this.isReplaying && !waitsForEarlier(epoch, this.#released)) return false;
+    if (!this.isReplaying && !waitsForEarlier(epoch, this.#releasedUntil)) return false;
     if (this.#phase === "live") this.#fallBehind();
     if (!this.#queue.some((entry) => entry.kind === "timer" && entry.epoch === epoch))
       this.#queue.push({ kind: "timer", epoch });
@@ -274,22 +287,22 @@ export class Timeline {
     this.#phase = "behind";
     this.#lateAttempts.clear();
     this.#behindSince = nowOf(this.#time);
-    this.#reach(this.#reached.epoch);
+    this.#setPosition(this.#reached.epoch);
   }
 
-  #reach(epoch: number): void {
+  #setPosition(epoch: number): void {
     this.#reached = { epoch, at: nowOf(this.#time) };
   }
 
   /** Releases queue entries for as long as the roles are idle. */
-  #review(): void {
+  #advanceQueue(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
     while (this.#phase !== "live" && !this.#isRunning()) {
       this.#queue.sort(byTime);
       const end = this.#roles.size === 0 ? -Infinity : this.#busyUntil();
       if (end > nowOf(this.#time)) {
-        if (end < Infinity) this.#cancelTimer = this.#time.at(end, () => this.#review());
+        if (end < Infinity) this.#cancelTimer = this.#time.at(end, () => this.#advanceQueue());
         break;
       }
       if (this.isReplaying) this.#fallBehind();
@@ -297,39 +310,44 @@ export class Timeline {
       this.#changes.notify();
     }
     if (this.#onResumed.length === 0 || this.isReplaying || this.#isRunning()) return;
-    if (!this.#parts().some(isTransient)) for (const call of this.#onResumed.splice(0)) call();
+    if (!this.#allPauses().some(isTransient)) for (const call of this.#onResumed.splice(0)) call();
   }
 
   /** Returns the epoch until which the roles' pending work holds up the first queue entry. */
   #busyUntil(): number {
     if (this.#holds.size > 0) return Infinity;
     const timers = this.#queue.filter(({ kind }) => kind === "timer");
-    const patience = epochsIn(timers.length > 0 ? TIMER_PATIENCE : PATIENCE, this.#time);
-    const ends = this.#parts().map(({ wake, calls, acting }) => {
+    const maxBusyEpochs = epochsIn(
+      timers.length > 0 ? MAX_BUSY_SECONDS_BEFORE_TIMER : MAX_BUSY_SECONDS,
+      this.#time,
+    );
+    const ends = this.#allPauses().map(({ wake, calls, acting }) => {
       if (wake !== undefined || (calls !== undefined && !this.isReplaying)) return -Infinity;
       // Without `acting`, the role is waiting for its own storage, which has no time limit.
-      return ((acting && this.#busySince.get(acting)) ?? Infinity) + patience;
+      return ((acting && this.#busySince.get(acting)) ?? Infinity) + maxBusyEpochs;
     });
     const [first] = this.#queue;
-    // A deadline that is not overdue, such as the attempt's own, does not wait for a late attempt.
+    // An action that started late holds back overdue entries, but not a deadline that expired after
+    // the catching up began, such as its own.
     const isOnTime = timers.some(({ epoch }) => epoch > Math.ceil(this.#behindSince));
     if (first !== undefined && this.#lateAttempts.size > 0 && !isOnTime) {
       const span = first.epoch - this.#reached.epoch;
-      // Only a timer waits for the attempt's whole time, because a message or an answer may be
-      // meant to interrupt it.
-      ends.push(this.#reached.at + (first.kind === "timer" ? span : Math.min(span, patience)));
+      // A timer waits for all the time that the action would have had. Any other entry waits only
+      // briefly, because a message or an answer may be meant to interrupt the action.
+      ends.push(this.#reached.at + (first.kind === "timer" ? span : Math.min(span, maxBusyEpochs)));
     }
     return Math.max(...ends);
   }
 
+  /** Releases the earliest queue entries, and returns to `live` once the queue is empty. */
   #releaseFirst(): void {
     const [first] = this.#queue;
     if (first !== undefined) {
-      // Only an overdue entry advances the position, because the host may yet release earlier
-      // timers that it holds.
+      // Only an overdue entry advances the logical time. A new step must not, because the host may
+      // still be holding back earlier timers.
       const isLate = first.kind === "timer" || first.epoch < this.#behindSince;
-      if (isLate && first.epoch > this.position) this.#reach(first.epoch);
-      if (first.kind === "timer") this.#released = Math.max(this.#released, first.epoch);
+      if (isLate && first.epoch > this.position) this.#setPosition(first.epoch);
+      if (first.kind === "timer") this.#releasedUntil = Math.max(this.#releasedUntil, first.epoch);
       this.#queue = this.#queue.filter((entry) => byTime(entry, first) > 0);
     }
     if (this.#queue.length === 0) this.#phase = "live";
@@ -339,7 +357,7 @@ export class Timeline {
     return [...this.#roles].some(({ isRunning }) => isRunning);
   }
 
-  #parts(): readonly Pause[] {
+  #allPauses(): readonly Pause[] {
     return [...this.#roles].flatMap(({ parts }) => parts);
   }
 }
@@ -349,8 +367,8 @@ function byTime(a: QueueEntry, b: QueueEntry): number {
 }
 
 /**
- * Checks whether a block waits only for its host, and not for a message, a time, a person or the
- * application's code.
+ * Checks whether a pause will soon end by itself, because it waits only for the host, and not for a
+ * message, a time, a person or the application's code.
  */
 function isTransient({ wake, acting, isAsking }: Pause): boolean {
   if (acting !== undefined || isAsking === true) return false;

@@ -11,7 +11,10 @@ export function wasAccepted(journal: Journal, hash: string): boolean {
   return journal.recovered(`accepted ${hash}`) !== undefined;
 }
 
-/** Checks whether an earlier run left the event uncounted in a race. */
+/**
+ * Checks whether an earlier run left the event uncounted in a race: ignored it, without blaming its
+ * author.
+ */
 export function wasUncounted(journal: Journal, hash: string): boolean {
   return journal.recovered(`uncounted ${hash}`) !== undefined;
 }

@@ -11,7 +11,7 @@ import { peerText } from "../../event/peer-text.ts";
 import type { Session } from "../../event/session.ts";
 import { sentParams } from "../../event/session.ts";
 import { drive } from "../../task.ts";
-import { bindRoles, fieldOf, ownActions, unattended } from "../host/passed-actions.ts";
+import { bindRoles, fieldOf, ownActions, requireNoPrompts } from "../host/passed-actions.ts";
 import type { PromptingRun, RunOptions } from "../host/run.ts";
 import type { SessionHost } from "../host/session-host.ts";
 import { storedInputsOf } from "../journal/secret.ts";
@@ -92,7 +92,7 @@ export function refusePrompts<Params, Who extends Participants, Inputs, Result, 
   joining: object,
 ): void {
   const actions = ownActions({ ...protocol, ...earlier }, fieldOf(joining, "actions"));
-  unattended(bindRoles(protocol.scripts, roles, actions));
+  requireNoPrompts(bindRoles(protocol.scripts, roles, actions));
 }
 
 function requireAwaited(invitation: object, device: string): void {

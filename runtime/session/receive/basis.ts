@@ -8,7 +8,7 @@
  */
 import type { Verdict } from "../../../dsl/model/action.ts";
 import type { Wanted } from "../../interpreter/instruction.ts";
-import type { Explained } from "../actions/views.ts";
+import type { ExplainedVerdict } from "../actions/views.ts";
 import { nodesOf } from "../role/computed.ts";
 import type { Comparison, NamedValue } from "../role/computed.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -33,7 +33,7 @@ export function differentReading(
   payload: unknown,
   hashes: Hashes,
   env: RoleEnv,
-): Explained | undefined {
+): ExplainedVerdict | undefined {
   const { params } = env.session;
   const differs = (name: string, value: unknown): boolean =>
     name in hashes && compare(value, hashes[name], env) === "differs";
@@ -65,7 +65,7 @@ export function fairVerdict(
   { wanted, payload, isTransformed, reads }: Check,
   hashes: Hashes,
   env: RoleEnv,
-): Verdict | Explained {
+): Verdict | ExplainedVerdict {
   const { computed, scripts } = env;
   if (verdict.accepted || verdict.reason === undefined) return verdict;
   const readsAll = [...reads].some((label) => computed.derived.has(label));

@@ -16,15 +16,15 @@ import type { SessionMonitor } from "../../monitor/monitor.ts";
 import { andThen, settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { awaited } from "../../value/parse.ts";
-import type { Explained } from "../actions/views.ts";
+import type { ExplainedVerdict } from "../actions/views.ts";
 import type { CausalPast } from "../role/causal-past.ts";
 import type { Parser } from "../../value/parse.ts";
 
 /** A parsed payload. `uncounted` is set if its author parsed it differently. */
-export type Reading = Validation & { readonly uncounted?: Explained | undefined };
+export type Reading = Validation & { readonly uncounted?: ExplainedVerdict | undefined };
 
 /** The reason why an event does not count. A sealed step's explanation may quote its payload. */
-export type Explanation = Omit<Explained, "accepted"> & { readonly isSealed: boolean };
+export type Explanation = Omit<ExplainedVerdict, "accepted"> & { readonly isSealed: boolean };
 
 /** Validates a payload with its schema, after decrypting it if it is sealed. */
 type Read = (payload: unknown, author: string) => Awaitable<Reading>;
@@ -56,7 +56,7 @@ export interface CollectorOptions {
 
 interface Judged {
   readonly event: SignedEvent;
-  readonly verdict: Verdict | Explained;
+  readonly verdict: Verdict | ExplainedVerdict;
   /** The parsed payload. */
   readonly value?: unknown;
   /** For a violation: the hashes of the event and of those that it contradicts. */

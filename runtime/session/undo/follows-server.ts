@@ -4,7 +4,7 @@
  */
 import { addressedStep } from "../../event/addressed.ts";
 import { ledgerViewOf } from "../finish/ledger-view.ts";
-import type { Reader } from "../finish/ledger-view.ts";
+import type { ProgressReader } from "../finish/ledger-view.ts";
 import { withoutIdleSteps } from "../finish/idle-steps.ts";
 import { progressOf } from "../finish/role-progress.ts";
 import type { ActionCall } from "../journal/effect.ts";
@@ -30,7 +30,7 @@ export function hasOnlyIdleSteps(env: RoleEnv): boolean {
   const { script, device, session } = env;
   const served = withoutIdleSteps(env);
   if (served.isIdle === undefined || session.participants[script.role] !== device.id) return false;
-  const isThrough = (reader: Reader): boolean =>
+  const isThrough = (reader: ProgressReader): boolean =>
     progressOf(reader, script.role, device.id, script, ledgerViewOf(reader)).isThrough;
   return isThrough(served) && !isThrough(env);
 }

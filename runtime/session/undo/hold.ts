@@ -24,7 +24,7 @@ import {
   serverState,
 } from "../finish/server-rule.ts";
 import type { Standing } from "../finish/role-progress.ts";
-import { abortOf, receivingFamilies, sendersOf } from "../finish/role-progress.ts";
+import { errorOfAbortRecord, receivingFamilies, pendingSenders } from "../finish/role-progress.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
 import { longestRun, sessionDuration } from "../role/duration.ts";
 import { decisiveRoles, requiredRoles } from "../role/required-roles.ts";
@@ -59,7 +59,7 @@ export function holdOf(role: Finishing): Hold | undefined {
     };
   if (hosting.rule.decider === "peers") return laterStepsHold(role);
   if (isServer(env) || !hasOnceStep([script])) return undefined;
-  const needsRecord = sendersOf(role, ledgerViewOf(env, script.role)).length > 0;
+  const needsRecord = pendingSenders(role, ledgerViewOf(env, script.role)).length > 0;
   const later = hasServer ? undefined : laterStepsHold(role);
   return {
     needsRecord,
@@ -104,7 +104,7 @@ function serverHold(role: Finishing): Hold | undefined {
   // after its last step.
   const view = ledgerViewOf(env, script.role);
   if (
-    !sendersOf(role, view).some(isClient) &&
+    !pendingSenders(role, view).some(isClient) &&
     !(hasUndo && outlookOf(role, view).deciders.some(acting))
   )
     return undefined;
@@ -158,7 +158,7 @@ function* awaitMessages(
   const { env, abort } = role;
   let senders: readonly Standing[] = [];
   const check = (): ProtocolError | "over" | undefined => {
-    senders = sendersOf(role, ledgerViewOf(env, env.script.role));
+    senders = pendingSenders(role, ledgerViewOf(env, env.script.role));
     if (senders.length === 0) return abort.failure ?? "over";
     const aborted = [...decisiveRoles(role.env), ...receivingFamilies(env, senders)]
       .map((name) =>
@@ -172,7 +172,7 @@ function* awaitMessages(
       ? senders.find((each) => each.abort && abortCauseOf(each.abort)?.isPassedOn)
       : undefined;
     const record = (senders.find(({ hasFailed }) => hasFailed) ?? aborted?.[0] ?? stranded)?.abort;
-    return abort.failure ?? (record && abortOf(env, label, record));
+    return abort.failure ?? (record && errorOfAbortRecord(env, label, record));
   };
   const end = yield* waitPaced({
     ...abort.waitAt(label),
@@ -220,7 +220,7 @@ export function callHold(role: Finishing, scope: Scope | undefined): Hold | unde
   if (record !== undefined)
     return {
       needsRecord: false,
-      wait: (label) => settled(abort.failure ?? abortOf(env, label, record)),
+      wait: (label) => settled(abort.failure ?? errorOfAbortRecord(env, label, record)),
     };
   const isCollector = collectors.includes(env.script.role);
   // A member needs no hold, because it gets no result from its session.
@@ -286,7 +286,7 @@ function* awaitDeciders(
     const ended =
       deciders.find(({ hasFailed }) => hasFailed) ??
       deciders.find((each) => each.abort !== undefined && !role.records.isLate(each.abort));
-    if (ended?.abort !== undefined) return abortOf(role.env, label, ended.abort);
+    if (ended?.abort !== undefined) return errorOfAbortRecord(role.env, label, ended.abort);
     const outer = abort.caller?.aborts();
     if (outer?.decided === true) return abortedError(outer, placeOf(env, label), []);
     if (decision === "undo") return timeout(role, label);

@@ -12,7 +12,7 @@ import { hasStream } from "../../monitor/local-types.ts";
 import { ledgerViewOf } from "../finish/ledger-view.ts";
 import { messagesIn, remainingAfter } from "../finish/remaining.ts";
 import type { Role } from "../finish/role-progress.ts";
-import { receivingFamilies, sendersOf } from "../finish/role-progress.ts";
+import { receivingFamilies, pendingSenders } from "../finish/role-progress.ts";
 import { decisiveRoles, requiredRoles } from "../role/required-roles.ts";
 import type { Author } from "./message-counts.ts";
 import type { Decision } from "./decision.ts";
@@ -40,7 +40,7 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
   const view = ledgerViewOf(env, env.script.role);
   const required = requiredRoles(role.env);
   const acting = outlookOf(role, view).deciders.filter(({ isThrough }) => !isThrough);
-  const sending = sendersOf(role, view).filter((each) => !required.includes(each.role));
+  const sending = pendingSenders(role, view).filter((each) => !required.includes(each.role));
   const { waits } = protocolFacts(env.scripts);
   const unneeded = new Set([
     ...view.over,

@@ -5,7 +5,7 @@ import { sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import type { Finishing } from "../finish/complete.ts";
-import { abortOf } from "../finish/role-progress.ts";
+import { errorOfAbortRecord } from "../finish/role-progress.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleSettlement } from "./role-settlement.ts";
 
@@ -56,5 +56,5 @@ function earlierAbort(role: Finishing): ProtocolError | undefined {
   const aborts = role.records.aborts();
   // Prefer the session's aborts, because the role's own record may only forward a peer's.
   if (aborts.decided) return abortedError(aborts, placeOf(role.env, record.step), []);
-  return abortOf(role.env, record.step, record);
+  return errorOfAbortRecord(role.env, record.step, record);
 }
