@@ -77,7 +77,7 @@ interface ReceiptCall extends Pick<
   readonly calledBy: string;
 }
 
-/** @tier everyday */
+/** The signed record of one session, as plain data. Anyone can verify it with `checkReceipt`. @tier everyday */
 export interface Receipt {
   /** The version of the format. Releases up to 0.3 made version 1, which has other wording and no `calls`. */
   readonly version: 1 | 2;
