@@ -1,13 +1,20 @@
-/** Writes the report of the built package's exports and commands. With `--check`, fails if it is out of date. */
+/**
+ * Writes the report of the built package's exports and commands, and fails if an export has no tier. With `--check`,
+ * writes nothing, and also fails if the report is out of date.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import type { Command } from "commander";
 import { ts } from "ts-morph";
 import { commands } from "../../../cli/commands.ts";
 import { runCommand } from "../../../codegen/command.ts";
+import { tierOf } from "./tiers.ts";
 
 const REPORT = "test/compat/api-report.txt";
 /** Longer type aliases are type-level programs, which the type tests cover. */
 const LONGEST_ALIAS = 400;
+
+/** The exports without a tier, each with the file that declares it. */
+const untiered = new Set<string>();
 
 const printer = ts.createPrinter({ removeComments: true });
 
@@ -39,6 +46,11 @@ function detailsOf(symbol: ts.Symbol, checker: ts.TypeChecker): readonly string[
   return [...new Set(lines)].filter((line) => !/^(?:#|private )/.test(line)).toSorted();
 }
 
+function sourceOf(symbol: ts.Symbol): string {
+  const built = symbol.declarations?.[0]?.getSourceFile().fileName ?? "";
+  return built.replace(/^(?:.*\/)?dist\/(.*)\.d\.ts$/, "$1.ts");
+}
+
 function exportLines(
   exported: ts.Symbol,
   values: object,
@@ -51,9 +63,12 @@ function exportLines(
   const isDeprecated = [exported, symbol].some((each) =>
     each.getJsDocTags().some(({ name }) => name === "deprecated"),
   );
+  const tier = tierOf(symbol);
+  if (tier === undefined) untiered.add(`${symbol.name} in ${sourceOf(symbol)}`);
   return [
     ...(isType ? [`type ${exported.name}`] : []),
     ...(isValue ? [`value ${exported.name}`] : []),
+    `  tier ${tier ?? "missing"}`,
     ...(isDeprecated ? ["  deprecated"] : []),
     ...(isDeprecated && !isValue ? [] : detailsOf(symbol, checker).map((line) => `  ${line}`)),
   ];
@@ -122,6 +137,13 @@ const now = [
   ...(await commandLines([])),
   "",
 ].join("\n");
+if (untiered.size > 0) {
+  console.error(
+    "These exports have no valid tier. Give the doc comment of each declaration and overload the tag " +
+      `"@tier everyday", "@tier advanced" or "@tier internal":\n  ${[...untiered].join("\n  ")}`,
+  );
+  process.exitCode = 1;
+}
 if (!process.argv.includes("--check")) writeFileSync(REPORT, now);
 else if (readFileSync(REPORT, "utf8").replaceAll("\r\n", "\n") !== now) {
   console.error(
