@@ -3,17 +3,29 @@ import ts from "typescript-6.0";
 
 const root = process.cwd();
 
+export interface HoverText {
+  readonly description: string;
+  /** Each tag with its text, as in `@tier everyday`. */
+  readonly tags: readonly string[];
+}
+
 export interface Editor {
   /** What is offered where `|` stands in `text`. */
   readonly offers: (text: string) => readonly string[];
+  /** The doc comment that hover shows at each of the offsets in `text`. */
+  readonly hover: (text: string, offsets: readonly number[]) => readonly HoverText[];
   /** Opens `text` and asks for everything that an editor shows after a keystroke at `at`. */
   readonly type: (text: string, at: number) => void;
 }
 
-/** An editor with one file open, which is at `path` as far as its imports are concerned. */
-export function openEditor(path: string): Editor {
+/**
+ * An editor with one file open, which is at `path` as far as its imports are concerned. The package's name resolves to
+ * the sources, or with `isBuilt` to dist/, as it does for a user.
+ */
+export function openEditor(path: string, { isBuilt = false } = {}): Editor {
   const config = ts.readConfigFile(`${root}/tsconfig.json`, (file) => ts.sys.readFile(file));
   const { options } = ts.parseJsonConfigFileContent(config.config, ts.sys, root);
+  if (isBuilt) delete options.outDir;
   const file = `${root}/${path}`;
   let open = { text: "", version: 0 };
   const service = ts.createLanguageService({
@@ -39,6 +51,16 @@ export function openEditor(path: string): Editor {
       show(text.slice(0, at) + text.slice(at + 1));
       const found = service.getCompletionsAtPosition(file, at, {});
       return (found?.entries ?? []).map(({ name }) => name);
+    },
+    hover: (text, offsets) => {
+      show(text);
+      return offsets.map((at) => {
+        const { documentation, tags = [] } = service.getQuickInfoAtPosition(file, at) ?? {};
+        return {
+          description: ts.displayPartsToString(documentation),
+          tags: tags.map((tag) => `@${tag.name} ${ts.displayPartsToString(tag.text)}`),
+        };
+      });
     },
     type: (text, at) => {
       show(text);
