@@ -29,6 +29,10 @@ export interface Applicant {
   readonly device: Omit<Device, "id">;
 }
 
+/**
+ * Builds the client's keys and hello, reusing the identity in `stored` if there is one.
+ * @param wanted the digest of the version to ask for, if a room has refused the current one
+ */
 export async function applicantFor(
   protocol: AnyProtocol,
   { room, roles, params, actions }: ClientOptions,
@@ -36,8 +40,8 @@ export async function applicantFor(
   sealingKeyOf: (secret: Uint8Array) => Promise<Uint8Array | undefined>,
   wanted?: string,
 ): Promise<Applicant> {
-  // Keep the stored identity's version in a room, which may have seated the client even though the
-  // welcome was lost.
+  // A room (a session of several clients) may have admitted this client even though its welcome was
+  // lost, so keep the version that it asked for then.
   const seated = room === undefined ? undefined : versionOf(protocol, stored?.identity?.digest);
   const { token, seed, sealingSecret, digest } = await identityFor(
     wanted ?? (seated ?? protocol).digest,

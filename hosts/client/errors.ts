@@ -8,7 +8,11 @@ import type { Frame } from "../wire/web-frames.ts";
 
 const RESUME = "Call connect again with the same folder and params to resume the session";
 /** The error reasons which mean that the client did not see how the session ended on the server. */
-const LOST: ReadonlySet<unknown> = new Set(["Disconnected", "ServerRestarted", "ServerClosing"]);
+const OUTCOME_UNSEEN_REASONS: ReadonlySet<unknown> = new Set([
+  "Disconnected",
+  "ServerRestarted",
+  "ServerClosing",
+]);
 /** The error codes that report the end of a session. */
 const ENDINGS: ReadonlySet<string> = new Set(["Aborted", "Timeout", "Rejected"]);
 
@@ -29,12 +33,13 @@ export function finalError(error: unknown, mayHaveActed: boolean): ProtocolError
       error,
     );
   const { code, reason, detail, what, where, blamed, missing, cause } = error;
-  const isLost = LOST.has(reason);
+  const isLost = OUTCOME_UNSEEN_REASONS.has(reason);
   if (!mayHaveActed || !(isLost || ENDINGS.has(code))) return error;
   const rest = { detail, what, where, blamed, missing, cause, todo: CHECK_FIRST };
   return new ProtocolError({ ...rest, code, reason: isLost ? "OutcomeUnknown" : reason });
 }
 
+/** Converts the server's refusal frame to an error. */
 export function refused({ code, reason, what, todo }: Frame<"refusal">): ProtocolError {
   return new ProtocolError({
     code,
@@ -104,7 +109,7 @@ export function paused(): ProtocolError {
  * The error for a client without a folder whose login fails in mid-session. The session continues
  * on the server, and the client cannot learn its outcome.
  */
-export function lockedOut({ code, what, todo, cause }: ProtocolError): ProtocolError {
+export function lockedOutError({ code, what, todo, cause }: ProtocolError): ProtocolError {
   const reason = "OutcomeUnknown";
   return new ProtocolError({ code, reason, what, todo: `${todo}. ${CHECK_FIRST}`, cause });
 }
@@ -118,12 +123,18 @@ export function noStore(): ProtocolError {
 }
 
 /** Adds advice on resuming to an error after which the session is still stored in its folder. */
-export function resumable({ code, reason, what, todo, cause }: ProtocolError): ProtocolError {
+export function withResumeAdvice({
+  code,
+  reason,
+  what,
+  todo,
+  cause,
+}: ProtocolError): ProtocolError {
   const advice = [CONNECT_AGAIN, CHECK_FIRST].includes(todo) ? RESUME : `${todo}. ${RESUME}`;
   return new ProtocolError({ code, reason, what, todo: advice, cause });
 }
 
-export function undelivered(): ProtocolError {
+export function undeliveredEndError(): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
     reason: "Disconnected",

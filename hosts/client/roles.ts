@@ -1,6 +1,8 @@
 /**
- * Runs a client's roles on the session's ledger, and reads the other parties' progress from that
- * ledger.
+ * Runs a client's roles on its copy of the session's ledger, and reads the other parties' progress
+ * from that ledger. It also gives the roles the two causes for extending a deadline: a *stall*, in
+ * which a failed step on the server waits for an operator's retry, and events that were delivered
+ * late after a lost connection.
  */
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Device } from "../../runtime/event/device.ts";
@@ -134,7 +136,7 @@ export class ClientRoles {
     this.host = new SessionHost(own, {
       rule: { decider: "server", server: SERVER, serverState: given.serverState },
       settings: stored === undefined ? PRESETS.memory : PRESETS.folder,
-      sent: () => this.#sent(),
+      sent: () => this.#awaitSent(),
     });
   }
 
@@ -192,6 +194,7 @@ export class ClientRoles {
     this.#lateDelivery = { at: nowOf(options.time), offered };
   }
 
+  /** Records the server's report of its stalls, converting their ages to this client's clock. */
   noteStalls(frame: Frame<"events">): void {
     const { stall = Infinity, isPaused = false, stallAges = [] } = frame;
     const now = nowOf(this.#options.options.time);
@@ -217,6 +220,7 @@ export class ClientRoles {
     this.#offerKept();
   }
 
+  /** Resets the link's outgoing queue to this client's events that have not been pruned. */
   #offerKept(): void {
     const { events, dropped } = this.party;
     const { link, device } = this.#options;
@@ -245,7 +249,10 @@ export class ClientRoles {
     }));
   }
 
-  async #sent(): Promise<void> {
+  /**
+   * Waits up to a second for the roles to finish sending, and then until their events are stored.
+   */
+  async #awaitSent(): Promise<void> {
     const {
       options: { progress, time },
       stored,

@@ -59,19 +59,17 @@ interface Connection {
 }
 
 /**
- * The ping interval. With `PATIENCE` missed pings allowed, a 35 kbit/s link stays connected while
- * it carries the largest event, which takes 15 seconds.
+ * The ping interval. With `MAX_SILENT_INTERVALS` missed pings allowed, a 35 kbit/s link stays
+ * connected while it carries the largest event, which takes 15 seconds.
  */
 const PING_SECONDS = 5;
 /** For this long after the last frame, the client retries every second instead of backing off. */
 const EAGER_SECONDS = 15;
-/**
- * The minimum time to retry after temporary refusals: of a first hello here, and of a resume in the
- * next constant.
- */
+/** The minimum time for which a `hello` is retried after temporary refusals. */
 const REFUSED_SECONDS = 4;
+/** The minimum time for which a `resume` is retried after temporary refusals. */
 const REFUSED_RESUME_SECONDS = 15;
-const PATIENCE = 4;
+const MAX_SILENT_INTERVALS = 4;
 const FIRST_ATTEMPTS = 3;
 const MAX_RETRY_SECONDS = 2;
 const OPTIONS = { maxPayload: MAX_FRAME_BYTES, perMessageDeflate: false, closeTimeout: 1000 };
@@ -101,17 +99,18 @@ export class ClientSocket {
       pingInterval: PING_SECONDS,
       // Tolerate any silence before the first frame, since the server sends nothing while it
       // authenticates. The handshake has its own timeout.
-      patience: () => (this.#heardAt === -Infinity && this.isOpen ? Infinity : PATIENCE),
+      patience: () =>
+        this.#heardAt === -Infinity && this.isOpen ? Infinity : MAX_SILENT_INTERVALS,
       // Retry quickly at first. The server continues without a lost client after a few seconds, and
       // the client may have a cancellation to deliver.
       backoff: (failures) => {
         const max = time.epoch() < this.#heardAt + EAGER_SECONDS ? 1 : MAX_RETRY_SECONDS;
         return failures === 0 ? 0 : backoff(failures - 1, { first: 1, max });
       },
-      greeting: (reply) => void this.#opened({ reply }),
+      greeting: (reply) => void this.#onOpen({ reply }),
       ping,
       onMessage: (bytes, reply) => this.#receive(bytes, reply),
-      onLoss: (loss) => this.#lost(loss),
+      onLoss: (loss) => this.#onConnectionLost(loss),
     });
   }
 
@@ -151,7 +150,11 @@ export class ClientSocket {
     this.#socket.close(code);
   }
 
-  async #opened(connection: Connection): Promise<void> {
+  /**
+   * Gets the credential for a new connection, and sends the greeting. If the `credential` function
+   * throws, the connection counts as lost.
+   */
+  async #onOpen(connection: Connection): Promise<void> {
     const { credential: given } = this.#options;
     this.#connection = connection;
     try {
@@ -162,10 +165,11 @@ export class ClientSocket {
     } catch (error) {
       if (this.#connection !== connection) return;
       this.#socket.reconnect();
-      this.#lost({ cause: undefined }, finalError(error, false));
+      this.#onConnectionLost({ cause: undefined }, finalError(error, false));
     }
   }
 
+  /** Handles a message from the server. Returns false if it is not a valid frame. */
   #receive(bytes: Uint8Array, reply: (bytes: Uint8Array) => void): boolean {
     const { time, onFrame, onDenied, onFailure } = this.#options;
     try {
@@ -197,26 +201,30 @@ export class ClientSocket {
     // renewed.
     if (refusal.isDenied === true && this.#refusal?.isDenied !== true) this.#refusedAt = undefined;
     const seconds = time.epoch() - (this.#refusedAt ??= time.epoch());
-    const isEarly =
+    const keepsTrying =
       this.greeting?.type === "hello"
         ? seconds < REFUSED_SECONDS
         : seconds < REFUSED_RESUME_SECONDS || outwaits(refusal, seconds);
     this.#refusal = refusal;
     this.#socket.reconnect();
-    if (isEarly) onLoss();
+    if (keepsTrying) onLoss();
     else this.#fail(refused(refusal));
   }
 
-  #lost({ cause = "" }: ConnectionLoss, credentialError?: ProtocolError): void {
+  /**
+   * Records why a connection was lost, and stops reconnecting if the server cannot be expected to
+   * have the session any more.
+   */
+  #onConnectionLost({ cause = "" }: ConnectionLoss, credentialError?: ProtocolError): void {
     const { time, isPatient, onLoss } = this.#options;
     const isUnanswered = this.#connection !== undefined && this.#connection.login === undefined;
     this.#cause = isUnanswered ? "the credential function did not answer in time" : cause;
     this.#credentialError = credentialError;
     this.#refusedAt = undefined;
     this.#connection = undefined;
-    const isEarly =
+    const keepsTrying =
       this.#socket.failures < FIRST_ATTEMPTS || time.epoch() < this.#heardAt + RESUME_SECONDS;
-    if (isEarly || isPatient(this.#heardAt > -Infinity)) onLoss();
+    if (keepsTrying || isPatient(this.#heardAt > -Infinity)) onLoss();
     else this.#fail(this.failure);
   }
 

@@ -11,16 +11,16 @@ import { unusable } from "./owner.ts";
 import type { DatabaseOwner } from "./owner.ts";
 import type { StandbyState } from "./postgres-standby.ts";
 
-const ENCODE =
+const ENCODING_ADVICE =
   "Percent-encode the user name and password: # is %23, / is %2F, ? is %3F, @ is %40 and % is %25";
 
 type Advice = readonly [codes: RegExp, todo: string];
 
-function reach({ postgres }: DatabaseOwner): string {
+function reachabilityAdvice({ postgres }: DatabaseOwner): string {
   return `Check the URL's host and port, and that the ${postgres} is running and reachable`;
 }
 
-function connection({ postgres }: DatabaseOwner): string {
+function connectionAdvice({ postgres }: DatabaseOwner): string {
   return `Check the URL's host, port, password and sslmode, and that the ${postgres} is running and reachable`;
 }
 
@@ -28,7 +28,7 @@ function connection({ postgres }: DatabaseOwner): string {
 function adviceFor(owner: DatabaseOwner): readonly Advice[] {
   const { program, postgres, freeSpace } = owner;
   return [
-    [/^28P01$/, `Check the URL's user name and password. ${ENCODE}`],
+    [/^28P01$/, `Check the URL's user name and password. ${ENCODING_ADVICE}`],
     [
       /^28000$/,
       `Check the URL's user name and sslmode against the ${postgres}'s roles and pg_hba.conf`,
@@ -67,7 +67,7 @@ function adviceFor(owner: DatabaseOwner): readonly Advice[] {
       /CERT|SIGNATURE/,
       `Add sslrootcert=FILE to the URL, with the certificate of the ${postgres}'s CA`,
     ],
-    [/^E(?!RR_)[A-Z_]+$/, reach(owner)],
+    [/^E(?!RR_)[A-Z_]+$/, reachabilityAdvice(owner)],
     [/^[\dA-Z]{5}$/, `See the ${postgres}'s log`],
   ];
 }
@@ -86,6 +86,7 @@ export class PostgresErrors {
     this.#name = isAmbiguous(url) ? undefined : name;
   }
 
+  /** Converts anything that the driver threw to a `Storage` error with advice. */
   of(cause: unknown): ProtocolError {
     if (cause instanceof ProtocolError) return cause;
     // A host with several addresses fails with an AggregateError.
@@ -97,21 +98,26 @@ export class PostgresErrors {
     const advice = adviceFor(this.#owner).find(([codes]) => codes.test(code));
     return this.with({
       what: this.#name !== undefined && isError(first) ? first.message : code || "it failed",
-      todo: advice?.[1] ?? (isFromDriver ? connection(this.#owner) : UNKNOWN_REMEDY),
+      todo: advice?.[1] ?? (isFromDriver ? connectionAdvice(this.#owner) : UNKNOWN_REMEDY),
     });
   }
 
+  /** Returns the error for a call that missed its deadline. */
   silent(standby: StandbyState): ProtocolError {
     const also = standby === "none" ? "" : ", as well as its synchronous standby";
-    return this.with({ what: "it did not answer in time", todo: reach(this.#owner) + also });
+    return this.with({
+      what: "it did not answer in time",
+      todo: reachabilityAdvice(this.#owner) + also,
+    });
   }
 
   closed(): ProtocolError {
     return this.with(this.#owner.closed);
   }
 
+  /** Builds the error for a fault, naming the database if that cannot reveal the password. */
   with(fault: Fault): ProtocolError {
-    const error = this.#named(fault);
+    const error = this.#errorNamingDatabase(fault);
     this.#faults.set(error, fault);
     return error;
   }
@@ -122,11 +128,11 @@ export class PostgresErrors {
     return this.#faults.get(error) ?? error;
   }
 
-  #named({ what, todo }: Fault): ProtocolError {
+  #errorNamingDatabase({ what, todo }: Fault): ProtocolError {
     if (this.#name !== undefined) return unusable(this.#owner, this.#name, { what, todo });
     return unusable(this.#owner, "at the given URL", {
       what: `${what}, and the URL has an @ after a /, ? or #`,
-      todo: `${ENCODE}. Otherwise: ${todo}`,
+      todo: `${ENCODING_ADVICE}. Otherwise: ${todo}`,
     });
   }
 }
@@ -157,7 +163,7 @@ export function urlError(url: string, cause: unknown): ProtocolError {
     code: "Storage",
     what: `the database URL is invalid${!isSyntax && isError(cause) ? ` (${cause.message})` : ""}`,
     todo: isSyntax
-      ? `Use postgres://user:password@host:port/database. ${ENCODE}`
+      ? `Use postgres://user:password@host:port/database. ${ENCODING_ADVICE}`
       : "Correct its parameters",
   });
 }

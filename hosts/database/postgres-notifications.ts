@@ -107,6 +107,7 @@ export class Notifications {
     await this.#pool.close();
   }
 
+  /** Opens the notification connection, and listens on it if `LISTEN` works there. */
   async #connect(listener: Subscriber): Promise<PostgresSession> {
     const session = await this.#pool.session();
     const { side } = listener;
@@ -125,6 +126,7 @@ export class Notifications {
     return session;
   }
 
+  /** Tests whether notifications reach a connection that goes through a pooler. */
   async #canListen(session: PostgresSession): Promise<boolean> {
     if (!(await keepsBackend(session, this.#pool))) return false;
     // Some proxies refuse `LISTEN`. If the connection has failed instead, its next statement will
@@ -174,8 +176,8 @@ export class Notifications {
       if (!isCheck) continue;
       // Check again that notifications arrive, because a pooler's mode can change while its
       // connections stay open.
-      const isInDoubt = this.#isListening && !session.isDirect;
-      if (isInDoubt && !(await hearsWhileIdle(session, this.#pool, this.#probe, clock))) return;
+      const needsRecheck = this.#isListening && !session.isDirect;
+      if (needsRecheck && !(await hearsWhileIdle(session, this.#pool, this.#probe, clock))) return;
       checkAt = clock.epoch() + CHECK_MS;
     }
   }

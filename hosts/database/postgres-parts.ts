@@ -68,6 +68,10 @@ export function replicaIdentityPart({ name }: Table): StorePart {
   };
 }
 
+/**
+ * Returns the parts for a table's primary key and indexes. An index that exists with the wrong
+ * definition is dropped and created again.
+ */
 export function indexParts({ name, key, indexes = [] }: Table): StorePart[] {
   const exists = (shape: string): string =>
     `EXISTS (SELECT FROM pg_index WHERE indrelid = ${oidOf(name)} AND indisvalid AND ${shape})`;
@@ -122,6 +126,7 @@ function dropIndexes(table: string, condition: string): string {
     WHERE indrelid = ${oidOf(table)} AND (${condition}) LOOP EXECUTE _drop; END LOOP; END $drop$`;
 }
 
+/** Returns the part for a table's comment, which records how the store's schema was chosen. */
 export function markPart({ name }: Table, mark: string): StorePart {
   return {
     name: `the comment on ${name}`,

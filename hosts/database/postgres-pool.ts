@@ -98,10 +98,15 @@ export class PostgresPool {
   readonly errors: PostgresErrors;
   readonly #url: string;
   readonly #clock: TimeSource;
-  readonly #owner: number = Buffer.from(systemEntropy(4)).readUInt32BE() >>> 1;
-  readonly #pooled = new WeakSet<ClientBase>();
+  /**
+   * A random id for this pool. Each direct connection holds an advisory lock on it and its
+   * generation's number, by which old sessions are found.
+   */
+  readonly #poolId: number = Buffer.from(systemEntropy(4)).readUInt32BE() >>> 1;
+  /** The connections that go through a pooler such as PgBouncer. */
+  readonly #behindPooler = new WeakSet<ClientBase>();
   readonly #usedAt = new WeakMap<ClientBase, number>();
-  readonly #names = new Map<string, string>();
+  readonly #statementNames = new Map<string, string>();
   readonly #standby: StandbyWatch;
   #settings: OwnSettings;
   #generations = 0;
@@ -164,9 +169,13 @@ export class PostgresPool {
     }
   }
 
+  /**
+   * Returns the statement to add to a query's transaction, so that its commit proves that the
+   * result would survive a failover. Returns `undefined` if none is needed.
+   */
   #proofOfDurability(client: ClientBase, standby: StandbyState): FollowUp | undefined {
     if (standby === "synchronous") return (query) => query(BARRIER);
-    if (!this.#pooled.has(client)) return undefined;
+    if (!this.#behindPooler.has(client)) return undefined;
     // Check for a standby within the same transaction, because a pooler can send each transaction
     // to a different server.
     return async (query) => {
@@ -181,7 +190,7 @@ export class PostgresPool {
     const [generation, client] = await this.#connect();
     return {
       client,
-      isDirect: !this.#pooled.has(client),
+      isDirect: !this.#behindPooler.has(client),
       query: <Row extends object>(text: string, values?: readonly unknown[]) =>
         this.#run<Row>(generation, client, text, values).catch((error: unknown) =>
           Promise.reject(this.errors.of(error)),
@@ -231,7 +240,7 @@ export class PostgresPool {
   }
 
   #newGeneration(): Generation {
-    const key = [this.#owner, (this.#generations += 1)];
+    const key = [this.#poolId, (this.#generations += 1)];
     const pool = new Pool({
       Client: IsolatedClient,
       connectionString: this.#url,
@@ -271,9 +280,13 @@ export class PostgresPool {
     const [backend] = await this.#run<{ pid: number }>(generation, client, BACKEND);
     if ("processID" in client && client.processID === backend?.pid)
       await this.#run(generation, client, sessionSettings(this.#settings), key);
-    else this.#pooled.add(client);
+    else this.#behindPooler.add(client);
   }
 
+  /**
+   * Terminates the server sessions of this pool's earlier generations, and waits briefly until they
+   * are gone.
+   */
   async #endOldSessions(generation: Generation, values: number[]): Promise<void> {
     const client = await this.#acquire(generation);
     try {
@@ -300,12 +313,16 @@ export class PostgresPool {
    */
   #acquire(generation: Generation): Promise<PoolClient> {
     const connecting = generation.pool.connect();
-    return this.#within(generation, connecting, CONNECT_MS).catch((error: unknown) => {
+    return this.#withDeadline(generation, connecting, CONNECT_MS).catch((error: unknown) => {
       void connecting.then((client) => client.release(), ignore);
       throw error;
     });
   }
 
+  /**
+   * Runs one statement with a deadline. Behind a pooler, or with `followUp`, it gets a transaction
+   * of its own.
+   */
   async #run<Row extends object>(
     generation: Generation,
     client: ClientBase,
@@ -315,10 +332,10 @@ export class PostgresPool {
   ): Promise<readonly Row[]> {
     const wasStale = this.#isStale(client);
     this.#usedAt.set(client, this.#clock.epoch());
-    const isPooled = this.#pooled.has(client);
+    const isPooled = this.#behindPooler.has(client);
     const name = isPooled
       ? undefined
-      : values && getOrMake(this.#names, text, () => `aura${this.#names.size}`);
+      : values && getOrMake(this.#statementNames, text, () => `aura${this.#statementNames.size}`);
     const query = { name, text, values: [...(values ?? [])] };
     const begin = isPooled ? beginWithSettings(this.#settings) : "BEGIN";
     try {
@@ -326,7 +343,7 @@ export class PostgresPool {
         (isPooled || followUp !== undefined) && client instanceof Client
           ? inOwnTransaction<Row>(client, begin, query, followUp)
           : client.query<Row>(query);
-      return (await this.#within(generation, result, DEADLINE_MS)).rows;
+      return (await this.#withDeadline(generation, result, DEADLINE_MS)).rows;
     } catch (error) {
       // Replace the pool after a missed deadline or a lost connection, unless that connection was
       // stale and so says nothing about the others.
@@ -337,7 +354,8 @@ export class PostgresPool {
     }
   }
 
-  #within<T>({ calls }: Generation, work: Promise<T>, milliseconds: number): Promise<T> {
+  /** Rejects if `work` exceeds its time limit, or its generation is stopped first. */
+  #withDeadline<T>({ calls }: Generation, work: Promise<T>, milliseconds: number): Promise<T> {
     const done: (() => unknown)[] = [];
     return new Promise<T>((resolve, reject) => {
       calls.add(reject);
@@ -349,6 +367,10 @@ export class PostgresPool {
     }).finally(() => done.forEach((each) => each()));
   }
 
+  /**
+   * Discards a generation whose connections are dead, failing its calls with `error`. The next call
+   * creates a new one.
+   */
   #abandon(generation: Generation, error: Error): Error {
     if (this.#current !== generation) return error;
     this.#stop(generation, error);

@@ -70,6 +70,11 @@ export function findTables(
   return database.query(FIND, [tables.map(({ name }) => name), Object.values(MARKS)]);
 }
 
+/**
+ * Returns the schema that the URL's `schema` parameter names, or else the one on the search path.
+ * If tables of version 0.2 are on the path and the named schema has none, the old ones win, with a
+ * warning.
+ */
 export async function locateStore(
   pool: PostgresPool,
   url: string,
@@ -100,9 +105,10 @@ export async function locateStore(
 }
 
 /**
- * Finds the store's schema from the search path. Behind a pooler, a path set after the session
- * began may come from the pooler's `connect_query` or, in transaction mode, be left over from the
- * application.
+ * Finds the store's schema from the search path. Behind a pooler, the session's current path can
+ * differ from its initial one. The change may be intended (the pooler's `connect_query`) or left
+ * over from the application (in transaction mode). If that is unclear, existing tables decide, with
+ * a warning.
  * @param hasPath true if the URL sets the search path, which a pooler may also apply after the
  * session begins
  */

@@ -40,7 +40,7 @@ export interface OwnSettings {
  * those scans would trigger it. Warnings are on, because only a warning shows that a standby has
  * not confirmed a commit.
  */
-function wanted({ application, path }: OwnSettings): string {
+function settingRows({ application, path }: OwnSettings): string {
   return `
     ('statement_timeout', '${DEADLINE_MS - 1000}'), ('idle_in_transaction_session_timeout', '${DEADLINE_MS}'),
     ('enable_seqscan', 'off'), ('jit', 'off'), ('extra_float_digits', '3'),
@@ -57,7 +57,7 @@ function wanted({ application, path }: OwnSettings): string {
 export function sessionSettings(own: OwnSettings): string {
   return `
     SELECT pg_try_advisory_lock_shared($1, $2), count(set_config(name, value, false))
-    FROM pg_settings JOIN (VALUES ${wanted(own)}, ('default_transaction_isolation', 'read committed'),
+    FROM pg_settings JOIN (VALUES ${settingRows(own)}, ('default_transaction_isolation', 'read committed'),
       ('idle_session_timeout', '${2 * IDLE_MS}'), ('tcp_user_timeout', '${DEADLINE_MS + 2000}'),
       ('tcp_keepalives_idle', '4'), ('tcp_keepalives_interval', '1'), ('tcp_keepalives_count', '3')
     ) AS wanted(name, value) USING (name)`;
@@ -65,7 +65,7 @@ export function sessionSettings(own: OwnSettings): string {
 
 export function beginWithSettings(own: OwnSettings): string {
   return `BEGIN ISOLATION LEVEL READ COMMITTED;
-    SELECT count(set_config(name, value, true)) FROM (VALUES ${wanted(own)}) AS wanted(name, value)`;
+    SELECT count(set_config(name, value, true)) FROM (VALUES ${settingRows(own)}) AS wanted(name, value)`;
 }
 
 /**

@@ -34,7 +34,8 @@ interface Loss extends Fault {
   readonly adjust?: string;
 }
 
-interface Remains {
+/** Describes the tables that exist, for building the conditions that detect a loss. */
+interface ExistingTables {
   /** The schema's name, quoted for SQL. */
   readonly schema: string;
   readonly exists: (table: string) => boolean;
@@ -57,7 +58,7 @@ export interface StoreLayout extends StoreTables {
    * rollbacks.
    */
   readonly oldWrite: StorePart;
-  readonly losses: (remains: Remains) => readonly Loss[];
+  readonly losses: (remains: ExistingTables) => readonly Loss[];
   /** Advice on what to do about the store's secrets if others may have read its tables. */
   readonly afterExposure: string;
 }
@@ -98,6 +99,10 @@ class StoreSetup {
     this.#warnings = place.warning === undefined ? [] : [place.warning];
   }
 
+  /**
+   * Checks the existing tables' version and contents, creates the missing parts, and collects
+   * warnings for the operator.
+   */
   async run(): Promise<ReadyStore> {
     const { settings, tables, trigger, oldWrite, selectVersion, insertVersion } = this.#layout;
     const { schema, isDefault } = this.#place;
@@ -154,6 +159,7 @@ class StoreSetup {
     return stored !== undefined;
   }
 
+  /** Detects missing columns and lost rows. Throws for a fatal loss, and warns of any other. */
   async #checkRows(names: readonly string[]): Promise<void> {
     const schema = this.#quoted;
     const exists = (table: string): boolean => names.includes(table);

@@ -59,6 +59,10 @@ export function connectSqlite(path: string, ...parameters: readonly string[]): S
   }
 }
 
+/**
+ * Starts the child process that all connections share, or returns `"none"` if SQLite is to run in
+ * this process.
+ */
 function firstChild(): SqliteProcess | "none" {
   // Windows needs no child process, because its locks belong to a handle. In Electron or a packaged
   // program, spawning `execPath` would start the application again.

@@ -12,7 +12,7 @@ export function noSpaceToGrow({ freeSpace }: DatabaseOwner): Fault {
   return { what: "the disk is full", todo: `Free space on that disk, or ${freeSpace}` };
 }
 
-export function replaced({ program }: DatabaseOwner): Fault {
+export function fileReplaced({ program }: DatabaseOwner): Fault {
   return {
     what: "the file was moved, replaced or deleted while it was open",
     todo: `Restart the ${program}. Without the file it begins empty, so to keep the data, stop it and put the file back first. A -wal file that belongs to another copy would damage it, so move that away`,

@@ -34,7 +34,7 @@ import {
   mayLackSpace,
   noSpaceToGrow,
   noSpaceToWrite,
-  replaced,
+  fileReplaced,
   sqliteError,
 } from "./sqlite-errors.ts";
 import {
@@ -99,7 +99,7 @@ export class SqliteFile {
   #logFiles: LogFiles | undefined;
   #settings = "";
   /** The reason why the file cannot be used any more, if any. */
-  #end: Fault | undefined;
+  #fatalFault: Fault | undefined;
   /** The tail of the write queue, which settles when all writes so far have. */
   #writes: Promise<unknown> = Promise.resolve();
   /**
@@ -132,13 +132,13 @@ export class SqliteFile {
       access === "exclusive" ? `PRAGMA locking_mode = EXCLUSIVE; ${pragmas}` : pragmas;
     // Connect now, which creates the WAL index file. On a full disk, only a serving process may use
     // the reserve for that.
-    await this.#attempt(access === "serve", () => undefined);
+    await this.#withRetries(access === "serve", () => undefined);
   }
 
   /** Runs one statement in a transaction of its own. Parameters are written `$1`, `$2` and so on. */
   query(sql: string, parameters: readonly unknown[] = []): Promise<unknown[]> {
     if (WRITES.test(sql)) return this.write(() => this.all(sql, parameters));
-    return this.#attempt(false, () => {
+    return this.#withRetries(false, () => {
       const results = this.#orRollBack(() =>
         this.batch([
           ["exec", READ],
@@ -182,7 +182,7 @@ export class SqliteFile {
   }
 
   read<T>(work: () => T): Promise<T> {
-    return this.#attempt(false, () => this.#transaction(READ, work));
+    return this.#withRetries(false, () => this.#transaction(READ, work));
   }
 
   /**
@@ -212,6 +212,10 @@ export class SqliteFile {
     });
   }
 
+  /**
+   * Pauses to let other writers in, and returns how many rows or pages the next batch of a bulk
+   * deletion may handle.
+   */
   async nextBatch(): Promise<number> {
     await pause(this.#clock, PAUSE_MS);
     return this.#space.batchSize;
@@ -242,15 +246,16 @@ export class SqliteFile {
 
   close(): void {
     try {
-      if (this.#end === undefined) this.#checkFiles();
+      if (this.#fatalFault === undefined) this.#checkFiles();
       // Checkpoint explicitly, since closing does not while another connection is open. This is
       // optional, so skip it without the write lock.
-      if (this.#end === undefined) this.#writeLock.take((isLocked) => isLocked && this.#emptyLog());
+      if (this.#fatalFault === undefined)
+        this.#writeLock.take((isLocked) => isLocked && this.#emptyLog());
     } catch {
       // Ignore the failure: `#checkFiles` has saved what it could, and the process that holds the
       // write lock will checkpoint later.
     }
-    this.#end ??= this.#owner.closed;
+    this.#fatalFault ??= this.#owner.closed;
     this.#writeLock.close();
     this.#sqlite.close();
   }
@@ -286,6 +291,12 @@ export class SqliteFile {
     return this.#queueWrite(true, () => this.#emptyLog());
   }
 
+  /**
+   * Runs a write after all earlier ones, under the lock that keeps other processes from writing or
+   * checkpointing.
+   * @param mayUseReserve true to delete the reserve file, which sets disk space aside, if the disk
+   * is full
+   */
   #queueWrite<T>(mayUseReserve: boolean, work: () => T): Promise<T> {
     const deadline = this.#clock.epoch() + DEADLINE_MS;
     const write = (): T =>
@@ -297,18 +308,22 @@ export class SqliteFile {
         if (this.#space.isLow || isInherited) this.#emptyLog();
         return work();
       });
-    const result = this.#writes.then(() => this.#attempt(mayUseReserve, write, deadline));
+    const result = this.#writes.then(() => this.#withRetries(mayUseReserve, write, deadline));
     this.#writes = result.catch(() => undefined);
     return result;
   }
 
-  async #attempt<T>(
+  /**
+   * Runs `work` on a checked connection. It retries until the deadline while the database is
+   * locked, and converts any other failure to a `ProtocolError`.
+   */
+  async #withRetries<T>(
     mayUseReserve: boolean,
     work: () => T,
     deadline: number = this.#clock.epoch() + DEADLINE_MS,
   ): Promise<T> {
     for (;;) {
-      if (this.#end !== undefined) throw unusable(this.#owner, this.#path, this.#end);
+      if (this.#fatalFault !== undefined) throw unusable(this.#owner, this.#path, this.#fatalFault);
       try {
         this.#checkFiles();
         this.#connect();
@@ -363,16 +378,16 @@ export class SqliteFile {
       // Keep the log after this checkpoint, because a move to another disk makes a copy that the
       // checkpoint does not reach.
       if (opened !== undefined && !isLogTakenOver(path, opened)) this.#checkpoint("FULL");
-      throw unusable(owner, path, replaced(owner));
+      throw unusable(owner, path, fileReplaced(owner));
     }
     const { log, index } = logFilesOf(path);
     if (opened === undefined || (log === opened.log && index === opened.index)) return;
     const outcome = rescueLog(this.#sqlite, path, opened);
     if (outcome === "busy") throw unusable(owner, path, logRemoved(owner));
-    if (outcome !== "saved") this.#end = logConflict(owner, outcome);
-    else if (!this.#sqlite.canReopen) this.#end = logRemoved(owner);
+    if (outcome !== "saved") this.#fatalFault = logConflict(owner, outcome);
+    else if (!this.#sqlite.canReopen) this.#fatalFault = logRemoved(owner);
     closeWithoutCheckpoint(this.#sqlite, path);
-    if (this.#end !== undefined) throw unusable(owner, path, this.#end);
+    if (this.#fatalFault !== undefined) throw unusable(owner, path, this.#fatalFault);
   }
 
   #transaction<T>(begin: string, work: () => T): T {

@@ -1,6 +1,8 @@
 /**
  * The private ledger of one session between parties that share no account, such as a client and a
- * server. Its roster is fixed, and it holds no account events.
+ * server. Its parties are fixed, and it holds no account events. A *stream* (an unbounded loop)
+ * runs as a series of *segments*, each a session of its own, and the events of finished segments
+ * are dropped to bound the ledger's size.
  */
 import * as v from "valibot";
 import { byName } from "../../runtime/event/by-name.ts";
@@ -104,6 +106,7 @@ export class PartyLedger {
     return this.ledger.get(hash) !== undefined || this.ledger.hasExpired(session);
   }
 
+  /** Adds an event that was stored earlier, without storing it again. */
   restore(bytes: Uint8Array): void {
     const admission = this.ledger.restore(bytes);
     if (admission.status === "admitted") this.#add(admission.event);
@@ -131,6 +134,10 @@ export class PartyLedger {
     this.session ??= rootOpenedBy(event);
   }
 
+  /**
+   * Returns true if a received event may be admitted: another party of this ledger wrote it, and it
+   * opens no second root session. The first event must be a valid opening.
+   */
   #belongs(event: SignedEvent): boolean {
     const { author, session, authorization } = event;
     const ids = this.#parties.map(({ id }) => id);

@@ -16,6 +16,10 @@ export class LinkBacklog {
   readonly #time: TimeSource;
   readonly #isOpen: () => boolean;
   #cancelTimer: (() => void) | undefined;
+  /**
+   * Counts the calls of `expect`, so that a `drain` does not clear an expectation that came after
+   * it.
+   */
   #expectations = 0;
   /**
    * The value of `#expectations` for a `drain` that began with nothing unread, until that drain

@@ -1,6 +1,6 @@
 /**
- * Derives a client-server session from its roster. Each party computes the session by itself, so
- * none can open a different one.
+ * Derives a client-server session from its roster: the parties with their roles and keys, and the
+ * params. Each party computes the session by itself, so none can open a different one.
  */
 import type { Participants } from "../../dsl/model/role.ts";
 import { labelled } from "../../runtime/crypto/hash.ts";

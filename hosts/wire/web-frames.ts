@@ -1,4 +1,9 @@
-/** The messages between a client and a server: one CBOR map per WebSocket message. */
+/**
+ * The messages between a client and a server: one CBOR map per WebSocket message. The client sends
+ * `hello`, or `resume` on a later connection, and gets a `welcome` or a `refusal`. In a *room* (a
+ * session of several clients), a `roster` of the parties follows. Both sides then exchange
+ * `events`.
+ */
 import * as v from "valibot";
 import { SEALING_KEY_BYTES } from "../../runtime/crypto/hpke.ts";
 import { DEVICE_ID } from "../../runtime/event/envelope.ts";

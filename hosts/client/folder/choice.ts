@@ -21,8 +21,16 @@ export interface FolderOptions
   readonly foreign: ReadonlySet<string>;
 }
 
+/**
+ * How well a stored session suits this call, from worst to best: it is empty, it has only an
+ * identity, the server has admitted it, or it was admitted with this call's credential.
+ */
 const RANKS = { none: 0, applied: 1, admitted: 2, sameCredential: 3 };
 
+/**
+ * Opens the best-ranked stored session for these options, or else a new empty one. A call without
+ * params may also resume a session that passed params to the same room.
+ */
 export async function chooseStored(
   storage: Storage,
   options: FolderOptions,

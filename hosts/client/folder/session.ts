@@ -62,6 +62,7 @@ export interface Identity {
   readonly digest: string;
 }
 
+/** The run in this process that has a stored session open. */
 interface Holder extends Pick<StoredSessionOptions, "isLeaving"> {
   stored?: StoredSession;
 }
@@ -165,7 +166,7 @@ export class StoredSession {
   #size = 0;
   #waste = 0;
   /** True if the next write must replace the log instead of appending to it. */
-  #isNew: boolean;
+  #mustRewrite: boolean;
   /** The sequence number in the key of the next stored event. */
   #serial = 0;
   #isClosed = false;
@@ -197,10 +198,10 @@ export class StoredSession {
     );
     this.#log = log;
     this.#time = time;
-    this.#isNew = identity === undefined;
+    this.#mustRewrite = identity === undefined;
     this.#writing = new WriteBehind(
       (records) => this.#write(records),
-      (error) => onError(unwritten(folder, error)),
+      (error) => onError(writeError(folder, error)),
     );
   }
 
@@ -228,11 +229,11 @@ export class StoredSession {
 
   /** Stores a hash of the greeting's credential, never the credential itself. */
   keepCredential(greeting: Frame<"hello" | "resume">): void {
-    this.#change("credential", fromHex(credentialHash(greeting)));
+    this.#putIfChanged("credential", fromHex(credentialHash(greeting)));
   }
 
   keepFrame(frame: Frame<"welcome" | "roster" | "refusal">): void {
-    this.#change(frame.type, writeFrame(frame));
+    this.#putIfChanged(frame.type, writeFrame(frame));
   }
 
   keepEvent(bytes: Uint8Array): void {
@@ -248,7 +249,7 @@ export class StoredSession {
     for (const name of this.#values.keys()) if (name.startsWith(EVENT)) this.#delete(name);
     for (const [at, { bytes }] of events.entries()) this.#set(EVENT + at, bytes);
     this.#serial = events.length;
-    this.#isNew = true;
+    this.#mustRewrite = true;
     this.#put("dropped", encode({ version: VERSION, dropped }));
   }
 
@@ -304,6 +305,7 @@ export class StoredSession {
     await this.#log.close(isRemoved);
   }
 
+  /** Sets a value in memory only, and counts the bytes that it supersedes. */
   #set(name: string, value: Uint8Array): void {
     const replaced = this.#values.get(name)?.length ?? 0;
     this.#waste += replaced;
@@ -317,19 +319,24 @@ export class StoredSession {
     this.#values.delete(name);
   }
 
-  #change(name: string, value: Uint8Array): void {
+  #putIfChanged(name: string, value: Uint8Array): void {
     if (!sameValue(this.#values.get(name), value)) this.#put(name, value);
   }
 
+  /** Sets a value, and queues its record for the log. */
   #put(name: string, value: Uint8Array): void {
     this.#set(name, value);
     if (!this.#isClosed) this.#writing.add(recordOf([name, value]));
   }
 
+  /**
+   * Appends records to the log, or rewrites the log from the current values if it is new or mostly
+   * superseded.
+   */
   #write(records: readonly Uint8Array[]): Promise<void> {
-    if (!this.#isNew && this.#waste <= Math.max(MAX_WASTE, this.#size))
+    if (!this.#mustRewrite && this.#waste <= Math.max(MAX_WASTE, this.#size))
       return this.#log.write(records, false);
-    this.#isNew = false;
+    this.#mustRewrite = false;
     this.#waste = 0;
     return this.#log.write([...this.#values].map(recordOf), true);
   }
@@ -339,7 +346,7 @@ function recordOf([name, value]: readonly [string, Uint8Array]): Uint8Array {
   return encode({ version: VERSION, name, value });
 }
 
-function unwritten(folder: string, error: unknown): ProtocolError {
+function writeError(folder: string, error: unknown): ProtocolError {
   const cause = isError(error) ? (error.cause ?? error) : error;
   if (cause instanceof ProtocolError) return cause;
   const fault = fileFault(cause);

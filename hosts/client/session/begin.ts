@@ -1,4 +1,8 @@
-/** Sets up a client's roles once their roster is known, from the server or from the folder. */
+/**
+ * Sets up a client's roles once the session's roster (its parties and params) is known, from the
+ * server or from the folder in which the client stores its sessions. `seat` is the session's
+ * mutable state.
+ */
 import type { Notice } from "../../../runtime/session/observe/notices.ts";
 import { isOutdated } from "../applicant.ts";
 import type { Applicant } from "../applicant.ts";
@@ -9,7 +13,7 @@ import { serverState } from "./outcome.ts";
 import type { ClientSeat } from "./seat.ts";
 
 /** Accepts the stored session as this user's, and restores its roles and any stored refusal. */
-export function restore(seat: ClientSeat, applicant: Applicant): void {
+export function restoreStoredSession(seat: ClientSeat, applicant: Applicant): void {
   const { roster, refusal } = seat.stored ?? {};
   seat.moveRun("userConfirmed");
   if (isOutdated(applicant)) return;
@@ -34,12 +38,12 @@ export function beginRoles(
     off: seat.pausing.signal,
     isOffline: () => !seat.isOnline && !seat.isClosed,
     serverState: () => serverState(seat),
-    observe: (notice) => forward(seat, notice),
+    observe: (notice) => notifyObserver(seat, notice),
   });
   if (stored?.roster === undefined) stored?.keepFrame(roster);
 }
 
-function forward(seat: ClientSeat, notice: Notice): void {
+function notifyObserver(seat: ClientSeat, notice: Notice): void {
   const { observe, signal } = seat.options;
   try {
     observe?.(notice);

@@ -1,8 +1,12 @@
-/** The ways in which a client's connection ends, and their effect on the run. */
+/**
+ * The ways in which a client's connection ends, and their effect on the run. `pause` keeps the
+ * stored session for a later run, `close` is final, and `leave` closes gracefully after the run has
+ * ended. `seat` is the session's mutable state.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { isScheduled } from "../../../runtime/session/role/scheduled.ts";
 import { cancelRun } from "../../../runtime/session/run/cancel.ts";
-import { finalError, undelivered, refused, resumable } from "../errors.ts";
+import { finalError, undeliveredEndError, refused, withResumeAdvice } from "../errors.ts";
 import { SERVER } from "../../wire/roles.ts";
 import { FINISHED } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
@@ -30,7 +34,7 @@ export function handleFailure(seat: ClientSeat, failure: unknown, isTemporary: b
   const isOpen = isTemporary && !seat.isEnded && !seat.hasAllEvents() && !isAborted;
   const isKept = seat.isUnconfirmed || (isOpen && seat.options.folder !== undefined);
   if (!(failure instanceof ProtocolError)) return close(seat, "failed", failure);
-  if (isKept) return pause(seat, resumable(failure));
+  if (isKept) return pause(seat, withResumeAdvice(failure));
   const isLockedOut =
     isOpen &&
     (failure.code === "NotAdmitted" ||
@@ -70,6 +74,10 @@ export function close(seat: ClientSeat, cause: CloseCause, error?: unknown): voi
   seat.changes.notify();
 }
 
+/**
+ * Cancels the roles after a fatal connection failure. If a peer's abort is on the ledger, they
+ * first get `ABORT_SECONDS` to fail with that.
+ */
 function abortRoles(seat: ClientSeat): void {
   const { roles, stored } = seat;
   const { time } = seat.options;
@@ -91,8 +99,8 @@ export function hangUp(seat: ClientSeat): void {
 
 /**
  * Closes the connection of an ended run, after waiting for the server to receive its abort. A lost
- * connection is re-established for that only if a side effect, a store or a room depends on the
- * abort.
+ * connection is re-established for that only if the abort matters: the session has side effects, is
+ * stored on either side, or has other clients.
  */
 export async function leave(seat: ClientSeat): Promise<void> {
   const { link } = seat;
@@ -109,8 +117,8 @@ export async function leave(seat: ClientSeat): Promise<void> {
 }
 
 /**
- * Returns true if the server must learn of this client's abort. A scheduled stream continues
- * without its client, so no timeout would end it.
+ * Returns true if the server must learn of this client's abort. A stream (an unbounded loop) that
+ * the server runs on a schedule continues without its client, so no timeout would end it.
  */
 export function mustDeliverEnd(seat: ClientSeat): boolean {
   const { participants = {} } = seat.roles?.session ?? {};
@@ -133,5 +141,5 @@ export async function deliverEnd(seat: ClientSeat): Promise<void> {
   const isKnown = (): boolean =>
     seat.link.isDelivered || seat.roles?.aborted.includes(SERVER) === true;
   if (!(await seat.until(isKnown, undefined, seat.options.time.epoch() + FAREWELL_SECONDS)))
-    pause(seat, resumable(undelivered()));
+    pause(seat, withResumeAdvice(undeliveredEndError()));
 }

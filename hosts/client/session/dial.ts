@@ -1,4 +1,7 @@
-/** Opens a client's socket, and decides how it greets the server and how long it keeps trying. */
+/**
+ * Opens a client's socket, and decides how it greets the server and how long it keeps trying.
+ * `seat` is the session's mutable state, and `applicant` has the client's keys and `hello` frame.
+ */
 import { isError } from "../../../dsl/support/built-ins.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
@@ -32,7 +35,7 @@ export function dial(seat: ClientSeat, applicant: Applicant): void {
       ping: () => link.flush(),
       isPatient: (wasAdmitted) =>
         wasAdmitted
-          ? seat.welcome?.isDurable === true && isPlaying(seat)
+          ? seat.welcome?.isDurable === true && areRolesRunning(seat)
           : seat.welcome !== undefined && !seat.hasAllEvents(),
       outwaits: ({ code, isDenied }, seconds) =>
         isDenied !== true &&
@@ -67,6 +70,10 @@ export function dial(seat: ClientSeat, applicant: Applicant): void {
   }
 }
 
+/**
+ * Returns the first frame for a connection: `hello` until the server has welcomed the client, and
+ * `resume` afterwards.
+ */
 function greeting(
   seat: ClientSeat,
   applicant: Applicant,
@@ -96,7 +103,7 @@ function applyAgain(seat: ClientSeat, { digest }: AnyProtocol): void {
 }
 
 /** Returns true while the roles are still running and can meet their deadlines. */
-function isPlaying(seat: ClientSeat): boolean {
+function areRolesRunning(seat: ClientSeat): boolean {
   const isHeld = seat.stored !== undefined && seat.roles?.isOverdue === true;
   return seat.roles !== undefined && !seat.link.isDone && !seat.roles.haveReturned && !isHeld;
 }

@@ -1,4 +1,8 @@
-/** Handles the frames that a client receives from the server. */
+/**
+ * Handles the frames that a client receives from the server: its `welcome` or `refusal`, the
+ * `roster` of a room's parties, and `events`. `seat` is the session's mutable state, and
+ * `applicant` has the client's keys and `hello` frame.
+ */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
@@ -8,7 +12,7 @@ import { invalidMessage, noRooms, refused } from "../errors.ts";
 import { isValidRoster, pairRoster } from "../roster.ts";
 import { encodeParams } from "../../wire/opening.ts";
 import type { Frame } from "../../wire/web-frames.ts";
-import { beginRoles, restore } from "./begin.ts";
+import { beginRoles, restoreStoredSession } from "./begin.ts";
 import { close, closeRefused, handleFailure } from "./closing.ts";
 import type { ClientSeat } from "./seat.ts";
 
@@ -31,7 +35,7 @@ export function receive(
 ): void {
   // The server checks the user before it sends anything about the session, so any frame here
   // confirms the user.
-  if (seat.isUnconfirmed) restore(seat, applicant);
+  if (seat.isUnconfirmed) restoreStoredSession(seat, applicant);
   if (seat.isClosed) return;
   const { version, hello } = applicant;
   const { welcome, roles } = seat;
@@ -75,6 +79,10 @@ export function onDenied(seat: ClientSeat, refusal: Frame<"refusal">): boolean {
   return true;
 }
 
+/**
+ * Stores the server's welcome, and resumes the exchange of events. Without a room, the parties are
+ * now known, so it also sets up the roles.
+ */
 function onWelcome(
   seat: ClientSeat,
   applicant: Applicant,
@@ -106,6 +114,7 @@ function onWelcome(
   }, frame.have);
 }
 
+/** Admits the other parties' events, and closes the connection once both sides have everything. */
 function onEvents(seat: ClientSeat, frame: Frame<"events">): void {
   const { link, roles } = seat;
   // Write the session's opening event locally before admitting any event, so that no peer can open

@@ -1,4 +1,9 @@
-/** Finds the user's session in the folder, or starts a new one, and waits until the server admits the client. */
+/**
+ * Finds the user's session in the folder where the client stores its sessions, or starts a new one,
+ * and waits until the server admits the client. Several users can share a folder, so a stored
+ * session may turn out to be *foreign*, and the next is then tried. `seat` is the session's mutable
+ * state.
+ */
 import { loadSuite } from "../../../runtime/crypto/hpke-load.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { awaitDownload, notDownloaded } from "../../../runtime/platform/download.ts";
@@ -7,15 +12,15 @@ import { anySignal } from "../../../runtime/time/signals.ts";
 import { secondAfter } from "../../wire/seconds.ts";
 import { applicantFor, isOutdated } from "../applicant.ts";
 import type { Applicant } from "../applicant.ts";
-import { cancelled, otherVersion, resumable, slowHandshake } from "../errors.ts";
+import { cancelled, otherVersion, withResumeAdvice, slowHandshake } from "../errors.ts";
 import { requireNewParams } from "../options.ts";
 import { openFolder } from "../folder/open.ts";
-import { restore } from "./begin.ts";
+import { restoreStoredSession } from "./begin.ts";
 import { ABORT_SECONDS, FAREWELL_SECONDS, hangUp, leave, handleFailure, pause } from "./closing.ts";
 import { dial } from "./dial.ts";
 import type { ClientSeat } from "./seat.ts";
 
-interface Attempt {
+interface HandshakeState {
   /** The epoch at which the handshake times out. */
   readonly deadline: number;
   /** The handshake timeout in seconds, for the error message. */
@@ -30,13 +35,13 @@ export async function handshake(seat: ClientSeat): Promise<void> {
   const deadline = secondAfter(time, seconds);
   // Set a dummy timer, so that an invalid clock throws here instead of in a socket's listener.
   time.at(deadline, () => undefined)();
-  const attempt: Attempt = { deadline, seconds, foreign: new Set() };
-  await apply(seat, attempt);
+  const attempt: HandshakeState = { deadline, seconds, foreign: new Set() };
+  await requestAdmission(seat, attempt);
   while (seat.run === "foreign" && seat.stored !== undefined && !seat.isClosed) {
     attempt.foreign.add(seat.stored.key);
     await seat.stored.close(false);
     seat.stored = undefined;
-    await apply(seat, attempt);
+    await requestAdmission(seat, attempt);
   }
 }
 
@@ -44,20 +49,29 @@ export async function handshake(seat: ClientSeat): Promise<void> {
  * Opens the next candidate session in the folder, or a new one, and asks the server to admit the
  * client to it.
  */
-async function apply(seat: ClientSeat, attempt: Attempt): Promise<void> {
+async function requestAdmission(seat: ClientSeat, attempt: HandshakeState): Promise<void> {
   const { folder, signal } = seat.options;
-  if (folder !== undefined) await openNext(seat, folder, attempt);
+  if (folder !== undefined) await openNextStored(seat, folder, attempt);
   const applicant = await applicantFor(seat.protocol, seat.options, seat.stored, (secret) =>
     sealingKey(seat, secret, attempt.deadline),
   );
   if (isOutdated(applicant) && !seat.isClosed) return endOutdated(seat, applicant, attempt);
-  if (!seat.isUnconfirmed) restore(seat, applicant);
+  if (!seat.isUnconfirmed) restoreStoredSession(seat, applicant);
   // Connect even if the run is already cancelled, so that the server learns that the stored session
   // is aborted.
-  if (!signal.aborted || seat.welcome !== undefined) await reach(seat, applicant, attempt);
+  if (!signal.aborted || seat.welcome !== undefined)
+    await connectAndAwaitAnswer(seat, applicant, attempt);
 }
 
-async function reach(seat: ClientSeat, applicant: Applicant, attempt: Attempt): Promise<void> {
+/**
+ * Connects, and waits until the server admits the client or calls the session foreign. A timeout
+ * pauses or fails the run.
+ */
+async function connectAndAwaitAnswer(
+  seat: ClientSeat,
+  applicant: Applicant,
+  attempt: HandshakeState,
+): Promise<void> {
   const { signal, time, credential } = seat.options;
   const isAnswered = (): boolean => seat.isOnline || seat.run === "foreign";
   dial(seat, applicant);
@@ -83,11 +97,11 @@ async function reach(seat: ClientSeat, applicant: Applicant, attempt: Attempt): 
 async function endOutdated(
   seat: ClientSeat,
   applicant: Applicant,
-  attempt: Attempt,
+  attempt: HandshakeState,
 ): Promise<void> {
   const stored = seat.stored;
   if (seat.isUnconfirmed || (seat.welcome?.isDurable === true && stored?.refusal === undefined)) {
-    await reach(seat, applicant, attempt);
+    await connectAndAwaitAnswer(seat, applicant, attempt);
     seat.pausing.signal.throwIfAborted();
     if (seat.isUnconfirmed) return;
     hangUp(seat);
@@ -123,10 +137,14 @@ async function sealingKey(
   return sealingKeyOf(secret);
 }
 
-async function openNext(
+/**
+ * Opens the best stored session that is not known to be foreign, and notes whether the server must
+ * confirm its user first.
+ */
+async function openNextStored(
   seat: ClientSeat,
   folder: string,
-  { deadline, foreign }: Attempt,
+  { deadline, foreign }: HandshakeState,
 ): Promise<void> {
   const { room, roles, params, credential, time, signal } = seat.options;
   seat.stored = await openFolder({
@@ -141,7 +159,7 @@ async function openNext(
     deadline,
     signal: anySignal([signal, seat.pausing.signal]),
     isLeaving: () => signal.aborted || seat.isClosed || seat.isEnded,
-    onError: (error) => pause(seat, resumable(error)),
+    onError: (error) => pause(seat, withResumeAdvice(error)),
     onLoss: (error) => pause(seat, error),
   });
   seat.welcome = seat.stored.welcome;

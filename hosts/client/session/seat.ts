@@ -20,6 +20,7 @@ import type { CloseCause, ConnectionEvent, ConnectionState, RunEvent, RunState }
 export class ClientSeat {
   readonly protocol: AnyProtocol;
   readonly options: ClientOptions;
+  /** The acknowledged exchange of events with the server, which outlasts single connections. */
   readonly link: Link;
   /**
    * Wakes the watchers of this state. Notify only after a complete change, such as a whole frame,
@@ -31,6 +32,7 @@ export class ClientSeat {
    * run's error.
    */
   readonly pausing = new AbortController();
+  /** The session's copy in the client's folder, if the `folder` option is set. */
   stored: StoredSession | undefined;
   /**
    * The identity with which each connection greets the server. Absent while the folder is being
@@ -133,6 +135,7 @@ export class ClientSeat {
     return this.options.credential !== undefined && this.stored?.hasCredential(credential) !== true;
   }
 
+  /** Calls `send` once everything so far is stored in the folder, or at once if there is none. */
   afterWriting(send: () => void): void {
     if (this.stored === undefined) send();
     else this.stored.afterWriting(send);

@@ -41,6 +41,10 @@ export class ClientSession {
     options.progress.watch(update);
   }
 
+  /**
+   * Connects, runs the roles and returns their result. Afterwards it disconnects, and removes the
+   * stored session unless a later run can resume it.
+   */
   async run(): Promise<unknown> {
     const seat = this.#seat;
     try {
@@ -129,6 +133,10 @@ export class ClientSession {
   }
 }
 
+/**
+ * Runs the roles once the session has begun. Returns their result only after the server has
+ * completed too.
+ */
 async function play(seat: ClientSeat): Promise<unknown> {
   const { link } = seat;
   const { signal, room } = seat.options;
@@ -154,6 +162,7 @@ async function play(seat: ClientSeat): Promise<unknown> {
   return result;
 }
 
+/** Computes the `isStored` and `isReconnecting` flags that the application sees. */
 function shownConnection(seat: ClientSeat): RunConnection {
   const link = seat.link;
   // In a room that is still filling, the server has only the client's seat to store.
