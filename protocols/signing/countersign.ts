@@ -14,7 +14,7 @@ import { fits } from "../../runtime/schema.ts";
 import type { DeviceAgent } from "../../runtime/session/open/agent.ts";
 import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
 import type { SessionRun } from "../../runtime/session/host/run.ts";
-import { DRAFT_PATIENCE } from "../../runtime/session/send/draft-approval.ts";
+import { DRAFT_WAIT_EPOCHS } from "../../runtime/session/send/draft-approval.ts";
 import type { DraftVerdict } from "../../runtime/session/send/draft-approval.ts";
 import type { Group } from "../../runtime/session/send/group.ts";
 import { anySignal } from "../../runtime/time/signals.ts";
@@ -255,7 +255,7 @@ class Countersigner implements Group {
   ): Promise<Verdict> {
     const { device, time, ledger } = this.#agent;
     const late = new AbortController();
-    const cancel = time.at(time.epoch() + DRAFT_PATIENCE, () => late.abort());
+    const cancel = time.at(time.epoch() + DRAFT_WAIT_EPOCHS, () => late.abort());
     const verdict: DraftVerdict | undefined =
       event.author === device.id && ownJudge !== device.id
         ? accepted

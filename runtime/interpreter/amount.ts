@@ -55,7 +55,11 @@ export function amountsOf(
     if (amount === undefined) continue;
     const family = name === "atLeast" ? familyOf(node) : undefined;
     const most = family === undefined ? undefined : membersOf(session.participants, family).length;
-    const { value, cause } = resolved(amount === "all" ? (most ?? amount) : amount, session, turn);
+    const { value, cause } = evaluateAmount(
+      amount === "all" ? (most ?? amount) : amount,
+      session,
+      turn,
+    );
     if (value === undefined || !isWhole(value, MINIMUM[name], most)) {
       const from = MINIMUM[name];
       const range =
@@ -88,7 +92,7 @@ export function delaysOf(
 }
 
 export function delayOf(delay: Delay<AnyAmount>, session: ScriptSession, turn: number): number {
-  const valueOf = (amount: AnyAmount, at: number) => resolved(amount, session, at).value;
+  const valueOf = (amount: AnyAmount, at: number) => evaluateAmount(amount, session, at).value;
   return epochsOfDelay(delay, turn, valueOf) * (session.pace ?? 1);
 }
 
@@ -111,7 +115,7 @@ function isWhole(value: number, from: number, to = Number.MAX_SAFE_INTEGER): boo
  * Evaluates one duration or count. `value` is `undefined` if it is not a number, and `cause` is the
  * error that its function threw, if any.
  */
-function resolved(
+function evaluateAmount(
   amount: AnyAmount,
   { params, participants, epochMs = 1000 }: ScriptSession,
   turn: number,

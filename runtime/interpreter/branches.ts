@@ -30,7 +30,10 @@ const plans = new WeakMap<
   { readonly at: Frames; readonly branches: readonly BranchPlan[] }
 >();
 
-/** @param node the current node of the state */
+/**
+ * Returns the first steps and later waits of each branch of a choice.
+ * @param node the current node of the state
+ */
 export function branchesOf(
   node: Branch,
   { outer, frames }: InterpreterState,

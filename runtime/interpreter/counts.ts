@@ -25,19 +25,19 @@ export function counted(
 ): Performed {
   switch (node.instruction) {
     case "WriteToLedger": {
-      const written = raised(performed, "write", node.label);
-      return node.only === undefined ? written : raised(written, "wait", node.label);
+      const written = incremented(performed, "write", node.label);
+      return node.only === undefined ? written : incremented(written, "wait", node.label);
     }
     case "AwaitEvent":
     case "AwaitThreshold": {
-      const waited = raised(performed, "wait", node.label);
+      const waited = incremented(performed, "wait", node.label);
       if (pending?.kind !== "AwaitThreshold") return waited;
       return { ...waited, [`need ${node.label}`]: pending.count };
     }
     case "RunSubProtocol":
-      return raised(performed, "call", node.label);
+      return incremented(performed, "call", node.label);
     case "Fork":
-      return node.first === undefined ? performed : raised(performed, "race", node.label);
+      return node.first === undefined ? performed : incremented(performed, "race", node.label);
     case "Compute":
     case "GetLedgerState":
     case "GetCurrentEpoch":
@@ -53,6 +53,6 @@ export function counted(
   }
 }
 
-function raised(performed: Performed, kind: Kind, label: string): Performed {
+function incremented(performed: Performed, kind: Kind, label: string): Performed {
   return { ...performed, [`${kind} ${label}`]: iterationOf(performed, kind, label) + 1 };
 }

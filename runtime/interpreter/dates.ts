@@ -133,7 +133,10 @@ function withinLoops(scope: DateScope, loops: readonly string[]): DateScope {
   return { ...scope, turns: scope.turns.filter(({ loop }) => loops.includes(loop)) };
 }
 
-/** @param replaced getters that override fields of the date function's context */
+/**
+ * Calls a step's `until` function. The result has no `epoch` if it throws or returns no valid date.
+ * @param replaced getters that override fields of the date function's context
+ */
 function evaluate(
   date: StepDate | undefined,
   scope: DateScope,

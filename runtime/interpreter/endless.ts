@@ -1,4 +1,4 @@
-/** Finds the streams of a script that only a cancellation can end. */
+/** Finds the streams (loops without a bound) of a script that only a cancellation can end. */
 import type { RaceNode, Script, ScriptBody } from "../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import { blocksOf } from "../event/race.ts";

@@ -24,7 +24,7 @@ import type {
   ScriptSession,
   Step,
 } from "./instruction.ts";
-import { failed, instructionOf, misused, pinnableAt, writesAt } from "./request.ts";
+import { failed, instructionOf, driverMisuseError, pinnableAt, writesAt } from "./request.ts";
 import { arrival, arrivalAt, latestAfterAgain, overrun, turnIn } from "./turns.ts";
 import type { Arrival } from "./turns.ts";
 import { delaysOf } from "./amount.ts";
@@ -42,7 +42,7 @@ export function start(given: Script, session: ScriptSession): Step {
   return arrive({ script, session, ...place, ...known, pending: undefined });
 }
 
-/** A mutable copy of the state, used while the next instruction is computed. `pend` freezes it. */
+/** A mutable copy of the state, used while the next instruction is computed. `issue` freezes it. */
 type Draft = { -readonly [Field in keyof InterpreterState]: InterpreterState[Field] };
 
 /**
@@ -59,21 +59,21 @@ export function proceed(state: InterpreterState, result: InstructionResult): Ste
 function answer(state: Draft, result: InstructionResult): Step {
   const { pending } = state;
   if (pending === undefined || isEnding(pending)) {
-    throw misused(state, `'${result.kind}' was answered after the script ended`);
+    throw driverMisuseError(state, `'${result.kind}' was answered after the script ended`);
   }
-  if (result.kind === "Failed") return pend(state, { kind: "Abort", error: result.error });
+  if (result.kind === "Failed") return issue(state, { kind: "Abort", error: result.error });
   const isOvertaken =
     result.kind === "Overtaken" && pending.kind === "Compute" && pending.open !== undefined;
   if (answerTo(pending) !== result.kind && !isOvertaken) {
-    throw misused(state, `'${pending.kind}' was answered with '${result.kind}'`);
+    throw driverMisuseError(state, `'${pending.kind}' was answered with '${result.kind}'`);
   }
   if (pending.kind === "AwaitEvent" && pending.onTimeout === undefined) {
     if (result.kind === "Event" && result.event === undefined) {
-      throw misused(state, "'AwaitEvent' was answered with no event");
+      throw driverMisuseError(state, "'AwaitEvent' was answered with no event");
     }
   }
   const node = nodeOf(state.frames);
-  if (node === undefined) throw misused(state, "the script has no node here");
+  if (node === undefined) throw driverMisuseError(state, "the script has no node here");
   if (pending.kind === "Compute" && pending.names !== undefined && result.kind === "Computed") {
     return continueWithMember(
       state,
@@ -116,7 +116,8 @@ function answerTo(pending: Exclude<Instruction, Ending>) {
   return isMany ? "CollectedEvents" : answers[pending.kind];
 }
 
-function pend(state: Draft, instruction: Instruction): Step {
+/** Makes `instruction` the pending one, and freezes the state. */
+function issue(state: Draft, instruction: Instruction): Step {
   Object.freeze(state.frames);
   state.pending = instruction;
   return { state: Object.freeze(state), instruction };
@@ -135,14 +136,15 @@ function runToInstruction(at: Draft): Step {
     const node = nodeOf(at.frames);
     if (node === undefined) {
       if (at.frames.length > 1) at.frames = leave(at.frames);
-      else if (at.outer.length > 0) return pend(at, { kind: "EndOfBlock" });
-      else throw misused(at, "the script ends without a Return");
+      else if (at.outer.length > 0) return issue(at, { kind: "EndOfBlock" });
+      else throw driverMisuseError(at, "the script ends without a Return");
     } else if (node.instruction === "Loop") {
-      if (at.script.recursions === undefined) return pend(at, failed(at, outdated(node.label)));
+      if (at.script.recursions === undefined)
+        return issue(at, failed(at, outdatedScriptFault(node.label)));
       at.frames = enter(at.frames, node.steps, node.label);
     } else if (node.instruction === "Again") {
       const frames = goneBack ? undefined : backTo(at.frames, node.label);
-      if (frames === undefined) return pend(at, failed(at, lost(node.label, goneBack)));
+      if (frames === undefined) return issue(at, failed(at, badLoopFault(node.label, goneBack)));
       at.latest = latestAfterAgain(at, node.label);
       at.frames = frames;
       goneBack = true;
@@ -152,12 +154,12 @@ function runToInstruction(at: Draft): Step {
   }
 }
 
-function outdated(loop: string) {
+function outdatedScriptFault(loop: string) {
   const what = `the script does not mark the iterations of the loop '${loop}'`;
   return { code: "InvalidState", what, todo: "Run aura generate" } as const;
 }
 
-function lost(loop: string, isIdle: boolean) {
+function badLoopFault(loop: string, isIdle: boolean) {
   const what = isIdle
     ? `the loop '${loop}' has an iteration without steps`
     : `the script repeats the loop '${loop}' from outside it`;
@@ -174,8 +176,8 @@ function enterNode(
 ): Step {
   moveTo(at, arrival(at, node));
   const tooMany = overrun(at, at.session);
-  if (tooMany !== undefined) return pend(at, failed(at, tooMany, tooMany.loop));
-  return node.instruction === "Fork" ? pend(at, fork(at, node)) : ask(at, node);
+  if (tooMany !== undefined) return issue(at, failed(at, tooMany, tooMany.loop));
+  return node.instruction === "Fork" ? issue(at, fork(at, node)) : issueNext(at, node);
 }
 
 function moveTo(state: Draft, { facts, turns, latest }: Arrival): void {
@@ -217,7 +219,7 @@ function enterBranch(
   }
   const what = `the decision of '${label}' is not one of its branches: ${Object.keys(branches).join(", ")}`;
   const todo = "Let 'decide' return the first label of a branch";
-  return pend(state, failed(state, { code: "ActionFailed", what, todo }));
+  return issue(state, failed(state, { code: "ActionFailed", what, todo }));
 }
 
 /** Continues the node with the member that `only` or `toOnly` has selected. */
@@ -233,28 +235,28 @@ function continueWithMember(
     node.instruction !== "AwaitEvent" &&
     node.instruction !== "Branch"
   ) {
-    throw misused(state, `'${node.instruction}' does not take 'only'`);
+    throw driverMisuseError(state, `'${node.instruction}' does not take 'only'`);
   }
   const member = names.find((name) => name === value);
   if (member === undefined) {
     const what = `'${isReceiver ? "toOnly" : "only"}' names ${typeof value === "string" ? `'${value}'` : "nobody"}, and the step is for one of ${names.join(", ")}`;
     const todo = "Return the device id of a member, as in participants";
-    return pend(state, failed(state, { code: "ActionFailed", what, todo }));
+    return issue(state, failed(state, { code: "ActionFailed", what, todo }));
   }
   const isToOwnFamily = node.instruction === "WriteToLedger" && node.addressed === true;
   const others = isToOwnFamily && { receivers: names.filter((name) => name !== member) };
   state.selected = isReceiver
     ? { receivers: [member] }
     : { ...others, ...state.selected, writer: member };
-  return ask(state, node);
+  return issueNext(state, node);
 }
 
 /** Issues the node's next instruction, or skips a node that has none for this device. */
-function ask(state: Draft, node: Parameters<typeof instructionOf>[0]): Step {
+function issueNext(state: Draft, node: Parameters<typeof instructionOf>[0]): Step {
   const next = instructionOf(node, state);
   return next === undefined
     ? runToInstruction(applyResult(state, node, { kind: "Acknowledged" }))
-    : pend(state, next);
+    : issue(state, next);
 }
 
 /**
@@ -272,7 +274,7 @@ function continueWith(
       const { label, event, sealedTo } = node;
       const iteration = iterationOf(state.performed, "write", label);
       const pins = pinnableAt(node.pins, state);
-      return pend(state, {
+      return issue(state, {
         kind: node.instruction,
         label,
         iteration,
@@ -290,14 +292,14 @@ function continueWith(
       const iteration = iterationOf(state.performed, "call", label);
       const call = { label, script, roles, params: value, iteration };
       const delays = node.delays && delaysOf(node.delays, state.session, turnIn(state));
-      return pend(state, {
+      return issue(state, {
         kind: node.instruction,
         ...call,
         ...present({ families, onAbort, delays }),
       });
     }
     default:
-      throw misused(state, `'${node.instruction}' computes nothing before it runs`);
+      throw driverMisuseError(state, `'${node.instruction}' computes nothing before it runs`);
   }
 }
 
@@ -308,10 +310,10 @@ function continueWith(
 function applyResult(state: Draft, node: ScriptNode, result: InstructionResult): Draft {
   const { pending } = state;
   state.pending = undefined;
-  const isLeft = result.kind === "Overtaken";
-  if (node.instruction === "WriteToLedger" && (isLeft || result.kind === "Written")) {
+  const isOvertakenWrite = result.kind === "Overtaken";
+  if (node.instruction === "WriteToLedger" && (isOvertakenWrite || result.kind === "Written")) {
     const writes = writesAt(node, state);
-    state.sent = isLeft ? writes : state.sent + 1;
+    state.sent = isOvertakenWrite ? writes : state.sent + 1;
     // Stay at the node if more receivers remain. A writer also waits like the others for a failover
     // vote, or for an event that it addressed to itself.
     if (state.sent < writes || node.failover || node.addressed) return state;

@@ -31,8 +31,10 @@ export function runOf(node: RaceNode, { performed, turns }: InterpreterState): R
 }
 
 /**
- * Drops the values of a race's losing blocks. Their step counts advance past every slot that a late
- * event can fill, so that all devices start the race's next run with the same counts.
+ * Drops the values of a race's losing blocks. Devices stop at different points of such a block, so
+ * each of its step counts advances by `stride`, the most iterations that one run can use. All
+ * devices then start the next run with the same counts, and no late event can fill one of its
+ * slots.
  */
 export function withoutLosers(
   { facts, performed }: Known,

@@ -1,6 +1,7 @@
 /**
- * Decides whether a running role can still reach a step. The analysis is conservative: every branch
- * counts as possible, and no loop as exhausted.
+ * Decides whether a running role can still reach a step, so that a server knows whether a prompt
+ * may yet take a stored answer. The analysis is conservative: every branch counts as possible, and
+ * no loop as exhausted.
  */
 import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/iterations.ts";
@@ -65,7 +66,7 @@ function mayReach({ state, inner, block }: Position, target: Target): boolean {
     node.instruction === "RunSubProtocol"
       ? node.label === label && inner.some((each) => mayReach(each, { ...target, path }))
       : inner.some((each) => mayReach(each, target));
-  return isInside || search(past(node, place), target);
+  return isInside || search(placesPast(node, place), target);
 }
 
 /** A breadth-first search that counts iterations as the interpreter does. */
@@ -114,13 +115,13 @@ function arrivedAt(place: Place, label: string): Place {
   return { ...place, ...arrivalAt(place, label) };
 }
 
-function past(_: ScriptNode, place: Place): readonly Place[] {
+function placesPast(_: ScriptNode, place: Place): readonly Place[] {
   return [{ ...place, frames: advance(place.frames) }];
 }
 
 function intoBlocks(node: NodeOf<"Fork" | "Race">, place: Place): readonly Place[] {
   const blocks = Object.values(node.blocks).map((body) => ({ ...place, frames: frameOf(body) }));
-  return [...blocks, ...past(node, place)];
+  return [...blocks, ...placesPast(node, place)];
 }
 
 /** The successor positions for each kind of node. */
@@ -139,13 +140,13 @@ const NEXT: Cases<Place, readonly Place[]> = {
   Abort: () => [],
   AwaitAbort: () => [],
   Return: () => [],
-  Compute: past,
-  WriteToLedger: past,
-  AwaitEvent: past,
-  AwaitThreshold: past,
-  WaitEpochs: past,
-  RunSubProtocol: past,
-  GetLedgerState: past,
-  GetCurrentEpoch: past,
-  CheckForEvent: past,
+  Compute: placesPast,
+  WriteToLedger: placesPast,
+  AwaitEvent: placesPast,
+  AwaitThreshold: placesPast,
+  WaitEpochs: placesPast,
+  RunSubProtocol: placesPast,
+  GetLedgerState: placesPast,
+  GetCurrentEpoch: placesPast,
+  CheckForEvent: placesPast,
 };

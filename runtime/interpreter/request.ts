@@ -52,7 +52,7 @@ export function instructionOf(node: IssuingNode, state: InterpreterState): Instr
   switch (node.instruction) {
     case "WriteToLedger":
     case "AwaitEvent":
-      return partFor(node, state, within);
+      return singleAuthorInstruction(node, state, within);
     case "AwaitThreshold":
       return {
         kind: "AwaitThreshold",
@@ -79,7 +79,7 @@ export function instructionOf(node: IssuingNode, state: InterpreterState): Instr
     case "CheckForEvent":
       return checkInstruction(node, state);
     case "Branch":
-      return choiceOf(node, state);
+      return choiceInstruction(node, state);
     case "RunSubProtocol":
       return compute("params", node.label, node.params, state, node);
     case "Abort": {
@@ -96,7 +96,7 @@ export function instructionOf(node: IssuingNode, state: InterpreterState): Instr
         ...(node.delay !== undefined && { isDelayed: true }),
       };
     case "Return":
-      return resultOf(node.label, state);
+      return returnInstruction(node.label, state);
   }
 }
 
@@ -121,7 +121,11 @@ function selection(
  * Returns this device's next instruction for a single-author event: select a member, compute the
  * payload, wait, or nothing.
  */
-function partFor(node: Named, state: InterpreterState, within: number): Instruction | undefined {
+function singleAuthorInstruction(
+  node: Named,
+  state: InterpreterState,
+  within: number,
+): Instruction | undefined {
   const { script, session, sent, selected } = state;
   const writer = selected?.writer;
   const receivers = selected?.receivers;
@@ -187,7 +191,7 @@ export function failed(
   };
 }
 
-export function misused(state: InterpreterState, what: string): ProtocolError {
+export function driverMisuseError(state: InterpreterState, what: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
     what,
@@ -283,6 +287,10 @@ export function pinnableAt(
   return { collect, atLeast, quorum: node.atLeast === "all" ? atLeast : needed };
 }
 
+/**
+ * Builds the instruction that computes a write's payload, for its next receiver if each member gets
+ * its own.
+ */
 function payloadFor(
   {
     label,
@@ -404,7 +412,10 @@ function collectAfter(state: InterpreterState): OpenStep["wait"] {
   return isOfAll && wait.onTimeout === undefined ? undefined : wait;
 }
 
-/** @param at the role's knowledge when it comes to the wait */
+/**
+ * Describes the event that a wait node expects.
+ * @param at the role's knowledge when it comes to the wait
+ */
 function wantedBy(node: Waiting, state: InterpreterState, at: Knowledge = state): Wanted {
   const { label, from, event, accept, sealed, addressed, given } = node;
   const { performed } = state;
@@ -450,7 +461,11 @@ function checkInstruction(
   return { kind: "CheckForEvent", label, wanted, isPerformed, ...present({ collected }) };
 }
 
-function choiceOf(node: Branch, state: InterpreterState): Instruction {
+/**
+ * Returns this device's next instruction at a choice: select the decider, decide, or wait for the
+ * decision.
+ */
+function choiceInstruction(node: Branch, state: InterpreterState): Instruction {
   const { label, decide, only, from = state.script.role } = node;
   const writer = state.selected?.writer;
   if (only && writer === undefined) return selection("writer", only, from, node, state);
@@ -536,7 +551,7 @@ function firstsOf(choice: Branch, state: InterpreterState): readonly FirstEvent[
   return firsts;
 }
 
-function resultOf(label: string | undefined, state: InterpreterState): Instruction {
+function returnInstruction(label: string | undefined, state: InterpreterState): Instruction {
   if (state.outer.length > 0) {
     const todo = "Run aura generate";
     return failed(state, { code: "InvalidState", what: "a block of a fork cannot return", todo });

@@ -1,6 +1,7 @@
 /**
  * Finds the positions at which a role's script can resume in a new segment of a stream, and resumes
- * it there.
+ * it there. A stream is a loop without a bound, and runs in segments: nested sessions with a fixed
+ * number of iterations each.
  */
 import { present } from "../../dsl/support/defined-fields.ts";
 import { bodiesIn } from "../../dsl/projection/script.ts";

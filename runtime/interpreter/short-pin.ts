@@ -1,6 +1,7 @@
 /**
  * Prevents a pin of fewer contributions than the quorum, which is possible after a collect with
- * `onTimeout: "absent"`.
+ * `onTimeout: "absent"`. A pin is a broadcast that fixes which contributions of a collect count for
+ * everyone.
  */
 import { nodeOf } from "./frames.ts";
 import type { InstructionResult, Pinnable, Step } from "./instruction.ts";

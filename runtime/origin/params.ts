@@ -10,7 +10,7 @@ import { EVENT_LIMITS } from "../event/envelope.ts";
 import { sentParams } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import type { CborValue } from "../value/cbor.ts";
-import { exposed } from "../value/outgoing.ts";
+import { exposedSecretIssue } from "../value/outgoing.ts";
 import { parse, parseAccepted } from "../value/parse.ts";
 import type { Parsed, Parser, Unparsed } from "../value/parse.ts";
 import { mutableCopy } from "../value/plain.ts";
@@ -54,7 +54,7 @@ export function parsedParams(script: ScriptHead, decoded: unknown, parser?: Pars
 export function parseParams(schema: Script["params"], params: unknown, parser = parse): Parsed {
   const parsed = parser(schema, mutableCopy(params));
   const [path] = "value" in parsed ? secretsIn(parsed.value).values() : [];
-  return path === undefined ? parsed : exposed(path);
+  return path === undefined ? parsed : exposedSecretIssue(path);
 }
 
 /**

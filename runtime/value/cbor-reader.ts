@@ -173,7 +173,7 @@ export class CborReader {
   }
 
   /**
-   * Advances by `count` bytes, and returns the offset of the first.
+   * Advances by `count` bytes.
    * @returns where the skipped bytes start
    */
   #skip(count: number): number {

@@ -53,14 +53,14 @@ export class CborWriter {
     if (typeof value === "boolean" || value === null)
       return this.#header(SIMPLE, 20 + SIMPLE_VALUES.indexOf(value));
     if (isBytes(value)) return this.#string(BYTES, value);
-    if (typeof value !== "object") throw unfit(`a value of type ${typeof value}`);
-    if (depth === 0) throw unfit("values nested too deep");
+    if (typeof value !== "object") throw unencodableError(`a value of type ${typeof value}`);
+    if (depth === 0) throw unencodableError("values nested too deep");
     if (Array.isArray(value)) {
       this.#header(ARRAY, value.length);
       for (const item of value) this.write(item, depth - 1);
       return;
     }
-    if (!isPlainObject(value)) throw unfit("an object that is not a plain record");
+    if (!isPlainObject(value)) throw unencodableError("an object that is not a plain record");
     const keys = Object.keys(value);
     keys.sort(keys.every(isAscii) ? byAsciiOrder : byWireOrder);
     this.#header(MAP, keys.length);
@@ -72,9 +72,9 @@ export class CborWriter {
 
   #integer(value: number | bigint): void {
     if (typeof value === "number" && !Number.isSafeInteger(value))
-      throw unfit("a number that is not a safe integer");
+      throw unencodableError("a number that is not a safe integer");
     const argument = value >= 0 ? value : -1n - BigInt(value);
-    if (argument > MAX_UINT64) throw unfit("an integer of more than 64 bits");
+    if (argument > MAX_UINT64) throw unencodableError("an integer of more than 64 bits");
     this.#header(value >= 0 ? UNSIGNED : NEGATIVE, argument);
   }
 
@@ -84,7 +84,7 @@ export class CborWriter {
     const start = this.#reserve(text.length);
     if (writeAscii(text, this.#bytes, start)) return;
     // UTF-8 has no lone surrogates: encoding one would replace it and merge distinct strings.
-    if (/\p{Surrogate}/u.test(text)) throw unfit("text with half of a surrogate pair");
+    if (/\p{Surrogate}/u.test(text)) throw unencodableError("text with half of a surrogate pair");
     this.#length = before;
     this.#string(TEXT, utf8.encode(text));
   }
@@ -106,7 +106,7 @@ export class CborWriter {
   }
 
   /**
-   * Reserves `count` bytes, growing the buffer if necessary, and returns the offset of the first.
+   * Reserves `count` bytes, growing the buffer if necessary.
    * @returns where the reserved bytes start
    */
   #reserve(count: number): number {
@@ -147,7 +147,7 @@ function byAsciiOrder(a: string, b: string): number {
   return a.length - b.length || (a < b ? -1 : Number(a > b));
 }
 
-function unfit(what: string): ProtocolError {
+function unencodableError(what: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
     what: `${what} has no canonical encoding here`,

@@ -58,7 +58,7 @@ const MAX_DEPTH = 200;
 /** The properties in which JavaScript engines record where an error was thrown. */
 const TRACE = /^(?:stack|fileName|sourceURL|(?:line|column)(?:Number)?)$/;
 
-interface Seen {
+interface InstanceRecord {
   readonly first: Description;
   readonly latest: string;
   /** True if the role's own code has mutated the instance. */
@@ -77,22 +77,22 @@ export class Describer {
    * computation's own changes may have been missed.
    */
   hasTouched = false;
-  readonly #instances = new WeakMap<object, Seen>();
+  readonly #instances = new WeakMap<object, InstanceRecord>();
   readonly #ancestors: object[] = [];
   #moment: Moment = "recall";
-  #left = 0;
+  #instancesLeft = 0;
 
   describe(value: unknown, moment: Moment = "recall"): Description {
     this.#moment = moment;
-    this.#left = MAX_INSTANCES;
+    this.#instancesLeft = MAX_INSTANCES;
     this.#ancestors.length = 0;
-    return described((notes) => this.#text(value, notes));
+    return buildDescription((notes) => this.#text(value, notes));
   }
 
   #text(value: unknown, notes: Notes): string {
     if (typeof value === "string") return JSON.stringify(value);
     if (typeof value === "bigint") return `${value}n`;
-    if (typeof value === "function") return hidden(notes);
+    if (typeof value === "function") return markHidden(notes);
     if (typeof value === "symbol" || Object.is(value, -0)) notes.isPlain = false;
     if (typeof value !== "object" || value === null)
       return Object.is(value, -0) ? "-0" : String(value);
@@ -100,7 +100,7 @@ export class Describer {
     if (isDate(value)) return `Date(${value.getTime()})`;
     const above = this.#ancestors.indexOf(value);
     if (above >= 0) return `^${this.#ancestors.length - above}`;
-    if (this.#ancestors.length > MAX_DEPTH || this.#left < 0) return hidden(notes);
+    if (this.#ancestors.length > MAX_DEPTH || this.#instancesLeft < 0) return markHidden(notes);
     this.#ancestors.push(value);
     const text = this.#container(value, notes);
     this.#ancestors.pop();
@@ -111,7 +111,7 @@ export class Describer {
     const list = (items: Iterable<unknown>): string =>
       Array.from(items, (item) => this.#text(item, notes)).join();
     // Deep objects count like instances, since shared parts can have exponentially many paths.
-    if (this.#ancestors.length > 16) this.#left -= 1;
+    if (this.#ancestors.length > 16) this.#instancesLeft -= 1;
     if (Array.isArray(value)) return `[${list(value)}]`;
     if (isPlainObject(value)) return this.#fields(value, Reflect.ownKeys(value), notes);
     if (isSecret(value)) return `Secret(${list([value.reveal()])})`;
@@ -133,12 +133,16 @@ export class Describer {
     return `{${fields.join()}}`;
   }
 
+  /**
+   * Describes a class instance. It returns the instance's first description, unless a shared
+   * computation has changed the instance since.
+   */
   #remembered(instance: object): Description {
     const known = this.#instances.get(instance);
     if (known !== undefined && this.#moment === "recall") return known.first;
     this.hasInstances = true;
-    this.#left -= 1;
-    const now = described((notes) => this.#instance(instance, notes));
+    this.#instancesLeft -= 1;
+    const now = buildDescription((notes) => this.#instance(instance, notes));
     const latest = now.text + now.detail;
     const isKept = known !== undefined && (this.#moment === "before" || known.latest === latest);
     const first = isKept ? known.first : now;
@@ -148,6 +152,10 @@ export class Describer {
     return first;
   }
 
+  /**
+   * Describes an instance's current state: by its `toJSON` if it has one, and otherwise by its
+   * fields.
+   */
   #instance(instance: object, notes: Notes): string {
     const content = builtInContent(instance);
     if (content !== undefined) return this.#text(content, notes);
@@ -157,10 +165,10 @@ export class Describer {
     );
     const { getters, hasHiddenState } = classOf(instance);
     const json = attempt(() => invoke(instance, "toJSON"));
-    const state = described((inner) => {
+    const state = buildDescription((inner) => {
       const label = attempt(() => invoke(instance, "toString"));
       const isEmpty = keys.length + getters.length === 0;
-      if (hasHiddenState || isEmpty || keys.length < own.length) hidden(inner);
+      if (hasHiddenState || isEmpty || keys.length < own.length) markHidden(inner);
       const fields = this.#fields(instance, [...new Set([...keys, ...getters])], inner);
       return this.#text(label, inner) + fields;
     });
@@ -171,13 +179,14 @@ export class Describer {
   }
 }
 
-function described(write: (notes: Notes) => string): Description {
+function buildDescription(write: (notes: Notes) => string): Description {
   const notes: Notes = { detail: "", isPlain: true, isComplete: true };
   const text = write(notes);
   return { ...notes, text };
 }
 
-function hidden(notes: Notes): string {
+/** Notes that a part of the value cannot be described, and returns its placeholder. */
+function markHidden(notes: Notes): string {
   notes.isPlain = notes.isComplete = false;
   return "?";
 }

@@ -23,7 +23,7 @@ type CanSend = (value: unknown) => boolean;
  */
 export function* fixDefaults(schema: Schema, input: unknown, canSend: CanSend): Task<unknown> {
   try {
-    return yield* fixed(schema, input, canSend, 0);
+    return yield* fillDefaults(schema, input, canSend, 0);
   } catch {
     // Leave the input unchanged: a default or a lazy schema may need arguments that only its
     // library has.
@@ -31,11 +31,20 @@ export function* fixDefaults(schema: Schema, input: unknown, canSend: CanSend): 
   }
 }
 
-function* fixed(schema: Schema, input: unknown, canSend: CanSend, depth: number): Task<unknown> {
+/**
+ * Fills in the default of one schema, if `input` is missing or replaced by it, and then those of
+ * its parts.
+ */
+function* fillDefaults(
+  schema: Schema,
+  input: unknown,
+  canSend: CanSend,
+  depth: number,
+): Task<unknown> {
   if (depth > 8 * MAX_DEPTH) return input;
   const node = nodeOf(schema);
   const below = (part: Schema, value: unknown): Task<unknown> =>
-    fixed(part, value, canSend, depth + 1);
+    fillDefaults(part, value, canSend, depth + 1);
   let value = input;
   if (value === undefined || value === null) {
     const parsed = yield* parseCopy(schema, value);
@@ -52,10 +61,14 @@ function* fixed(schema: Schema, input: unknown, canSend: CanSend, depth: number)
     const found = yield* inputFor(withoutDefault, parsed.value, formsOf(parsed.value), canSend);
     return found === undefined ? input : found.value;
   }
-  return yield* parts(node, value, below, canSend);
+  return yield* fillParts(node, value, below, canSend);
 }
 
-function* parts(
+/**
+ * Fills in the defaults inside a schema: in wrapped schemas, the matching variant of a union,
+ * fields and items, and the later stages of a pipe.
+ */
+function* fillParts(
   { inner, options, fields, rest, stages }: SchemaNode,
   input: unknown,
   below: (schema: Schema, value: unknown) => Task<unknown>,

@@ -1,6 +1,10 @@
 /**
- * Chooses the wire form of a payload or of params. Every device, the sender included, reads `parse(fromWire(wire))`, and
- * the sender checks beforehand that this gives the schema's output. So no receiver blames an honest sender.
+ * Chooses the wire form of a payload or of params. Every device, the sender included, parses the
+ * wire form with the schema, and all must get the same value, or a receiver could blame an honest
+ * sender. That is hard because a schema can transform its input, fill in defaults such as the time,
+ * and strip fields. So the sender tries the schema's output first, and then its input with the
+ * defaults written in and the stripped fields removed. It sends only a form that parses back to the
+ * same output.
  */
 import type { PayloadSchema } from "../../dsl/model/event.ts";
 import { byWireOrder } from "./cbor-writer.ts";
@@ -28,8 +32,10 @@ import { removeStripped } from "./stripped.ts";
 import { fromWire, toWire } from "./wire.ts";
 import type { WireOptions } from "./wire.ts";
 
+/** A value's wire form, or the reason why it cannot be sent. */
 export type Outgoing = { readonly wire: CborValue } | Unparsed;
 
+/** The schema, limits and options with which a value is sent. */
 export interface Sending extends CborLimits, Pick<WireOptions, "format1"> {
   readonly schema: PayloadSchema<unknown> | undefined;
   /**
@@ -46,7 +52,8 @@ export interface Sending extends CborLimits, Pick<WireOptions, "format1"> {
   readonly boxed?: unknown;
 }
 
-const unstable: Unparsed = {
+/** The issue of a value for which no wire form parses back to the same output. */
+const UNSTABLE_SCHEMA: Unparsed = {
   issue: "its schema gives another value each time it parses it",
   todo: "Move clocks and randomness into the action, or into a default that comes before the transform, such as Zod's prefault",
 };
@@ -68,30 +75,32 @@ export function* outgoingTask(given: unknown, sending: Sending): Task<Outgoing> 
   const { schema, isSealed } = sending;
   const before = boxes.count;
   const started = parse(schema, mutableCopy(given));
-  // Detect a secret even if a transform has unwrapped it, because the input would then be sent.
-  const hasBoxed = boxes.count > before;
+  // The `secret` schema wraps its value in a box. Count the boxes that this parse made, because a
+  // transform may have unwrapped one. The output then shows no secret, but the input that is sent
+  // still has it.
+  const madeSecret = boxes.count > before;
   const parsed = yield* settled(awaited(started));
   if ("issue" in parsed) return parsed;
   const secrets = secretsIn(parsed.value);
   for (const [box, path] of secrets) {
-    if (isSealed !== true) return exposed(path);
+    if (isSealed !== true) return exposedSecretIssue(path);
     // `secret` always makes a new box, so a box from the input has passed through a schema that
     // accepts anything.
     if (secretsIn(given).has(box))
       return { issue: `${fieldName(path)} is a secret`, todo: "Wrap its schema in secret(…)" };
   }
-  if (hasBoxed && isSealed !== true) return exposed([]);
+  if (madeSecret && isSealed !== true) return exposedSecretIssue([]);
   const boxed = parsed.value;
-  if (!hasBoxed && secrets.size === 0) return yield* wireFor(given, boxed, boxed, sending);
+  if (!madeSecret && secrets.size === 0) return yield* findWireForm(given, boxed, boxed, sending);
   const revealed = (part: unknown): unknown => mutableCopy(part, undefined, true);
-  return yield* wireFor(revealed(given), revealed(boxed), boxed, { ...sending, boxed });
+  return yield* findWireForm(revealed(given), revealed(boxed), boxed, { ...sending, boxed });
 }
 
 /**
  * Names a field for an error. The keys inside a secret are secret too, so the name stops at the
  * secret.
  */
-function nameOf(path: Path, sending: Sending): string {
+function safeFieldName(path: Path, sending: Sending): string {
   let part = sending.boxed;
   const end = path.findIndex((key) => (part = partOf(part, String(key))) === undefined);
   return "boxed" in sending && end >= 0
@@ -99,7 +108,8 @@ function nameOf(path: Path, sending: Sending): string {
     : fieldName(path);
 }
 
-export function exposed(path: Path): Unparsed {
+/** Returns the issue for a secret in a step that is not encrypted. */
+export function exposedSecretIssue(path: Path): Unparsed {
   return {
     issue: `${fieldName(path)} holds a secret`,
     todo: "Send it in a step with sealed: true",
@@ -111,55 +121,63 @@ export function exposed(path: Path): Unparsed {
  * removed.
  * @param plain the schema's output `parsed`, with its secrets revealed
  */
-function* wireFor(
+function* findWireForm(
   value: unknown,
   plain: unknown,
   parsed: unknown,
   sending: Sending,
 ): Task<Outgoing> {
   const { schema } = sending;
-  const asOutput = yield* candidate(plain, parsed, sending);
+  const asOutput = yield* tryWireForm(plain, parsed, sending);
   if (schema === undefined) return asOutput;
-  const canSend = (part: unknown): boolean => "wire" in encoded(part, sending);
-  const fix = function* (part: unknown): Task<unknown> {
+  const canSend = (part: unknown): boolean => "wire" in encodeWithinLimits(part, sending);
+  const fillDefaults = function* (part: unknown): Task<unknown> {
     return sending.isShared === true ? part : yield* fixDefaults(schema, part, canSend);
   };
-  const isFixed = function* (input: unknown): Task<boolean> {
-    return input === (yield* fix(input));
+  const lacksNoDefault = function* (input: unknown): Task<boolean> {
+    return input === (yield* fillDefaults(input));
   };
-  // Also check for defaults: one that reads the clock gives the same value twice within a
-  // millisecond, so reparsing cannot reveal it.
-  if ("wire" in asOutput && (isCopyOf(plain, value) || (yield* isFixed(plain)))) return asOutput;
+  // Sending the output is safe if the schema changed nothing, or the output lacks no default.
+  // Parsing it again is not proof enough, because a default that reads the clock gives the same
+  // value twice within a millisecond.
+  if ("wire" in asOutput && (isCopyOf(plain, value) || (yield* lacksNoDefault(plain))))
+    return asOutput;
   // Sort the keys as receivers will see them, because a transform may depend on their order.
-  const full = mutableCopy(yield* fix(value), byWireOrder);
-  const ordered = yield* parseTask(schema, mutableCopy(full));
+  const inputWithDefaults = mutableCopy(yield* fillDefaults(value), byWireOrder);
+  const ordered = yield* parseTask(schema, mutableCopy(inputWithDefaults));
   if ("issue" in ordered) return ordered;
   const output = ordered.value;
   yield* addDefaults(
     schema,
-    { input: full, output: mutableCopy(output, undefined, true) },
+    { input: inputWithDefaults, output: mutableCopy(output, undefined, true) },
     canSend,
   );
-  const stripped = function* (mayOmit: (input: unknown) => Task<boolean>): Task<Outgoing> {
-    const input = mutableCopy(full);
+  const tryWithoutStripped = function* (
+    mayOmit: (input: unknown) => Task<boolean>,
+  ): Task<Outgoing> {
+    const input = mutableCopy(inputWithDefaults);
     const undecided = yield* removeStripped(schema, input, output, mayOmit);
-    if (undecided === undefined) return yield* candidate(yield* fix(input), output, sending);
+    if (undecided === undefined)
+      return yield* tryWireForm(yield* fillDefaults(input), output, sending);
     return {
-      issue: `its schema returns a class instance or function, which hides whether ${nameOf(undecided, sending)} is used or stripped`,
+      issue: `its schema returns a class instance or function, which hides whether ${safeFieldName(undecided, sending)} is used or stripped`,
       todo: "Omit that field, give it a specific type in the schema, or create the instance in an action",
     };
   };
-  // A field that looks stripped may merely equal its current default. If the output then proves
-  // unstable, try again and keep such fields.
-  const result = hasHiddenState(output) ? unstable : yield* stripped(() => settled(true));
-  return result === unstable ? yield* stripped(isFixed) : result;
+  // A field looks stripped if the output is the same without it, but it may merely equal its
+  // current default. So if the first try proves unstable, try again and keep such fields. An output
+  // with hidden state cannot be compared, and goes straight to the second try.
+  const result = hasHiddenState(output)
+    ? UNSTABLE_SCHEMA
+    : yield* tryWithoutStripped(() => settled(true));
+  return result === UNSTABLE_SCHEMA ? yield* tryWithoutStripped(lacksNoDefault) : result;
 }
 
 /** Returns the wire form of `value` if receivers would parse it to `output`, or else the issue. */
-function* candidate(value: unknown, output: unknown, sending: Sending): Task<Outgoing> {
-  let refusal = unstable;
+function* tryWireForm(value: unknown, output: unknown, sending: Sending): Task<Outgoing> {
+  let refusal = UNSTABLE_SCHEMA;
   for (const keepUndefined of [false, true]) {
-    const result = encoded(value, { keepUndefined, ...sending });
+    const result = encodeWithinLimits(value, { keepUndefined, ...sending });
     if ("issue" in result) return result;
     const read = yield* parseTask(sending.schema, fromWire(result.wire));
     if ("issue" in read) {
@@ -168,7 +186,7 @@ function* candidate(value: unknown, output: unknown, sending: Sending): Task<Out
       refusal = { todo, ...read, issue: `after decoding, ${read.issue}` };
       continue;
     }
-    refusal = unstable;
+    refusal = UNSTABLE_SCHEMA;
     if (sameValue(read.value, output)) return result;
     // Format 1 turns small bigints into numbers, for all devices alike.
     if (sending.format1 === true && value === output && sameValue(read.value, result.wire))
@@ -177,7 +195,8 @@ function* candidate(value: unknown, output: unknown, sending: Sending): Task<Out
   return refusal;
 }
 
-function encoded(value: unknown, options: WireOptions & Sending): Outgoing {
+/** Encodes a value within the size and depth limits, without consulting the schema. */
+function encodeWithinLimits(value: unknown, options: WireOptions & Sending): Outgoing {
   try {
     const bytes = encode(toWire(value, options));
     if (bytes.length <= options.maxBytes) return { wire: decode(bytes, options) };
@@ -188,7 +207,7 @@ function encoded(value: unknown, options: WireOptions & Sending): Outgoing {
   } catch (error) {
     if (!(error instanceof Unencodable)) throw error;
     return {
-      issue: `${nameOf(error.path, options)} is ${error.kind}, which cannot be sent`,
+      issue: `${safeFieldName(error.path, options)} is ${error.kind}, which cannot be sent`,
       todo:
         error.kind === TOO_DEEP
           ? FLATTEN

@@ -45,7 +45,7 @@ export function parse(schema: PayloadSchema<unknown> | undefined, value: unknown
     const pending = Promise.resolve(result)
       .then(parsedOf)
       .then(inKeyOrder)
-      .catch((cause: unknown) => thrown(cause, value));
+      .catch((cause: unknown) => exceptionIssue(cause, value));
     return {
       ...NOT_SYNCHRONOUS,
       pending: pending.then((parsed) =>
@@ -53,7 +53,7 @@ export function parse(schema: PayloadSchema<unknown> | undefined, value: unknown
       ),
     };
   } catch (cause) {
-    return thrown(cause, value);
+    return exceptionIssue(cause, value);
   }
 }
 
@@ -150,7 +150,7 @@ function inKeyOrder(parsed: Parsed): Parsed {
   return "value" in parsed ? { value: mutableCopy(parsed.value, byWireOrder) } : parsed;
 }
 
-function thrown(cause: unknown, value: unknown): Parsed {
+function exceptionIssue(cause: unknown, value: unknown): Parsed {
   // A recursive schema overflows the stack on a circular or very deep value.
   if (isTooDeep(value)) return { issue: `it is ${TOO_DEEP}`, todo: FLATTEN, cause };
   return { issue: "its schema threw an exception", todo: "See this error's cause", cause };

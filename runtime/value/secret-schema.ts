@@ -16,7 +16,7 @@ interface Dataset {
 }
 
 export function secretSchema(schema: PayloadSchema<unknown>): PayloadSchema<unknown> {
-  const check = (value: unknown): Awaitable<SchemaResult<unknown>> => boxed(schema, value);
+  const check = (value: unknown): Awaitable<SchemaResult<unknown>> => validateAndBox(schema, value);
   const nested = {
     kind: "schema",
     type: "secret",
@@ -36,7 +36,10 @@ export function secretSchema(schema: PayloadSchema<unknown>): PayloadSchema<unkn
   return { ...nested, "~standard": { version: 1, vendor: "valibot", validate: check } };
 }
 
-function boxed(schema: PayloadSchema<unknown>, given: unknown): Awaitable<SchemaResult<unknown>> {
+function validateAndBox(
+  schema: PayloadSchema<unknown>,
+  given: unknown,
+): Awaitable<SchemaResult<unknown>> {
   try {
     const result = validate(schema, isSecret(given) ? given.reveal() : given);
     return isPromise(result) ? Promise.resolve(result).then(redacted, withhold) : redacted(result);

@@ -1,7 +1,9 @@
 /**
- * Compensates for a server's lateness. An outage, in which its roles could have acted but were not
- * run, does not count against deadlines between those roles. Sleeps, waits for clients and the
- * deadlines of open prompts keep running.
+ * Keeps a server's own downtime from timing its sessions out. If the server plays both the sender
+ * and the receiver of a message and is down for an hour, the receiver's wait must not expire before
+ * the sender has had its time. So an outage, in which the roles could have acted but were not run,
+ * extends the deadlines between those roles. Sleeps, waits for clients and the deadlines of open
+ * prompts keep running.
  */
 import { Notifier } from "../time/notifier.ts";
 import type { TimeSource } from "../time/time-source.ts";
@@ -14,7 +16,10 @@ export interface Awaited {
   readonly labels: readonly string[];
   /** The epoch at which the wait began or the prompt opened, even if that was before a restart. */
   readonly since: number;
-  /** Set for a sleep, and for a wait that involves a client. Stalls extend those, but lateness does not. */
+  /**
+   * Set for a sleep, and for a wait that involves a client. Only stalls (waits for an operator's
+   * retry) extend those, and outages do not.
+   */
   readonly ignoresLateness?: true;
   /** Set if the deadline is a date. Nothing extends it if the message comes from a prompt. */
   readonly isDated?: true;
@@ -81,6 +86,7 @@ export class Lateness {
     return all;
   }
 
+  /** Checks whether the server plays all of these participants. */
   isOwn(parties: readonly string[]): boolean {
     return parties.every((party) => this.#parties.has(party));
   }

@@ -37,7 +37,10 @@ export function stalledTime(periods: readonly StallPeriod[]): number {
   return periods.reduce((sum, [from, , to]) => sum + to - from, 0);
 }
 
-/** Turns epochs into ages, or ages into epochs, for a client whose clock may differ. */
+/**
+ * Converts the periods' epochs to ages before `now`, or such ages back to epochs. A server sends
+ * ages, because a client's clock may differ from its own.
+ */
 export function countedBack(periods: readonly StallPeriod[], now: number): StallPeriod[] {
   const back = (time: number): number => Math.floor(now) - time;
   return periods.map(([from, stalledAt, to]) => [back(from), back(stalledAt), back(to)]);

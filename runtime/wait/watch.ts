@@ -27,6 +27,7 @@ export interface WaitScope {
   readonly backlog?: Backlog | undefined;
 }
 
+/** The description of one wait: its check, its deadline, and how observers see it. */
 export interface Watch<Answer, Late> extends WaitScope {
   /** Runs before each check, to validate the events that have arrived. */
   readonly judge?: () => Task<unknown>;
@@ -37,7 +38,10 @@ export interface Watch<Answer, Late> extends WaitScope {
    * count.
    */
   readonly deadline: number;
-  /** Set if stalls or the server's lateness extend the deadline. */
+  /**
+   * Set if the deadline is extended by a server's outages, or by stalls, in which a failed step
+   * waits for an operator's retry.
+   */
   readonly awaited?: Awaited | undefined;
   readonly atDeadline: () => Late;
   readonly order?: DueOrder;
@@ -171,6 +175,10 @@ export function latenessOf({
 
 type Timing = Pick<Watch<unknown, unknown>, "time" | "deadline" | "awaited" | "backlog">;
 
+/**
+ * Checks whether a wait must not time out yet: the session is stalled, events are unread, or the
+ * host has earlier work to do first.
+ */
 function isHeldBack(watch: Timing): boolean {
   const { backlog } = watch;
   if (backlog?.isStalled?.() === true) return true;

@@ -9,7 +9,7 @@ import type { Task } from "../../task.ts";
 import { waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { Work } from "../journal/stalls.ts";
-import { pathOf } from "../role/overdue.ts";
+import { stepPathOf } from "../role/overdue.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 const PREFIX = "stall ";
@@ -74,7 +74,7 @@ export class StepStall {
     this.#env = env;
     this.#key = PREFIX + key;
     this.#step = step;
-    this.#work = { path: pathOf(env, step) };
+    this.#work = { path: stepPathOf(env, step) };
     const entry = env.secret.journal.recovered(this.#key);
     this.#entry = entry === undefined ? { attempts: 0 } : v.parse(entryShape, JSON.parse(entry));
   }

@@ -113,7 +113,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
    * has not received yet.
    */
   now(): readonly Invitation<Params, Who, Device, Result, Actions>[] {
-    return this.#open().filter((invitation) => this.#faultOf(invitation) === undefined);
+    return this.#openInvitations().filter((invitation) => this.#faultOf(invitation) === undefined);
   }
 
   /**
@@ -125,7 +125,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     return state && this.#invitationTo(state, {});
   }
 
-  #open(): readonly Invitation<Params, Who, Device, Result, Actions>[] {
+  #openInvitations(): readonly Invitation<Params, Who, Device, Result, Actions>[] {
     const { ledger, isPlaying } = this.#options;
     return recentSessions(ledger).flatMap((session) => {
       if (this.#isClosed(session) || isPlaying(session.id)) return [];
@@ -166,7 +166,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       for (;;) {
         if (signal?.aborted === true || off?.reason instanceof ProtocolError) return;
         const changed = new Promise<void>((resolve) => (wake = resolve));
-        const invitation = await this.#first();
+        const invitation = await this.#takeNext();
         if (invitation === undefined) {
           await changed;
           continue;
@@ -187,7 +187,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
    * Returns the first invitation that has not been yielded. An interrupted role can resume even if
    * its peers have completed.
    */
-  async #first(): Promise<Invitation<Params, Who, Device, Result, Actions> | undefined> {
+  async #takeNext(): Promise<Invitation<Params, Who, Device, Result, Actions> | undefined> {
     const { ledger, isPlaying, storedInputsOf, backlog } = this.#options;
     const isUnread = backlog?.isUnread() === true;
     for (const session of recentSessions(ledger)) {
@@ -248,7 +248,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
    * Returns the session as the application sees it, with the current version's defaults in its
    * params.
    */
-  #shown(
+  #withCurrentDefaults(
     session: Session,
   ): Pick<Invitation<unknown, Participants, unknown, unknown>, "session" | "earlier"> {
     const { versions, digest } = this.#protocol;
@@ -296,7 +296,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       const about = {
         from,
         roles,
-        ...(version === undefined ? { session: own } : this.#shown(own)),
+        ...(version === undefined ? { session: own } : this.#withCurrentDefaults(own)),
       };
       const outdated = version === undefined || undefined;
       const inputs = before?.data;

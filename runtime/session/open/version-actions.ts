@@ -30,12 +30,13 @@ export function actionsOfVersion(
       const entries = fieldOf(actions, role);
       const scripts = all.flatMap((version) => version[role] ?? []);
       if (script === undefined) return scripts.length > 0 ? [] : [[role, entries]];
-      return [[role, entriesOf(script, scripts, entries, params)]];
+      return [[role, selectEntries(script, scripts, entries, params)]];
     }),
   );
 }
 
-function entriesOf(
+/** Selects one role's actions for one version of its script, including those of its calls. */
+function selectEntries(
   script: Script,
   all: readonly Script[],
   entries: unknown,
@@ -61,11 +62,12 @@ function entriesOf(
         isTaken && typeof inputs === "function"
           ? boundAction(inputs, entry, "run", params)
           : undefined;
-      const inner = entriesOf(callee, callees, entry, undefined);
+      const inner = selectEntries(callee, callees, entry, undefined);
       return own === undefined ? inner : Object.assign({}, inner, { inputs: own });
     }
     const partAt = (part: string, code: unknown, owner: unknown): unknown => {
-      if (!takes([script], label, part, all)) return takes(all, label, part) ? undefined : code;
+      if (!usesPart([script], label, part, all))
+        return usesPart(all, label, part) ? undefined : code;
       return typeof code === "function" ? boundAction(code, owner, part, params) : code;
     };
     if (typeof entry !== "object" || entry === null) return partAt("run", entry, entries);
@@ -92,7 +94,11 @@ function calleesAt(scripts: readonly Script[], label: string): readonly Script[]
   );
 }
 
-function takes(scripts: readonly Script[], label: string, part: string, all = scripts): boolean {
+/**
+ * Checks whether the step `label` of these scripts uses this part of an action entry, such as `run`
+ * or `accept`.
+ */
+function usesPart(scripts: readonly Script[], label: string, part: string, all = scripts): boolean {
   return (
     PARTS.has(part) &&
     nodesAt(scripts, label).some((node) =>

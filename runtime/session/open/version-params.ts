@@ -15,7 +15,7 @@ export function withCurrentDefaults(
   sent: unknown,
 ): unknown {
   if (schema === undefined) return params;
-  return detached(filled(params, parsedParts(schema, sent)));
+  return detached(fillMissing(params, parsedParts(schema, sent)));
 }
 
 /**
@@ -38,13 +38,13 @@ function parsedParts(schema: PayloadSchema<unknown>, value: unknown): unknown {
   );
 }
 
-function filled(own: unknown, current: unknown): unknown {
+function fillMissing(own: unknown, current: unknown): unknown {
   if (own === undefined) return current;
   if (Array.isArray(own) && Array.isArray(current))
-    return own.map((item, at) => filled(item, current[at]));
+    return own.map((item, at) => fillMissing(item, current[at]));
   if (!isPlainObject(own) || !isPlainObject(current)) return own;
   const added = Object.entries(current).flatMap(([key, value]) =>
-    value === undefined ? [] : [[key, filled(partOf(own, key), value)] as const],
+    value === undefined ? [] : [[key, fillMissing(partOf(own, key), value)] as const],
   );
   return { ...own, ...Object.fromEntries(added) };
 }

@@ -1,4 +1,7 @@
-/** Checks that a protocol can run between parties, which share no account. */
+/**
+ * Checks that a protocol can run between parties: a server and its clients, or contacts, which
+ * share no account.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Protocol } from "../../../dsl/application/protocol.ts";
 import type { Participants } from "../../../dsl/model/role.ts";

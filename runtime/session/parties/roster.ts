@@ -1,4 +1,7 @@
-/** Builds the roster of a private ledger from the parties of its session. */
+/**
+ * Builds the roster (the initial list of members and keys) for the ledger of a session between
+ * parties that share no account, such as a server and its clients.
+ */
 import { accountRoster } from "../../account/authority.ts";
 import type { AccountRoster } from "../../account/authority.ts";
 import { boundedCache } from "../../bounded-cache.ts";

@@ -1,4 +1,7 @@
-/** With `onFailure: "stall"`, an `accept` that throws stalls the session. The operator's retry checks the message again. */
+/**
+ * With `onFailure: "stall"`, an `accept` that throws does not fail the session. The session stalls:
+ * it waits for an operator's retry, which checks the message again.
+ */
 import type { Awaitable, Verdict } from "../../../dsl/model/action.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";

@@ -1,8 +1,9 @@
 /**
- * Compares the computed values that an event depends on with its author's commitments to them. An
- * event that this device parses differently does not count. A rejection blames the author only if
- * every computed value that the check read is known to be the same.
- *
+ * Avoids blaming an honest author whose device computed different values than this one, as with
+ * another library version. Before an event, its author records hashes (commitments) of the computed
+ * values that it depends on. An event that this device parses differently does not count. A
+ * rejection blames the author only if every computed value that the check read is known to be the
+ * same.
  * A false commitment cannot be proved false. It spares a Byzantine author the blame, but never
  * makes an event count.
  */
@@ -18,7 +19,7 @@ import type { Hashes } from "../send/computed-record.ts";
  * Drops the payload's hash from the author's commitments if it belongs to another payload, as after
  * a restart of the author.
  */
-export function forPayload(hashes: Hashes, wire: unknown, env: RoleEnv): Hashes {
+export function withoutStalePayloadHash(hashes: Hashes, wire: unknown, env: RoleEnv): Hashes {
   if (hashes["payload"] === undefined || compare(wire, hashes["wire"], env) === "same")
     return hashes;
   const { payload: _, ...others } = hashes;

@@ -1,6 +1,7 @@
 /**
- * Judges the first events of a choice's branches together. The decider writes one of them, but an honest decider that
- * is several iterations ahead in a loop has written more, one after the other.
+ * Finds the branch that another role has chosen, by judging the first events of all branches
+ * together. The decider writes one of them. Two are a violation, unless the choice is in a loop and
+ * an honest decider is several iterations ahead.
  */
 import type { Contribution } from "../../../dsl/model/action.ts";
 import type { Blame } from "../../../dsl/errors/errors.ts";
@@ -26,7 +27,7 @@ export interface BranchCollectorOptions {
   readonly branches: readonly Branch[];
 }
 
-interface Taken {
+interface TakenBranch {
   readonly branch: Branch;
   readonly event: Contribution<unknown>;
 }
@@ -73,14 +74,14 @@ export class BranchCollector {
    * Returns the events that decide the branch, or none if the decider took two branches at once.
    */
   accepted(): readonly Contribution<unknown>[] {
-    const taken = this.#taken();
+    const taken = this.#takenBranches();
     return this.twoBranches(taken).length > 0 ? [] : taken.map(({ event }) => event);
   }
 
   /** Returns the branch whose first event is earliest in causal order. */
   branch(): string | undefined {
     const { ledger, session } = this.#options;
-    const taken = this.#taken();
+    const taken = this.#takenBranches();
     if (taken.length === 1) return taken[0]?.branch.branch;
     const events = taken.flatMap(({ event }) => ledger.get(event.hash) ?? []);
     const [first] = ledger.ordered(session, events);
@@ -131,12 +132,12 @@ export class BranchCollector {
   /**
    * Returns the blame of deciders that began two branches, neither of which can follow the other.
    */
-  twoBranches(taken = this.#taken()): readonly Blame[] {
+  twoBranches(taken = this.#takenBranches()): readonly Blame[] {
     if (taken.length < 2) return [];
     return taken.flatMap((one, at) =>
       taken
         .slice(at + 1)
-        .filter((other) => this.#excludes(one, other))
+        .filter((other) => this.#contradict(one, other))
         .map(({ event }) => ({
           device: event.author,
           reason: "TwoBranches",
@@ -145,8 +146,8 @@ export class BranchCollector {
     );
   }
 
-  #taken(): readonly Taken[] {
-    const taken: Taken[] = [];
+  #takenBranches(): readonly TakenBranch[] {
+    const taken: TakenBranch[] = [];
     for (const branch of this.#options.branches)
       for (const event of branch.collector.accepted()) taken.push({ branch, event });
     return taken;
@@ -156,13 +157,13 @@ export class BranchCollector {
    * Checks whether two events of one decider contradict each other. An honest decider's are
    * causally ordered, and the first one's branch leads to the second.
    */
-  #excludes(one: Taken, other: Taken): boolean {
+  #contradict(one: TakenBranch, other: TakenBranch): boolean {
     if (one.event.author !== other.event.author || one.branch.branch === other.branch.branch)
       return false;
     return !this.#leadsTo(one, other) && !this.#leadsTo(other, one);
   }
 
-  #leadsTo(first: Taken, second: Taken): boolean {
+  #leadsTo(first: TakenBranch, second: TakenBranch): boolean {
     const { past } = this.#options;
     return (
       first.branch.later.has(second.branch.wanted.label) &&

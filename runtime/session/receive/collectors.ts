@@ -34,7 +34,7 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { committedHashes } from "../send/computed-record.ts";
 import type { Hashes } from "../send/computed-record.ts";
 import { judgeOrStall } from "./accept-stall.ts";
-import { differentReading, fairVerdict, forPayload } from "./basis.ts";
+import { differentReading, fairVerdict, withoutStalePayloadHash } from "./basis.ts";
 import { BranchCollector } from "./branch-collector.ts";
 import { asPin } from "./pins.ts";
 import { withPublicReason } from "./sealed-verdict.ts";
@@ -161,7 +161,7 @@ export class Collectors {
     for (const branch of branches)
       getOrMake(this.#branches, branch.collector, () => []).push(collector);
     this.#changes += 1;
-    this.#compare(collector);
+    this.#checkTwoBranches(collector);
     return collector;
   }
 
@@ -252,10 +252,11 @@ export class Collectors {
     this.#changes += 1;
     if (collector.isClean) this.#faulty.delete(collector);
     else this.#faulty.add(collector);
-    for (const each of this.#branches.get(collector) ?? []) this.#compare(each);
+    for (const each of this.#branches.get(collector) ?? []) this.#checkTwoBranches(each);
   }
 
-  #compare(branches: BranchCollector): void {
+  /** Records whether the decider of a choice has taken two branches at once. */
+  #checkTwoBranches(branches: BranchCollector): void {
     if (branches.twoBranches().length > 0) this.#contradictory.add(branches);
     else this.#contradictory.delete(branches);
   }
@@ -264,6 +265,10 @@ export class Collectors {
     return addressed === undefined ? label : addressedStep(label, this.#env.device.id);
   }
 
+  /**
+   * Verifies, decrypts and parses a payload. The result is marked as uncounted if its author's
+   * schema gave another value.
+   */
   #read(wanted: Wanted, payload: unknown, from: string): Awaitable<Reading> {
     const { session, device, rules, computed } = this.#env;
     const { event, sealed, iteration } = wanted;
@@ -307,13 +312,13 @@ export class Collectors {
     const slot = { step: this.#stepOf(wanted), iteration: wanted.iteration };
     const { wire } = this.#payloads.get(`${slotKey(wanted)} ${author}`) ?? {};
     return andThen(committedHashes(slot, author, this.#env), (hashes) =>
-      forPayload(hashes, wire, this.#env),
+      withoutStalePayloadHash(hashes, wire, this.#env),
     );
   }
 
   /**
    * Runs a wait's `accept` check on a payload, or replays its journalled verdict.
-   * @param hash the event's hash; absent for a draft that is not signed yet
+   * @param hash the event's hash; absent for an event that the group is only asked to sign
    */
   #judge(wanted: Wanted, payload: unknown, author: string, hash?: string): Awaitable<Verdict> {
     const { accept, label, only } = wanted;
@@ -328,7 +333,7 @@ export class Collectors {
     const use = new DeviceUse(env, label);
     const run = (): Awaitable<Verdict> =>
       use.observe((onDeviceRead) =>
-        this.#accept(accept, wanted, payload, { author, hash, onDeviceRead }),
+        this.#callAccept(accept, wanted, payload, { author, hash, onDeviceRead }),
       );
     if (hash === undefined || pureChecks.has(accept)) return run();
     const { journal } = env.secret;
@@ -341,7 +346,11 @@ export class Collectors {
     return andThen(rerun, () => (isAccepted ? accepted : uncounted));
   }
 
-  #accept(
+  /**
+   * Calls `accept` with its context. A rejection keeps its blame only if the author is known to
+   * hold the same computed values.
+   */
+  #callAccept(
     accept: AnyAccept,
     wanted: Wanted,
     payload: unknown,

@@ -1,4 +1,7 @@
-/** Validates a received pin. Its value is the contributions that it names, read from this device's ledger. */
+/**
+ * Validates a received pin: a broadcast that fixes which contributions of a `collect` count for
+ * everyone. Its value is the contributions that it names, read from this device's ledger.
+ */
 import type { Awaitable, Contribution, Verdict } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
@@ -41,7 +44,7 @@ export function asPin(
   const judge: PinContext["judge"] = (each) => monitor.judge(each);
   const require = (contribution: Contribution<unknown>): Awaitable<void> => {
     const take = (verdict: Verdict): void => {
-      if (!verdict.accepted) throw refusal(contribution, verdict, pins(), place);
+      if (!verdict.accepted) throw pinRejectedError(contribution, verdict, pins(), place);
     };
     const verdict = check(contribution, pins());
     return isPromise(verdict) ? verdict.then(take) : take(verdict);
@@ -81,7 +84,7 @@ function isCollected(value: unknown): value is readonly Contribution<unknown>[] 
   return Array.isArray(value);
 }
 
-function refusal(
+function pinRejectedError(
   { author, hash }: Contribution<unknown>,
   { reason }: Exclude<Verdict, { readonly accepted: true }>,
   { collect }: Pinnable,

@@ -1,7 +1,8 @@
 /**
- * Coordinates quorums that a role checks privately. A passed `accept` can reject a contribution
- * that other roles count, so their own quorum does not show that the step is over. Such a role
- * lists these steps in a record when it starts, and writes a tally after each.
+ * Coordinates quorums that a role checks with a private `accept`, which the other roles cannot see.
+ * That check can reject a contribution that they count, so their own quorum does not show that the
+ * step is over. Such a role announces these steps in a record when it starts. After each, it writes
+ * a tally: a record of the contributions that it counted.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import { isComputedPayload } from "../../event/computed.ts";
@@ -25,8 +26,8 @@ import { quorumWatch } from "./quorum.ts";
 import type { QuorumWait } from "./quorum.ts";
 
 /**
- * The name of the announcement among a role's tallies. It cannot collide with a label, which begins
- * with a capital letter.
+ * The label in the step name of the record that announces a role's private checks. It cannot
+ * collide with a step's label, which begins with a capital letter.
  */
 const CHECKS = "checks";
 
@@ -125,8 +126,9 @@ interface Collected {
 }
 
 /**
- * Keeps a role in the step while a collecting role whose message it awaits next is still there.
- * Otherwise that message's deadline would run while its sender waits for further members.
+ * Keeps a role in a collect until the role whose message it awaits next has finished that collect
+ * too. Otherwise that message's deadline would run while its sender still waits for further
+ * members.
  */
 export function* awaitCollectors(
   env: RoleEnv,

@@ -70,7 +70,7 @@ export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
       missing = undefined;
       return collector.count >= need ? collector.accepted() : endBelowQuorum(wait);
     },
-    atDeadline: () => (wait.isOptional ? collector.accepted() : timedOut(wait)),
+    atDeadline: () => (wait.isOptional ? collector.accepted() : timeoutError(wait)),
     kind: need === 1 ? "EventMatching" : "ThresholdEvents",
     missing: () => (missing ??= missingFrom(wait)),
     have: () => collector.count,
@@ -88,10 +88,10 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
   if (equivocation !== undefined) return equivocation;
   const { faulty, uncounted } = notCounted(wait);
   const tally = { counted: collector.count, declined: uncounted.size, absent: faulty.size };
-  if (!isOptional && waitStatus(wait, tally) === "short") return tooFew(wait, tally);
+  if (!isOptional && waitStatus(wait, tally) === "short") return tooFewError(wait, tally);
   // Report the timeout before any abort, because peers with the same deadline may have aborted a
   // moment earlier.
-  if (!isOptional && isDue({ time, deadline, awaited, backlog })) return timedOut(wait);
+  if (!isOptional && isDue({ time, deadline, awaited, backlog })) return timeoutError(wait);
   const aborts = scope.aborts(isOptional);
   if (aborts.decided) return abortedError(aborts, place, collector.blamed());
   const isSilent = (device: string): boolean =>
@@ -101,7 +101,7 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
   if (waitStatus(wait, withLeft) === "open") return undefined;
   if (isOptional) return collector.accepted();
   return onlyLosesBlock(wait, withLeft)
-    ? tooFew(wait, withLeft)
+    ? tooFewError(wait, withLeft)
     : abortedError(aborts, place, collector.blamed());
 }
 
@@ -131,7 +131,11 @@ function missingFrom({ authors, collector }: QuorumWait): readonly string[] {
   return authors.filter((author) => !collector.has(author));
 }
 
-function tooFew(wait: QuorumWait, tally: Tally): ProtocolError {
+/**
+ * Builds the error for a quorum that has become impossible, because too many events were rejected
+ * or did not count.
+ */
+function tooFewError(wait: QuorumWait, tally: Tally): ProtocolError {
   const { authors, need, collector, scope } = wait;
   const { uncounted } = notCounted(wait);
   const able = authors.length - tally.absent - tally.declined;
@@ -155,7 +159,7 @@ function tooFew(wait: QuorumWait, tally: Tally): ProtocolError {
   return new ProtocolError({ code, reason, what, todo: todo + local, where: scope.place, blamed });
 }
 
-function timedOut(wait: QuorumWait): ProtocolError {
+function timeoutError(wait: QuorumWait): ProtocolError {
   const end = endOf({ ...wait, backlog: wait.scope.backlog });
   const missing = wait.silent(missingFrom(wait));
   return new ProtocolError({

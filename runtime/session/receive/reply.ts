@@ -1,6 +1,7 @@
 /**
- * Postpones a client's deadline. A wait counts from the delivery of a message that waited for a connection, because
- * nobody could reply before. A required wait also outlasts an action of the server that may yet stall.
+ * Postpones a client's deadline when its peers could not have replied in time. If the client's own
+ * message was delayed by a lost connection, the wait counts from its delivery. A required wait also
+ * continues while the server runs an action that may stall (wait for an operator's retry).
  */
 import { awaitsInterrupt } from "../../interpreter/wait-times.ts";
 import type { Task } from "../../task.ts";
@@ -20,6 +21,10 @@ export interface ReplyLimit {
 
 const POSTPONED = Symbol("postponed");
 
+/**
+ * Runs the wait that `watchUntil` builds for a deadline, and starts it again whenever that deadline
+ * is postponed.
+ */
 export function* awaitReply<End>(
   { backlog, keepDeadline, time }: RoleEnv,
   { slot, deadline, within, isRequired }: ReplyLimit,

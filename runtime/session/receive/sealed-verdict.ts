@@ -1,4 +1,7 @@
-/** Keeps a sealed payload out of the blame, whose reason every device can read. */
+/**
+ * Keeps a sealed (encrypted) payload from leaking through the reason with which `accept` rejects
+ * it. That reason goes into the blame, which every device can read.
+ */
 import type { Verdict } from "../../../dsl/model/action.ts";
 
 /**

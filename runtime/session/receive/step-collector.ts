@@ -153,7 +153,7 @@ export class StepCollector {
     for (const each of pair.flatMap((one) => ledger.get(one) ?? [])) {
       past.whenComplete(each, () => {
         equivocation.isProvable = true;
-        this.#change(author);
+        this.#updateAuthor(author);
       });
     }
   }
@@ -242,7 +242,7 @@ export class StepCollector {
 
   /** Returns the blame for rejected events and equivocations, with evidence. */
   blamed(): readonly Blame[] {
-    return this.isClean ? [] : [...this.#refused(), ...this.#allEquivocators()];
+    return this.isClean ? [] : [...this.#rejectionBlame(), ...this.#allEquivocators()];
   }
 
   /** Returns the blame of the step's legitimate authors that equivocated. */
@@ -274,10 +274,11 @@ export class StepCollector {
     if (judged === undefined) this.#firsts.delete(author);
     else this.#firsts.set(author, judged);
     this.#count += Number(this.has(author)) - Number(had);
-    this.#change(author);
+    this.#updateAuthor(author);
   }
 
-  #change(author: string): void {
+  /** Updates whether the author is faulty or uncounted, and notifies the listener. */
+  #updateAuthor(author: string): void {
     const first = this.#firsts.get(author);
     const isRefused = first !== undefined && rejectionIn(first) !== undefined;
     const isFaulty = isRefused || this.#equivocations.get(author)?.isProvable === true;
@@ -290,7 +291,7 @@ export class StepCollector {
   }
 
   /** Returns the blame for rejected events, in causal order. */
-  #refused(): readonly Blame[] {
+  #rejectionBlame(): readonly Blame[] {
     const { ledger, session } = this.#options;
     const refused = [...this.#firsts.values()].filter((judged) => rejectionIn(judged));
     const events = refused.map(({ event }) => event);
@@ -309,6 +310,10 @@ export class StepCollector {
       .map(([device, { evidence }]) => ({ device, reason: "Equivocation", evidence }));
   }
 
+  /**
+   * Checks one event in order: its author and type, its payload's schema, its conformance to the
+   * protocol, and the step's `accept`.
+   */
   *#judge(signed: SignedEvent, awaitVerdict: CollectorOptions["awaitVerdict"]): Task<Judged> {
     const { author, type, payload } = signed;
     const { event, read, judge, monitor } = this.#options;

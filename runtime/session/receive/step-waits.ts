@@ -68,7 +68,7 @@ export class StepWaits {
    * The total epochs of this role's sleeps, and of its optional waits that ended short. Peers'
    * monitors check that this time has passed.
    */
-  #spent = 0;
+  #epochsWaited = 0;
   /** The latest date that one of this role's sleeps or optional waits has waited out. */
   #passedDate = 0;
 
@@ -77,6 +77,7 @@ export class StepWaits {
     this.#hooks = hooks;
   }
 
+  /** Waits for a step's events until its quorum or its deadline, and returns those that count. */
   *events(instruction: EventsWait): Task<Contributions> {
     const { collectors, notices, onAgreed } = this.#hooks;
     const { wanted, within } = instruction;
@@ -117,7 +118,7 @@ export class StepWaits {
     const { label, from, alternatives } = instruction;
     const { collectors, waitAt } = this.#hooks;
     const collector = collectors.ofBranches(alternatives);
-    const limit = this.#limit(
+    const limit = this.#waitLimit(
       `branch ${label} ${alternatives.map(({ wanted }) => wanted.iteration).join()}`,
       instruction,
       alternatives.map(({ wanted }) => wanted.label),
@@ -143,7 +144,7 @@ export class StepWaits {
     const wait = this.#hooks.waitAt(label, from);
     const place = block ? ` ${lostKey(block.options.id)}` : "";
     const missing = authorsOf({ from }, this.#env.session.participants);
-    const { deadline, awaited, silent } = this.#limit(
+    const { deadline, awaited, silent } = this.#waitLimit(
       `abort ${label}${place}`,
       instruction,
       [label],
@@ -181,13 +182,13 @@ export class StepWaits {
     const counted = countedName(this.#env, label);
     const count = (this.#sleeps.get(counted) ?? 0) + 1;
     this.#sleeps.set(counted, count);
-    this.#spent += epochs;
+    this.#epochsWaited += epochs;
     // Store the sleep's end, so that a restart does not begin it again.
     const name = `${session.id} ${counted} ${count}`;
     const start = Math.min(nowOf(time), sleepsSince?.() ?? Infinity);
     const deadline = yield* secret.pause(
       name,
-      date === undefined ? start + epochs : dueAt(this.#env, this.#passing(date)),
+      date === undefined ? start + epochs : dueAt(this.#env, this.#notePassedDate(date)),
     );
     const isOver = secret.journal.recovered(`slept ${name}`) !== undefined;
     const block = blockAt(this.#env, label);
@@ -218,7 +219,7 @@ export class StepWaits {
   }
 
   /** Evaluates a date that the role waits out, and records it in `#passedDate`. */
-  #passing(date: () => number): number {
+  #notePassedDate(date: () => number): number {
     const epoch = date();
     this.#passedDate = Math.max(this.#passedDate, epoch);
     return epoch;
@@ -295,8 +296,8 @@ export class StepWaits {
   ended(wait: EventsWait, events: Contributions): void {
     const { ledger, timeline } = this.#env;
     const isShort = events.length < (wait.kind === "AwaitThreshold" ? wait.count : 1);
-    if (isShort) this.#spent += wait.within;
-    if (isShort && wait.date !== undefined) this.#passing(wait.date);
+    if (isShort) this.#epochsWaited += wait.within;
+    if (isShort && wait.date !== undefined) this.#notePassedDate(wait.date);
     blockAt(this.#env, wait.wanted.label)?.reach(
       isShort
         ? timeline.position
@@ -309,8 +310,9 @@ export class StepWaits {
   }
 
   /**
-   * Shortens this role's wait in a collect that the other roles have left, to the minimum that
-   * their monitors require.
+   * Shortens this role's wait in a collect that the other roles have already left. Peers check that
+   * an optional wait has lasted its full time, so it still lasts that long from the role's last
+   * message.
    */
   hurry({ wait }: OpenStep): void {
     if (wait?.onTimeout === undefined || wait.date !== undefined) return;
@@ -321,15 +323,16 @@ export class StepWaits {
     const { deadline } = this.quorumWait(wait);
     this.#deadlines.set(
       slotKey(wait.wanted),
-      Math.min(deadline, Math.max(since, this.#passedDate) + this.#spent + wait.within),
+      Math.min(deadline, Math.max(since, this.#passedDate) + this.#epochsWaited + wait.within),
     );
   }
 
+  /** Builds the description of a wait for events: its authors, quorum, deadline and collector. */
   quorumWait(instruction: EventsWait): QuorumWait & ReplyLimit {
     const { collectors, waitAt } = this.#hooks;
     const { wanted } = instruction;
     const { authors, need, isOptional } = quorumOf(instruction, this.#env.session.participants);
-    const { slot, within, deadline, awaited, silent, isRequired } = this.#limit(
+    const { slot, within, deadline, awaited, silent, isRequired } = this.#waitLimit(
       slotKey(wanted),
       instruction,
       [wanted.label],
@@ -369,7 +372,7 @@ export class StepWaits {
    * Computes the deadline of a wait for one of these steps, and the devices that its timeout
    * reports.
    */
-  #limit(
+  #waitLimit(
     slot: string,
     wait: EventsWait | Of<"AwaitBranch" | "AwaitAbort">,
     labels: readonly string[],

@@ -1,4 +1,8 @@
-/** Marks the waits whose deadlines are extended by stalls and by the server's lateness. */
+/**
+ * Marks the waits whose deadlines a server extends. There are two causes: a stall, in which the
+ * session waits for an operator to retry a failed step, and the server's lateness, the time in
+ * which it was down or suspended.
+ */
 import { membersOf } from "../../event/session.ts";
 import type { Awaited } from "../../wait/lateness.ts";
 import type { RoleEnv } from "./role-env.ts";

@@ -1,4 +1,7 @@
-/** Holds a role back while its host replays or reads its backlog. */
+/**
+ * Holds a role back while its host replays after a restart, or fetches its backlog: the events that
+ * a relay or server has kept for it.
+ */
 import type { Task } from "../../task.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";

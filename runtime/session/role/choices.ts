@@ -1,6 +1,6 @@
 /**
- * Remembers the branches that a role took at choices by everyone, in its session and its calls,
- * because no event shows them.
+ * Remembers the branches that a role took at choices that every role computes for itself, in its
+ * session and its calls. No message announces such a choice, so the ledger does not show it.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Session } from "../../event/session.ts";

@@ -29,12 +29,16 @@ export interface WaitFor {
  * The seconds after an outage in which the server's roles may catch up on the steps that it
  * delayed.
  */
-const CATCH_UP = 60;
+const CATCH_UP_SECONDS = 60;
 
+/**
+ * Computes a wait's deadline, including the delays of enclosing calls. A host that keeps deadlines
+ * returns the same one after a restart.
+ */
 export function deadlineFor(env: RoleEnv, times: WaitTimes, wait: WaitFor): Deadline {
   const { time, call, keepDeadline, minDeadline = 0 } = env;
   const { slot, labels, lastsUntilMinDeadline, awaitedSince, known } = wait;
-  if (times.date !== undefined) return atDate(env, times.date(), wait);
+  if (times.date !== undefined) return deadlineAtDate(env, times.date(), wait);
   const delay = call ? Math.max(0, ...labels.map((label) => call.delayAt?.(label) ?? 0)) : 0;
   const within = times.within + delay;
   const fresh = (): number =>
@@ -56,11 +60,19 @@ export function dueAt({ time, timeline }: RoleEnv, date: number): number {
   return Math.max(date, Math.min(nowOf(time), timeline.position));
 }
 
-function atDate(env: RoleEnv, date: number, { slot, awaitedSince, known }: WaitFor): Deadline {
+/**
+ * Computes the deadline of a wait that ends at a date. If the date fell into a recent outage of the
+ * server, the wait counts from the start of that outage, so that the outage can extend it.
+ */
+function deadlineAtDate(
+  env: RoleEnv,
+  date: number,
+  { slot, awaitedSince, known }: WaitFor,
+): Deadline {
   const { time, backlog, keepDeadline } = env;
   const now = nowOf(time);
   const outage = backlog?.lateness?.outages.find(
-    ([from, to]) => from < date && date <= to && now <= to + epochsIn(CATCH_UP, time),
+    ([from, to]) => from < date && date <= to && now <= to + epochsIn(CATCH_UP_SECONDS, time),
   );
   const since = keepDeadline(`${slot} since`, outage?.[0] ?? Math.min(now, dueAt(env, 0)));
   const awaited = awaitedSince(since);

@@ -1,4 +1,10 @@
-/** With `onFailure: "stall"`, a required wait for one of the server's own actions stalls that action instead of timing out. */
+/**
+ * Turns a timeout between two of a server's roles into a stall, on a server with
+ * `onFailure: "stall"`. A stalled session is paused until an operator retries the failed action. If
+ * role B waits for A's message and A's action hangs, B's timeout would fail the session. Instead,
+ * B's wait gets a `stallAuthor` hook, which runs at its deadline: it finds A's running action and
+ * marks it as overdue, so that the action stalls and B keeps waiting.
+ */
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Awaited } from "../../wait/lateness.ts";
@@ -8,28 +14,36 @@ import { nodesOf } from "./computed.ts";
 import type { RoleEnv } from "./role-env.ts";
 
 /**
- * Checks whether a failure of this role stalls the session. In an optional call it does not,
- * because the choreography handles the failure itself.
+ * Checks whether a failure of this role stalls the session instead of aborting it. In an optional
+ * call it does not, because the choreography handles the failure itself.
  */
 export function mayStall({ hosting, call }: RoleEnv): boolean {
   if (hosting.settings.onFailure !== "stall") return false;
   if (call?.from === undefined) return true;
   const { env, label } = call.from;
-  const forEach = Object.values(env.scripts)
+  const callsWithEach = Object.values(env.scripts)
     .flatMap((script) => nodesOf(script, label))
     .filter((node) => "each" in node);
   const isOptional =
-    forEach.length > 0 ? forEach.some((node) => "onTimeout" in node) : call.isOptional === true;
+    callsWithEach.length > 0
+      ? callsWithEach.some((node) => "onTimeout" in node)
+      : call.isOptional === true;
   return !isOptional && mayStall(env);
 }
 
-export function pathOf({ script, call }: RoleEnv, label: string): Work["path"] {
-  return [...(call?.from ? pathOf(call.from.env, call.from.label) : []), { script, label }];
+/**
+ * Returns a step's path from the outermost session: the calls around the step, and then the step
+ * itself.
+ */
+export function stepPathOf({ script, call }: RoleEnv, label: string): Work["path"] {
+  return [...(call?.from ? stepPathOf(call.from.env, call.from.label) : []), { script, label }];
 }
 
 /**
- * Like `awaitedOnServer`, for a wait that fails unless the role `from` performs one of these steps.
- * At its deadline, it stalls that role's overdue action.
+ * Describes a wait that fails unless the role `from` performs one of these steps. Like
+ * `awaitedOnServer`, it lets stalls and outages extend the deadline. If the server plays both roles
+ * and may stall, it also adds the hook that stalls the slow action of `from` at the deadline.
+ * @param since the epoch at which the wait began
  */
 export function requiredOnServer(
   env: RoleEnv,
@@ -41,21 +55,23 @@ export function requiredOnServer(
   if (awaited === undefined || awaited.ignoresLateness || !mayStall(env)) return awaited;
   const stallAuthor = (): boolean => {
     const { stalls } = env.timeline;
-    const late = stalls.all.filter((work) =>
-      labels.some((label) => delays(work, env, from, label)),
+    const overdueActions = stalls.all.filter((work) =>
+      labels.some((label) => blocksStep(work, env, from, label)),
     );
-    // Record the wait as an outage, so that it also outlasts an action that answers at this very
-    // moment.
-    if (late.length > 0) env.backlog?.lateness?.begin(since)();
-    for (const work of late) stalls.set(work, { status: "overdue" });
-    return late.length > 0;
+    // Extend the deadline, by recording the time waited so far as a server outage. The action may
+    // answer before it notices that it is overdue. No stall would then extend this wait, and it
+    // would time out just before the message is sent.
+    if (overdueActions.length > 0) env.backlog?.lateness?.begin(since)();
+    for (const work of overdueActions) stalls.set(work, { status: "overdue" });
+    return overdueActions.length > 0;
   };
   return { ...awaited, stallAuthor, isRequired: true };
 }
 
 /**
- * Marks the deadline of a member's contribution, so that the member stalls only if a role of the
- * server still lacks its quorum.
+ * Adds the hook to the deadline of a family member's contribution to a quorum. A quorum can do
+ * without a slow member, so the member's action stalls only if a role of the server still waits for
+ * the step, and would fail without it.
  */
 export function contributedOnServer(
   env: RoleEnv,
@@ -71,20 +87,27 @@ export function contributedOnServer(
 }
 
 /**
- * Checks whether a running action keeps the role `from` from reaching this step. The two are
- * compared in the innermost call that contains both.
+ * Checks whether a running action keeps the role `from` from performing the step `label`: it
+ * belongs to that step, or to another step of that role that is not in a parallel block. If the
+ * action is outside the step's call, it is compared with the call instead.
  */
-function delays(work: Work, env: RoleEnv, from: string, label: string): boolean {
-  const calls = pathOf(env, label).slice(0, -1);
-  const own = work.path[calls.length];
-  if (own === undefined || calls.some((each, depth) => each.label !== work.path[depth]?.label)) {
+function blocksStep(work: Work, env: RoleEnv, from: string, label: string): boolean {
+  const calls = stepPathOf(env, label).slice(0, -1);
+  const actionStep = work.path[calls.length];
+  if (
+    actionStep === undefined ||
+    calls.some((each, depth) => each.label !== work.path[depth]?.label)
+  ) {
     const { from: site, roles } = env.call ?? {};
-    return site !== undefined && delays(work, site.env, roles?.[from] ?? from, site.label);
+    return site !== undefined && blocksStep(work, site.env, roles?.[from] ?? from, site.label);
   }
-  if (own.label === label) return true;
-  return own.script.role === from && !areConcurrent(own.script, own.label, label);
+  if (actionStep.label === label) return true;
+  return (
+    actionStep.script.role === from && !areConcurrent(actionStep.script, actionStep.label, label)
+  );
 }
 
+/** Checks whether two steps of a script are in different blocks of one parallel step or race. */
 function areConcurrent({ steps }: Script, one: string, other: string): boolean {
   return allNodes<ScriptNode>(steps).some((node) => {
     if (node.instruction !== "Fork") return false;

@@ -1,6 +1,7 @@
 /**
- * Computes the value of a pin, for its author and its receivers alike: the contributions that it
- * names.
+ * Computes the value of a pin, for its author and its receivers alike. A pin is a broadcast that
+ * fixes which contributions of a `collect` count for everyone, and its value is those
+ * contributions.
  */
 import type { Awaitable, Contribution } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";

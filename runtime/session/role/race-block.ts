@@ -1,4 +1,7 @@
-/** The state of one block of a running race. The runtime's stages look it up by a step's label. */
+/**
+ * The state of one block of a running race. The blocks run concurrently, and one role, the arbiter,
+ * records which has ended first. The runtime's stages look a block up by a step's label.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { InterpreterState, Wanted } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
@@ -60,6 +63,7 @@ export class RaceBlock {
     this.#cleanups.push(cleanup);
   }
 
+  /** Marks the block as lost: fires its signal, and runs its cleanups, the latest first. */
   lose(): void {
     fire(this.#lost);
     for (const cleanup of this.#cleanups.splice(0).toReversed()) cleanup();
@@ -76,6 +80,7 @@ export class RaceBlock {
     return isArbiter && id.session === session && lastStep === label;
   }
 
+  /** Advances the time of this block, and of the blocks around it, to `epoch`. */
   reach(epoch: number): void {
     this.epoch = Math.max(this.epoch, epoch);
     this.options.outer?.reach(epoch);

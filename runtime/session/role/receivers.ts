@@ -1,6 +1,7 @@
 /**
  * Finds the receivers that decide whether an optional message, or a contribution to a quorum,
- * counts.
+ * counts. It counts if one of them continues with it, and only then is its action's side effect
+ * kept.
  */
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { membersOf } from "../../event/session.ts";

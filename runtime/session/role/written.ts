@@ -87,7 +87,7 @@ interface Progress {
  * The cache for `latestIterations`. It is updated incrementally, because a loop reads it in every
  * iteration.
  */
-const known = new WeakMap<Ledger, WeakMap<Session, Progress>>();
+const progressCache = new WeakMap<Ledger, WeakMap<Session, Progress>>();
 
 /**
  * Returns the author's highest iteration of each step, by the step's full name and by its label.
@@ -97,23 +97,24 @@ function latestIterations(
   session: Session,
   author: string,
 ): ReadonlyMap<string, number> {
-  const sessions = getOrMake(known, ledger, () => new WeakMap<Session, Progress>());
+  const sessions = getOrMake(progressCache, ledger, () => new WeakMap<Session, Progress>());
   const cached = sessions.get(session);
   if (cached?.author === author && cached.nextNonce === ledger.nextNonce(author, session.id))
     return cached.latest;
   const progress: Progress = { author, latest: new Map(), nextNonce: 0 };
   for (const event of ledger.events({ session: session.id, authors: [author] }))
-    add(progress, event);
+    addEvent(progress, event);
   sessions.set(session, progress);
   return progress.latest;
 }
 
 export function noteWritten(ledger: Ledger, session: Session, event: SignedEvent): void {
-  const progress = known.get(ledger)?.get(session);
-  if (progress?.author === event.author && progress.nextNonce === event.nonce) add(progress, event);
+  const progress = progressCache.get(ledger)?.get(session);
+  if (progress?.author === event.author && progress.nextNonce === event.nonce)
+    addEvent(progress, event);
 }
 
-function add(progress: Progress, { step, iteration, nonce }: SignedEvent): void {
+function addEvent(progress: Progress, { step, iteration, nonce }: SignedEvent): void {
   for (const name of [step, labelOf(step)])
     progress.latest.set(name, Math.max(progress.latest.get(name) ?? 0, iteration));
   progress.nextNonce = Math.max(progress.nextNonce, nonce + 1);

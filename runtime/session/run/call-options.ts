@@ -23,6 +23,10 @@ interface Calling {
 
 type Failed = Extract<InstructionResult, { readonly kind: "Failed" }>;
 
+/**
+ * Runs a call that has `inputs` or `each`. With `each`, a member of the family runs only its own
+ * session, and any other role runs one for each member.
+ */
 export function* runWithOptions(
   calling: Calling,
   call: CallPlan,

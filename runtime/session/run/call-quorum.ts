@@ -69,7 +69,10 @@ export function* collectCalls(
   if (failed !== undefined) return failed;
   const completed = calls.filter((call) => call.isCompleted);
   if (completed.length < amounts.atLeast && node.onTimeout === undefined)
-    return { kind: "Failed", error: shortfall ?? tooFew(collecting, calls, amounts.atLeast) };
+    return {
+      kind: "Failed",
+      error: shortfall ?? missedQuorumError(collecting, calls, amounts.atLeast),
+    };
   env.secret.journal.record(key, JSON.stringify(completed.map(({ member }) => member)));
   const result = completed.map(({ member, end }) => ({
     member,
@@ -105,7 +108,7 @@ function* awaitQuorum(
     const isLost =
       calls.some(({ end }) => end?.kind === "Failed") ||
       (node.onTimeout === undefined ? have() + open.length < need : open.length === 0);
-    return isLost ? tooFew(collecting, calls, need) : undefined;
+    return isLost ? missedQuorumError(collecting, calls, need) : undefined;
   };
   const outcome = yield* awaitReply(stages.env, quorum, (deadline) => ({
     ...wait,
@@ -117,7 +120,7 @@ function* awaitQuorum(
       deadline - within,
       quorum.isRequired === true ? [node.label] : [],
     ),
-    atDeadline: () => tooFew(collecting, calls, need, within),
+    atDeadline: () => missedQuorumError(collecting, calls, need, within),
     listen: (wake) => {
       listeners.add(wake);
       return () => void listeners.delete(wake);
@@ -134,7 +137,7 @@ function* awaitQuorum(
  * Builds the error for a missed quorum.
  * @param within given if the deadline has passed
  */
-function tooFew(
+function missedQuorumError(
   { stages, node, family }: Collecting,
   calls: readonly MemberCall[],
   need: number,

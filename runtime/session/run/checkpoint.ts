@@ -1,6 +1,7 @@
 /**
  * Journals the state that a role carries into a stream's segment, so that a restart replays only
- * that segment.
+ * that segment. A stream is a loop without a bound, and runs in segments: nested sessions with a
+ * fixed number of iterations each.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
@@ -83,9 +84,9 @@ export function* writeCheckpoint(env: RoleEnv, stream: Stream, checkpoint: Check
 }
 
 /**
- * Compacts the journal on entering a segment. The peers have left all segments before the previous
- * one, so their steps are final. Only an `undo` still needs their entries, until a commit point
- * follows it.
+ * Compacts the journal on entering a segment. By then the peers have left all segments before the
+ * previous one, so the entries of those segments are dropped. A step with an `undo` keeps its
+ * entries until a commit point makes it final.
  */
 export function* forgetBefore(
   { env, abort, settlement }: Stages,

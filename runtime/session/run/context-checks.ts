@@ -1,4 +1,7 @@
-/** The checks that a host makes before it runs a role, for a `ProtocolContext`, which has no host. */
+/**
+ * Validates a `ProtocolContext` before it runs a role. It has no host, which would otherwise make
+ * these checks.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { membersOf } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";

@@ -30,10 +30,13 @@ export function* syncBefore({ env, abort, step: label }: Stages, step: Step): Ta
 
 /** Runs the task, and syncs the journal if the task has to wait. */
 export function syncAtPause<Result>(journal: Journal, task: Task<Result>): Task<Result> {
-  return journal.isUnsynced ? watch(journal, task) : task;
+  return journal.isUnsynced ? syncAtEachPause(journal, task) : task;
 }
 
-function* watch<Result>(journal: Journal, task: Iterator<Pause, Result, void>): Task<Result> {
+function* syncAtEachPause<Result>(
+  journal: Journal,
+  task: Iterator<Pause, Result, void>,
+): Task<Result> {
   try {
     for (;;) {
       const next = task.next();

@@ -334,8 +334,8 @@ function* runCall(
   const node = nodeOf(state.frames);
   const before = thread?.fork(call.label);
   const run = function* (plan: CallPlan): Task<InstructionResult> {
-    // An optional call gets its own thread, because its side effects precede the next step only if
-    // it succeeds.
+    // A thread tracks the side effects that precede the next step, for commit points. An optional
+    // call gets its own, because its side effects precede the next step only if it succeeds.
     const own = plan.onAbort ? before?.fork(plan.member?.id ?? "") : thread;
     // The collecting role of a call with `each` has no single position inside it, because the
     // members' sessions begin at different times.

@@ -1,4 +1,8 @@
-/** Performs a wait with `failover`: the members of the writer's family vote, and every role follows the outcome. */
+/**
+ * Performs a wait with `failover`. One member of a family, the leader, writes the step and may be
+ * offline. The family votes on whether its event arrived in time, and every role follows the
+ * outcome, so that all agree on whether it counts.
+ */
 import type { Contribution } from "../../../dsl/model/action.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AnyEvent } from "../../../dsl/model/event.ts";
@@ -23,7 +27,7 @@ type Wait = Extract<Instruction, { readonly kind: "AwaitEvent" }>;
  * A device's next move in a vote: end the wait with an outcome or an error, cast a vote, or wait
  * until a later epoch.
  */
-type Next =
+type NextMove =
   | { readonly outcome: boolean }
   | { readonly round: number; readonly vote: boolean }
   | { readonly until: number }
@@ -49,6 +53,10 @@ export function* awaitMajority(
   return events[0];
 }
 
+/**
+ * This device's part in one vote. A member of the family casts votes, and any other role only reads
+ * them.
+ */
 class Ballot {
   readonly #stages: Stages;
   readonly #wait: Wait;
@@ -72,7 +80,7 @@ class Ballot {
     const { label, iteration, event } = this.#wait.wanted;
     const type: AnyEvent = { ...event, name: VOTE, authorization: "device" };
     for (let until = this.#deadline; ;) {
-      const next = yield* this.#change(until);
+      const next = yield* this.#awaitNextMove(until);
       if (next instanceof ProtocolError) throw next;
       if ("outcome" in next) return next.outcome;
       if ("until" in next) until = next.until;
@@ -84,7 +92,7 @@ class Ballot {
   }
 
   /** Waits until the next move is anything other than waiting for `until`. */
-  #change(until: number): Task<Next> {
+  #awaitNextMove(until: number): Task<NextMove> {
     const leader = quorumWatch(this.#leader);
     // Observers see the wait for the leader, and then that for the votes.
     const isVote = (): boolean => leader.check() !== undefined || isDue(leader);
@@ -92,11 +100,11 @@ class Ballot {
     return waitFor({
       ...leader,
       check: () => {
-        const next = this.#next();
+        const next = this.#nextMove();
         return "until" in next && next.until === until ? undefined : next;
       },
       deadline: until,
-      atDeadline: () => this.#next(),
+      atDeadline: () => this.#nextMove(),
       missing: () => (isVote() ? this.#missing() : leader.missing()),
       have: () => (isVote() ? this.#family.length - this.#missing().length : 0),
       get need() {
@@ -105,8 +113,9 @@ class Ballot {
     });
   }
 
-  #next(): Next {
-    const standing = this.#standing();
+  /** Decides the next move from the votes so far. */
+  #nextMove(): NextMove {
+    const standing = this.#consensusState();
     if ("outcome" in standing) return standing;
     const leader = quorumWatch(this.#leader).check();
     if (leader instanceof ProtocolError) return leader;
@@ -142,6 +151,7 @@ class Ballot {
     return isDue({ ...scope, deadline, awaited });
   }
 
+  /** Returns an error if a majority can no longer vote, or the vote's deadline has passed. */
   #failure(): ProtocolError | undefined {
     const { scope, collector } = this.#leader;
     const { place } = scope;
@@ -162,7 +172,7 @@ class Ballot {
     });
   }
 
-  #standing(): Standing {
+  #consensusState(): Standing {
     return consensusState(
       (round) => this.#votesIn(round).map(({ payload }) => payload === true),
       this.#leader.collector.count > 0,
@@ -172,7 +182,7 @@ class Ballot {
 
   /** Returns the members that have not voted in the current round. */
   #missing(): readonly string[] {
-    const standing = this.#standing();
+    const standing = this.#consensusState();
     const voters = "round" in standing ? this.#votersIn(standing.round) : this.#family;
     return this.#family.filter((member) => !voters.includes(member));
   }

@@ -1,7 +1,7 @@
 /**
- * Run-time checks before each instruction: they reject a pin below its quorum, wait for locks, and
- * track which values an action reads. They follow from the script's structure, so generated scripts
- * need no annotations.
+ * Run-time checks before each instruction: they reject a pin (a broadcast of a collect's
+ * contributions) below its quorum, wait for locks, and track which values an action reads. They
+ * follow from the script's structure, so generated scripts need no annotations.
  */
 import { nodeAfter, nodeOf } from "../../interpreter/frames.ts";
 import type {

@@ -1,4 +1,7 @@
-/** One member's session of a call with `each`, from its `inputs` to its end. */
+/**
+ * Runs one member's session of a call with `each`, which opens a nested session for each member of
+ * a family. The caller may stop it at any point, even while its `inputs` function runs.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
@@ -114,7 +117,7 @@ export class MemberCall {
       const wrap =
         (action: Action): Action =>
         (context: Facts) =>
-          this.#ask(action, context);
+          this.#callInputs(action, context);
       return yield* this.#prepare(this.#plan, { wrap, isOver: () => this.#isStopped });
     } finally {
       unsubscribe?.();
@@ -125,7 +128,7 @@ export class MemberCall {
    * Calls the `inputs` function, but resolves without it if the session stops first, which fires
    * the function's `signal`.
    */
-  #ask(action: Action, context: Facts): unknown {
+  #callInputs(action: Action, context: Facts): unknown {
     if (this.#isStopped) return undefined;
     const dropped = new Promise<void>((resolve) => void (this.#dropInputs = resolve));
     const answer = callAuthor(action, context);

@@ -1,4 +1,7 @@
-/** Builds the error of a race that no block can win. */
+/**
+ * Builds the errors of a race that ends without a winner: every block has lost, or the arbiter,
+ * which records the winner, is silent.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { checkBeforeRepeat } from "../../wait/aborts.ts";

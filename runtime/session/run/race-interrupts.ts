@@ -1,6 +1,7 @@
 /**
- * Handles interrupts at a race's arbiter. A block that begins with an interrupt keeps its race open
- * only once that message has been sent.
+ * Handles interrupts at a race's arbiter, the role that decides the race. An interrupt is a message
+ * without a deadline, such as a cancellation, that may be sent while another block can still end. A
+ * block that begins with one keeps its race open only once that message has been sent.
  */
 import { membersOf } from "../../event/session.ts";
 import type { ScriptBody } from "../../../dsl/projection/script.ts";

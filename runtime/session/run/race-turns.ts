@@ -1,7 +1,7 @@
 /**
- * Keeps a race's arbiter fair. After a restart or a time offline, the ledger may let several blocks
- * advance at once. So the arbiter starts no action and names no winner until each block has
- * processed the events that it can.
+ * Keeps a race's arbiter, the role that records which block has ended first, fair. After a restart
+ * or a time offline, the ledger may let several blocks advance at once. So the arbiter starts no
+ * action and names no winner until each block has processed the events that it can.
  */
 import type { Pause, Task } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
@@ -28,6 +28,7 @@ export class RaceTurns {
     for (const block of blocks) this.resume(block);
   }
 
+  /** Marks a block as busy, unless it is waiting to act. */
   resume(block: string): void {
     if (!this.#busy.has(block) && !this.#isQueued(block))
       this.#busy.set(block, nowOf(this.#wait.time));
@@ -45,6 +46,10 @@ export class RaceTurns {
     this.#isClosed = true;
   }
 
+  /**
+   * Waits until a block may act: the blocks that asked earlier have had their turn, and no other
+   * block is busy.
+   */
   *awaitTurn(block: string): Task<void> {
     const ticket = { block };
     this.#queue.push(ticket);

@@ -1,6 +1,9 @@
 /**
- * Runs a role's blocks of a race. Only the arbiter decides: it records each block that fails, and the first that ends.
- * Every role stops the other blocks as soon as it has such a record, and leaves once it has finished its part of the winner.
+ * Runs one role's part of a race: concurrent blocks of steps, of which the first to end wins. One
+ * role, the arbiter, decides, and writes a record for each block that fails and for the winner.
+ * Every role stops a block as soon as the records show that it has lost, and leaves the race once
+ * it has finished its part of the winner. A timeout in a block only suspends that block, because
+ * the arbiter may still name it the winner.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
@@ -56,7 +59,9 @@ interface Lane extends Track, Timespan {
   readonly labels: readonly string[];
   /** The error that suspended this role's part of the block, while it is suspended. */
   failure?: ProtocolError | undefined;
+  /** The step at which the block failed because too few of its messages counted. */
   uncounted?: string | undefined;
+  /** The interpreter's final state, once the role has finished its part of the block. */
   end?: InterpreterState;
   /** Resumes the block's task, which then stops if the block has lost. */
   wake?: (() => void) | undefined;
@@ -92,6 +97,10 @@ export function* outlivesFailure(
   return false;
 }
 
+/**
+ * One run of a race in one role. It runs a task for each of the role's blocks, and beside them
+ * `#supervise`, which decides the race at the arbiter and waits for the decision in any other role.
+ */
 export class Race {
   readonly #stages: Stages;
   readonly #race: RaceRun;
@@ -117,8 +126,8 @@ export class Race {
     this.#arbiter = membersOf(env.session.participants, first).join();
     this.#outer = block;
     this.#thread = thread;
-    // A server ignores its backlog here: messages count in the order of their arrival, so no
-    // offline client is awaited.
+    // A server does not wait for its backlog of unread events here. It counts messages in the order
+    // of their arrival, so an offline client must not delay the decision.
     this.#turns =
       first === env.script.role
         ? new RaceTurns(
@@ -147,7 +156,7 @@ export class Race {
       if (lost !== undefined) this.#lose(lane);
       return first === undefined
         ? []
-        : [this.#play(lane, this.#endInTurn(lane, runSteps(first, lane)))];
+        : [this.#runUntilLost(lane, this.#endInTurn(lane, runSteps(first, lane)))];
     });
     yield* sideBySide([...tasks, this.#supervise()]);
     for (const label of this.#lanes.flatMap(({ labels }) => labels))
@@ -158,6 +167,7 @@ export class Race {
     return { kind: "Joined", winner: name, blocks: end === undefined ? [] : [end] };
   }
 
+  /** Creates the state of one block, with the hooks through which its steps reach this race. */
   #openLane(name: string): Lane {
     const { env, options } = this.#stages;
     const { node, wanted } = this.#race;
@@ -191,9 +201,9 @@ export class Race {
   }
 
   /** Runs a block's task, and drops it once the block has lost. */
-  *#play(lane: Lane, task: Iterator<Pause, BlockEnd, void>): Task<void> {
+  *#runUntilLost(lane: Lane, task: Iterator<Pause, BlockEnd, void>): Task<void> {
     try {
-      for (this.#readRecords(); !lane.block.isLost; this.#readRecords()) {
+      for (this.#stopLostLanes(); !lane.block.isLost; this.#stopLostLanes()) {
         const next = task.next();
         if (next.done === true) return this.#finish(lane, next.value);
         this.#turns?.pause(lane.name, next.value);
@@ -205,6 +215,7 @@ export class Race {
     }
   }
 
+  /** Wraps a block's pause, so that `lane.wake` can end it early when the block loses. */
   #interruptible(lane: Lane, pause: Pause): Pause {
     const until = (resume: () => void): void => {
       const wake = (): void => {
@@ -220,43 +231,47 @@ export class Race {
   }
 
   *#awaitPermission(lane: Lane, occasion: Occasion): Task<void> {
-    yield* this.#awaitHeldDates(lane);
+    yield* this.#awaitStalledRivals(lane);
     if (occasion === "abort")
-      yield* this.#turns ? this.#awaitEarlier(lane) : this.#delayAbort(lane);
+      yield* this.#turns ? this.#awaitEarlierWork(lane) : this.#delayAbort(lane);
     if (this.#turns !== undefined) yield* this.#turns.awaitTurn(lane.name);
   }
 
+  /**
+   * Runs a block's steps. At the arbiter, the block's end then waits for all work that was due
+   * earlier.
+   */
   *#endInTurn(lane: Lane, steps: Task<BlockEnd>): Task<BlockEnd> {
     const end = yield* steps;
     if (this.#turns !== undefined && end.instruction.kind !== "Abort")
-      yield* this.#awaitEarlier(lane);
+      yield* this.#awaitEarlierWork(lane);
     return end;
   }
 
   /**
-   * Makes a block at an arbiter that is catching up wait for everything that was due before its
-   * last step.
+   * Delays a block at an arbiter that is catching up after a restart, until everything that was due
+   * before the block's last step has happened. A rival block may end first that way.
    */
-  *#awaitEarlier(lane: Lane): Task<void> {
+  *#awaitEarlierWork(lane: Lane): Task<void> {
     const { env } = this.#stages;
     const { block } = lane;
-    yield* this.#awaitHeldDates(lane);
-    if (this.#isRecorded()) return;
+    yield* this.#awaitStalledRivals(lane);
+    if (this.#isWinnerRecorded()) return;
     if (!isServer(env)) yield* awaitBacklog(this.#wait);
     env.timeline.findOverdue();
     yield* env.timeline.awaitEarlierWork("end", block.due, () => this.#wait);
   }
 
   /**
-   * Holds a block until a stall is over if a rival block's dated sleep has expired meanwhile, so
-   * that the sleep ends first.
+   * Holds a block during a stall (a wait for an operator's retry) if a rival block's `wait` has
+   * reached its date meanwhile. The stall delays that timer, but the rival must still end first.
    */
-  *#awaitHeldDates({ block }: Lane): Task<void> {
+  *#awaitStalledRivals({ block }: Lane): Task<void> {
     const { timeline, time } = this.#stages.env;
     const isFree = (): boolean =>
       timeline.isReplaying ||
       !timeline.stalls.holdsRival(block.ids, time.epoch()) ||
-      this.#isRecorded();
+      this.#isWinnerRecorded();
     if (isFree()) return;
     yield* waitFor({ ...this.#watch(isFree), isPassive: true });
     timeline.findOverdue();
@@ -264,8 +279,8 @@ export class Race {
   }
 
   /**
-   * Delays a block's abort by `ABORT_DELAY`. The wait shows no deadline, so that a server keeps the
-   * role, and with it the error, in memory.
+   * Delays a block's abort by `ABORT_DELAY`, in a role that is not the arbiter. The wait shows no
+   * deadline, because a server could then unload the role until that time, and lose the error.
    */
   *#delayAbort(lane: Lane): Task<void> {
     const { time, backlog } = this.#wait;
@@ -288,25 +303,26 @@ export class Race {
   }
 
   /**
-   * Suspends a failed block until the race is decided. The arbiter may have received in time what
-   * this role has not, and it enforces the deadlines of its own messages. A winner's failure
-   * suspends the enclosing block instead.
+   * Suspends a failed block until the race is decided, because the arbiter may have received in
+   * time what this role has not. Returns true if the block wins after all, or an awaited message of
+   * the arbiter arrives, since the arbiter enforces the deadlines of its own messages. A failure in
+   * the winner suspends the enclosing block instead.
    */
   *#suspend(lane: Lane, failure: ProtocolError, awaited: readonly Wanted[]): Task<boolean> {
     if (lane === this.#winner)
       return this.#outer !== undefined && (yield* this.#outer.options.suspend(failure, awaited));
     const { env } = this.#stages;
-    const hasCome = (): boolean =>
+    const hasArbiterSent = (): boolean =>
       awaited
         .filter(({ from }) => from === this.#race.node.first)
         .some((wanted) => eventsOf(env, wanted).some((event) => env.past.isComplete(event)));
-    const hadCome = hasCome();
+    const hadArbiterSent = hasArbiterSent();
     lane.failure = failure;
     lane.failedAt = env.timeline.position;
     lane.uncounted = isUncounted(failure) ? (failure.where.step ?? lane.name) : undefined;
     this.#changes.notify();
     const end = yield* waitFor({
-      ...this.#watch(() => lane === this.#winner || (!hadCome && hasCome())),
+      ...this.#watch(() => lane === this.#winner || (!hadArbiterSent && hasArbiterSent())),
       isPassive: true,
     });
     lane.failure = undefined;
@@ -315,7 +331,8 @@ export class Race {
     return end === true;
   }
 
-  #readRecords(): void {
+  /** Stops each block that the arbiter's records show to have lost. */
+  #stopLostLanes(): void {
     for (const lane of this.#lanes)
       if (
         !lane.block.isLost &&
@@ -337,14 +354,20 @@ export class Race {
     wake?.();
   }
 
+  /**
+   * Decides the race or waits for its decision, and then sets the winner. If there is none, it
+   * suspends the enclosing block, or else aborts the role.
+   */
   *#supervise(): Task<void> {
     const { env, abort, waits, notices } = this.#stages;
     const { node, wanted } = this.#race;
     try {
       while (
-        !(yield* this.#turns === undefined ? this.#awaitRecord() : this.#arbitrate(this.#turns))
+        !(yield* this.#turns === undefined
+          ? this.#awaitWinnerRecord()
+          : this.#arbitrate(this.#turns))
       ) {
-        const failure = this.#failure();
+        const failure = this.#noWinnerError();
         if (this.#outer === undefined || !(yield* this.#outer.options.suspend(failure)))
           throw failure;
       }
@@ -352,9 +375,9 @@ export class Race {
       const [event] = yield* waits.record({ kind: "AwaitEvent", wanted, within }, node.label);
       this.#thread?.received(this.#stages, { kind: "Event", event }, true);
       const winner = blockIn(event?.payload) ?? "";
-      this.#readRecords();
+      this.#stopLostLanes();
       this.#winner = this.#lanes.find(({ name, block }) => name === winner && !block.isLost);
-      if (this.#winner === undefined) throw this.#failure();
+      if (this.#winner === undefined) throw this.#noWinnerError();
       const stopped = this.#lanes.flatMap(({ block, labels }) => (block.isLost ? labels : []));
       notices.tell(node.label, { kind: "received", from: [this.#arbiter], winner, stopped });
       this.#changes.notify();
@@ -369,24 +392,24 @@ export class Race {
    * block has lost.
    */
   *#arbitrate(turns: RaceTurns): Task<boolean> {
-    while (!this.#isRecorded()) {
+    while (!this.#isWinnerRecorded()) {
       const mayBeInterrupted =
-        this.#isHopeless() && this.#lanes.some(({ openedAt }) => openedAt === undefined);
-      if (mayBeInterrupted || this.#earliest() !== undefined) yield* turns.awaitRest();
+        this.#cannotBeWon() && this.#lanes.some(({ openedAt }) => openedAt === undefined);
+      if (mayBeInterrupted || this.#firstEndedLane() !== undefined) yield* turns.awaitRest();
       const error = abortWatch(this.#wait).check();
       if (error !== undefined) throw error;
-      const open = this.#isHopeless() ? [] : this.#open();
-      const winner = open.length === 0 ? undefined : this.#earliest();
+      const open = this.#cannotBeWon() ? [] : this.#openLanes();
+      const winner = open.length === 0 ? undefined : this.#firstEndedLane();
       const losers = this.#lanes.filter((lane) =>
         winner ? lane !== winner : !open.includes(lane),
       );
       for (const lane of losers) if (!lane.block.isLost) this.#lose(lane);
       if (open.length === 0 && this.#abortsWithCause()) return false;
-      for (const lane of winner ? [winner] : losers) yield* this.#record(lane);
+      for (const lane of winner ? [winner] : losers) yield* this.#writeOutcome(lane);
       if (winner !== undefined) break;
       if (open.length === 0) return false;
-      yield* this.#await(
-        () => open.some(({ end, failure }) => end ?? failure) || this.#isRecorded(),
+      yield* this.#awaitCondition(
+        () => open.some(({ end, failure }) => end ?? failure) || this.#isWinnerRecorded(),
         { isPassive: true },
       );
     }
@@ -394,8 +417,9 @@ export class Race {
   }
 
   /**
-   * Checks whether the arbiter should abort without recording the last loss. That record gives no
-   * cause, so other roles would report a timeout before the abort arrives.
+   * Checks whether the arbiter should abort without recording the last block's loss, because a
+   * block failed on uncounted messages. A loss record gives no cause, so other roles would report a
+   * timeout before the abort with the real cause arrives.
    */
   #abortsWithCause(): boolean {
     return (
@@ -404,11 +428,11 @@ export class Race {
   }
 
   /**
-   * Checks whether only streams without an exit and unsent interrupts are left, so that no block
-   * can win. The arbiter has a step in every other kind of block.
+   * Checks whether no block can win any more: some have failed, and the rest are endless streams or
+   * still wait for their interrupt. A block without a step of the arbiter is one of those kinds.
    */
-  #isHopeless(): boolean {
-    const open = this.#open();
+  #cannotBeWon(): boolean {
+    const open = this.#openLanes();
     const bodies = keepingOpen(open, this.#lanes).map(({ name }) => this.#race.node.blocks[name]);
     return (
       open.length < this.#lanes.length &&
@@ -417,14 +441,14 @@ export class Race {
   }
 
   /** Returns the open block that ended first, if any has ended. */
-  #earliest(): Lane | undefined {
-    return this.#open()
+  #firstEndedLane(): Lane | undefined {
+    return this.#openLanes()
       .filter(({ end }) => end !== undefined)
       .toSorted((a, b) => a.block.epoch - b.block.epoch)[0];
   }
 
   /** Records that a block has won or lost. The winner's side effects precede its record, as they would a message. */
-  *#record({ name, block, thread }: Lane): Task<void> {
+  *#writeOutcome({ name, block, thread }: Lane): Task<void> {
     const stages = this.#stages;
     const { label } = this.#race.node;
     const { iteration } = this.#race.wanted;
@@ -441,7 +465,7 @@ export class Race {
    * Waits for the arbiter's record of the winner. Returns false if every block has lost, or the
    * arbiter is silent for longer than the open blocks can take.
    */
-  *#awaitRecord(): Task<boolean> {
+  *#awaitWinnerRecord(): Task<boolean> {
     const { time, keepDeadline, call, dates, minDeadline = 0 } = this.#stages.env;
     const {
       node: { label, delays = {} },
@@ -457,15 +481,15 @@ export class Race {
       const own = Math.max(start + span, afterDates(delays[name], known));
       return Math.max(own + (call?.delayAt?.(path) ?? 0), call?.afterDatesAt?.(path) ?? 0);
     };
-    while (!this.#isRecorded()) {
-      const open = this.#open();
+    while (!this.#isWinnerRecorded()) {
+      const open = this.#openLanes();
       const deadline = Math.max(minDeadline, ...open.map(endOf));
       const hasChanged = (): boolean =>
-        this.#open().length !== open.length ||
+        this.#openLanes().length !== open.length ||
         (dates.size > 0 && open.some((lane) => endOf(lane) > deadline));
       const isInTime =
         open.length > 0 &&
-        (yield* this.#await(() => hasChanged() || this.#isRecorded(), {
+        (yield* this.#awaitCondition(() => hasChanged() || this.#isWinnerRecorded(), {
           deadline,
           awaited: requiredOnServer(this.#stages.env, this.#race.node.first, start, [label]),
           kind: "EventMatching",
@@ -479,18 +503,19 @@ export class Race {
   }
 
   /** Returns the blocks that can still win, as far as this role knows. */
-  #open(): readonly Lane[] {
-    this.#readRecords();
+  #openLanes(): readonly Lane[] {
+    this.#stopLostLanes();
     return this.#lanes.filter(({ block, failure }) => !block.isLost && failure === undefined);
   }
 
-  #isRecorded(): boolean {
+  #isWinnerRecorded(): boolean {
     return eventsOf(this.#stages.env, this.#race.wanted).length > 0;
   }
 
-  #failure(): ProtocolError {
+  /** Builds the error for a race without a winner. */
+  #noWinnerError(): ProtocolError {
     const { place } = this.#wait;
-    const isSilent = this.#turns === undefined && this.#open().length > 0;
+    const isSilent = this.#turns === undefined && this.#openLanes().length > 0;
     return isSilent
       ? arbiterSilent(this.#arbiter, this.#lanes, place)
       : allBlocksLost(this.#lanes, place, this.#turns ? undefined : this.#arbiter);
@@ -500,7 +525,7 @@ export class Race {
    * Waits until the condition holds. Returns false at the deadline.
    * @throws ProtocolError if the session is aborted first
    */
-  *#await(condition: () => boolean, more?: Partial<Watch<never, never>>): Task<boolean> {
+  *#awaitCondition(condition: () => boolean, more?: Partial<Watch<never, never>>): Task<boolean> {
     const end = yield* waitFor({ ...this.#watch(condition), ...more });
     if (end instanceof ProtocolError) throw end;
     return end;

@@ -1,6 +1,7 @@
 /**
- * Derives the session of a stream's segment. It is nested in the session where the stream begins,
- * which holds segment 0.
+ * Derives the session of a stream's segment. A stream is a loop without a bound, and runs in
+ * segments with a fixed number of iterations, so that old ones can be dropped. Segment 0 runs in
+ * the session where the stream begins, and each later one is nested in that session.
  */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";

@@ -70,7 +70,8 @@ export function* mayAct(
     const isHeld = backlog?.isUnread() === true || (once && effects.device.isHeld);
     return sessionEnd(role, label, once ? always : stopsActions) ?? (isHeld ? undefined : true);
   };
-  // Pause after a shutdown, because a task is dropped only at a pause.
+  // Yield after a shutdown, so that the action does not start. The scheduler can drop a task only
+  // while the task is paused.
   if (off?.aborted === true) yield* settled(flushMicrotasks());
   const end = check() ?? (yield* waitFor({ ...abortWatch(role.abort.waitAt(label)), check }));
   if (end !== true) throw end;

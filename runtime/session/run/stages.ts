@@ -1,4 +1,8 @@
-/** Builds the stages of one role, connects their hooks, and subscribes them to the ledger. */
+/**
+ * Builds the stages of one role, connects their hooks, and subscribes them to the ledger. A stage
+ * is an object that does one part of the role's work, such as calling actions, receiving or writing
+ * events.
+ */
 import { rulesFor } from "../../compat/rules.ts";
 import { openedStep } from "../../event/record.ts";
 import { ownEnd } from "../../ledger/role-records.ts";

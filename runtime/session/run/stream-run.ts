@@ -1,7 +1,8 @@
 /**
- * Moves a role through the segments of a stream. Each segment is a nested session with its own
- * stages, so the role's state in it is freed with it. The rest of the script, or of its parallel
- * block, runs in the last segment.
+ * Moves a role through a stream: a loop without a bound, which runs in segments with a fixed number
+ * of iterations. Each segment is a nested session with its own runtime state (`Stages`), which is
+ * freed with it, so memory stays bounded. The rest of the script, or of its parallel block, runs in
+ * the last segment.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
@@ -46,7 +47,7 @@ export class StreamRun {
    * disagree there.
    */
   #previous: Stages | undefined;
-  #count = 0;
+  #instructionCount = 0;
 
   constructor(base: Stages, thread: Thread | undefined) {
     this.#thread = thread;
@@ -61,10 +62,10 @@ export class StreamRun {
    * instruction.
    */
   *prepare(step: Step): Task<Step> {
-    if ((this.#count += 1) % BURST === 0) yield* pause(this.stages);
+    if ((this.#instructionCount += 1) % BURST === 0) yield* pause(this.stages);
     const { state, instruction } = step;
     try {
-      if (!isEnding(instruction)) return this.#named(yield* this.#advance(step));
+      if (!isEnding(instruction)) return this.#noteCurrentStep(yield* this.#advance(step));
       if (instruction.kind === "Abort") throw instruction.error;
       yield* this.#finish();
       return step;
@@ -77,7 +78,7 @@ export class StreamRun {
    * Copies the segment's current step to the base session, because a cancellation reaches the base
    * and its error must name that step.
    */
-  #named(step: Step): Step {
+  #noteCurrentStep(step: Step): Step {
     const named = "wanted" in step.instruction ? step.instruction.wanted : step.instruction;
     if (this.stages !== this.#base && "label" in named) this.#base.step = named.label;
     return step;
@@ -93,6 +94,10 @@ export class StreamRun {
     stages.options.drafts?.retain(stages.env);
   }
 
+  /**
+   * Returns the error for a failure in the stream. If it is in a later segment, it also aborts that
+   * segment.
+   */
   #abort(thrown: unknown): ProtocolError {
     const { abort, env, step } = this.stages;
     const base = this.#base;
@@ -101,7 +106,7 @@ export class StreamRun {
     // Report a dropped segment as the cause, because a step fails in many misleading ways once the
     // ledger has dropped it.
     const isGone = env.ledger.hasExpired?.(env.session.id) === true;
-    const error = isGone ? leftBehind(env, step) : abort.errorAt(step, thrown);
+    const error = isGone ? leftBehindError(env, step) : abort.errorAt(step, thrown);
     return abort.abort(base.abort.failure ?? error);
   }
 
@@ -121,7 +126,9 @@ export class StreamRun {
       if (this.stages === this.#base && hasCheckpoint(env, stream)) {
         step = yield* this.#enter(state, stream, readCheckpoint(env, stream));
       } else if (
-        (isWait ? inside : [state]).every(({ turns }) => this.#beyond(turns, stream) !== undefined)
+        (isWait ? inside : [state]).every(
+          ({ turns }) => this.#iterationPastSegment(turns, stream) !== undefined,
+        )
       ) {
         step = yield* this.#leave(state, stream);
       } else if (isWait && stream.follows === true) {
@@ -141,13 +148,17 @@ export class StreamRun {
    * Returns the stream's current iteration, if the role can tell that it belongs to the next
    * segment.
    */
-  #beyond(turns: readonly Turn[], { loop, length }: Stream): Turn | undefined {
+  #iterationPastSegment(turns: readonly Turn[], { loop, length }: Stream): Turn | undefined {
     const end = (this.#index + 1) * length;
     return turns.find(
       (each) => each.loop === loop && each.atMost !== undefined && each.turn >= end,
     );
   }
 
+  /**
+   * Ends the current segment: records that, waits for peers that are behind, and journals a
+   * checkpoint. Returns the first step of the next segment.
+   */
   *#leave(state: InterpreterState, stream: Stream): Task<Step> {
     const stages = this.stages;
     const base = this.#base;
@@ -170,7 +181,7 @@ export class StreamRun {
       this.#previous = stages;
     }
     const { last = [] } = script.recursions?.find(({ label }) => label === stream.loop) ?? {};
-    const values = this.#beyond(state.turns, stream)?.last ?? state.facts;
+    const values = this.#iterationPastSegment(state.turns, stream)?.last ?? state.facts;
     const checkpoint: Checkpoint = {
       index: index + 1,
       entry: entriesOf(script, stream).findIndex((place) => isSamePlace(place, state)),
@@ -207,12 +218,16 @@ export class StreamRun {
     closeStages(previous);
   }
 
+  /**
+   * Opens the segment that a checkpoint names, restores the role's values there, and returns its
+   * first step.
+   */
   *#enter(state: InterpreterState, stream: Stream, checkpoint: Checkpoint): Task<Step> {
     const base = this.#base;
     const { index, entry, last, agreed, labels } = checkpoint;
     const { env } = base;
     const session = segmentOf(env.session, stream, index);
-    if (env.ledger.hasExpired?.(session.id) === true) throw leftBehind(env, stream.loop);
+    if (env.ledger.hasExpired?.(session.id) === true) throw leftBehindError(env, stream.loop);
     announce({ ...env, session });
     const options = { ...base.options, session, time: env.time, observe: this.#observe };
     const secret = { ...nestedSecret(env.secret, options), pause: this.#pause };
@@ -261,7 +276,7 @@ export class StreamRun {
   readonly #pause: RoleSecret["pause"] = (name, end) => keepPause(this.#base.env.secret, name, end);
 }
 
-function leftBehind(env: RoleEnv, step: string): ProtocolError {
+function leftBehindError(env: RoleEnv, step: string): ProtocolError {
   return new ProtocolError({
     code: "Timeout",
     what: "this device has fallen so far behind that the stream's next iterations are gone",

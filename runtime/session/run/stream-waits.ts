@@ -1,6 +1,7 @@
 /**
  * The waits that a stream adds to those of its script: for a segment's end, and for peers that are
- * behind.
+ * behind. A stream is a loop without a bound, and runs in segments: nested sessions with a fixed
+ * number of iterations each.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
@@ -190,8 +191,9 @@ export function* awaitPeers(
 }
 
 /**
- * Returns the roles that back-pressure waits for. A scheduled server waits for no client, and keeps
- * the segments that a required client has not read.
+ * Returns the roles that back-pressure waits for. A server that runs the stream on a schedule, such
+ * as a subscription, waits for no client. It keeps the segments that a required client has not read
+ * instead.
  */
 function pacingRoles(env: RoleEnv, { roles }: Stream): readonly string[] {
   const served = serverRoles(env).filter((role) => roles.includes(role));

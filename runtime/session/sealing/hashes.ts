@@ -1,4 +1,7 @@
-/** Seals hashes to participants. In the clear, a hash of a value that depends on a secret would allow guessing. */
+/**
+ * Encrypts (seals) hashes to each participant. In the clear, a hash of a value that depends on a
+ * secret would allow guessing.
+ */
 import type { AnyEvent } from "../../../dsl/model/event.ts";
 import { openPayload, sealPayload } from "../../event/sealed.ts";
 import { settled } from "../../task.ts";

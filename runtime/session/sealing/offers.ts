@@ -1,7 +1,7 @@
 /**
- * Reads the one-time sealing keys on the ledger. Each device publishes one, and a session names the
- * latest key of each participant. A device publishes the next key when its role begins, and erases
- * the old secret when it ends.
+ * Reads the one-time sealing keys on the ledger, to which payloads for a single device are
+ * encrypted. Each device publishes one, and a session names the latest key of each participant. A
+ * device publishes the next key when its role begins, and erases the old secret when it ends.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -90,7 +90,7 @@ export function sealingKeysFor(
 }
 
 /** The epochs to wait for a key that the session's opener knew before this device did. */
-const KEY_PATIENCE = 10;
+const KEY_WAIT_EPOCHS = 10;
 
 /**
  * Returns the key that the session names for a device, waiting for it if the session arrived first.
@@ -113,7 +113,7 @@ export function* keyFor(device: string, session: Session, wait: SessionWait): Ta
     ...aborted,
     sessions: [...wait.sessions, ledger.account],
     check: () => offeredBy(ledger, device).find((each) => each.name === name) ?? aborted.check(),
-    deadline: time.epoch() + KEY_PATIENCE,
+    deadline: time.epoch() + KEY_WAIT_EPOCHS,
     atDeadline: () =>
       new ProtocolError({
         code: "Timeout",

@@ -1,4 +1,7 @@
-/** Publishes this device's sealing keys, and erases each secret after the sessions that use it. */
+/**
+ * Publishes this device's one-time sealing keys, to which peers encrypt payloads, and erases each
+ * secret after the sessions that use it.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { sealingKeyOf } from "../../crypto/hpke.ts";
 import type { Device } from "../../event/device.ts";
@@ -36,6 +39,7 @@ export function* offerKey(owner: KeyOwner): Task<void> {
   if (!isUsable) yield* offerNext(owner);
 }
 
+/** Creates a key, stores its secret, and publishes it on the account's ledger. */
 export function* offerNext({ device, ledger, time }: KeyOwner): Task<void> {
   const secret = device.random(32);
   const key = yield* settled(sealingKeyOf(secret));
@@ -94,7 +98,7 @@ export function* eraseKeys(owner: KeyOwner, session: Session): Task<void> {
   const { device, ledger } = owner;
   if (fixedKeys.has(ledger) || session.sealingKeys?.[device.id] === undefined) return;
   if (yield* hasOpenRole(owner, session)) return;
-  const named = yield* namedByOpen(owner);
+  const named = yield* keysOfOpenSessions(owner);
   const erased = getOrMake(erasedKeys, ledger, () => new Set());
   for (const [age, { name }] of offeredBy(ledger, device.id).entries()) {
     const isKept = age === 0 || (age <= MAX_KEPT_KEYS && named.has(name));
@@ -105,7 +109,7 @@ export function* eraseKeys(owner: KeyOwner, session: Session): Task<void> {
 }
 
 /** Returns the names of this device's keys in the sessions that it runs or may still join. */
-function* namedByOpen(owner: KeyOwner): Task<ReadonlySet<string>> {
+function* keysOfOpenSessions(owner: KeyOwner): Task<ReadonlySet<string>> {
   const { device, ledger } = owner;
   const names = new Set<string>();
   for (const session of recentSessions(ledger)) {

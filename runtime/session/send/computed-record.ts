@@ -1,6 +1,7 @@
 /**
  * Writes and reads `SessionComputed` records, in which an author commits to hashes of the values
- * that it computed.
+ * that it computed. A receiver compares them with its own, so that it does not blame an honest
+ * author whose device computed differently.
  */
 import { scriptFacts } from "../../interpreter/script-facts.ts";
 import { hasPassedSteps } from "../../monitor/local-types.ts";
@@ -129,6 +130,7 @@ export function committedHashes(
   );
 }
 
+/** Checks whether a step's value may depend on a secret, so that its hash must be encrypted. */
 function isSecret(label: string, { script, call }: RoleEnv): boolean {
   const hasSealedParams = call?.hasSealedParams === true;
   if (label === "params") return hasSealedParams;

@@ -1,7 +1,7 @@
 /**
- * Approves drafts: events that the group is asked to sign before they are written. Each role of
- * this device judges a draft as it will judge the event, so the group signs nothing that the
- * receivers would reject.
+ * Approves drafts: events that the account's devices are asked to sign with their threshold key
+ * before they are written. Each role of this device judges a draft as it will judge the event, so
+ * the group signs nothing that the receivers would reject.
  */
 import { accepted } from "../../../dsl/model/action.ts";
 import type { Verdict } from "../../../dsl/model/action.ts";
@@ -24,7 +24,7 @@ import { waitUntil } from "../../time/wait-until.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 /** The epochs that a signer waits for its roles to reach the draft's step. */
-export const DRAFT_PATIENCE = 20;
+export const DRAFT_WAIT_EPOCHS = 20;
 
 /** The number of completed roles for whose sessions a device still signs. */
 const MAX_COMPLETED = 64;

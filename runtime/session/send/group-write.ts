@@ -1,4 +1,4 @@
-/** Writes an event that the account's group must sign. */
+/** Writes an event that needs the threshold signature of the account's devices, the group. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AnyEvent } from "../../../dsl/model/event.ts";
 import { readSigned, saidIn } from "../../event/group-signed.ts";
@@ -13,6 +13,7 @@ import { judgeOf } from "./draft-approval.ts";
 import type { Group, PollingGroup } from "./group.ts";
 import type { EventWriter, StepContent } from "./write.ts";
 
+/** The services with which a role signs and writes its messages. */
 export interface Outlet {
   readonly writer: Pick<EventWriter, "writeStep">;
   readonly group: Group | undefined;

@@ -88,7 +88,7 @@ function groupKeyOf({ keys }: Pick<Constitution, "keys">): Uint8Array | undefine
 }
 
 /** The epochs to wait for a key that the session's opener knew before this device did. */
-const KEY_PATIENCE = 10;
+const KEY_WAIT_EPOCHS = 10;
 
 /**
  * Returns a reason to decline the session if its group key is not the account's, because its opener
@@ -106,7 +106,7 @@ export async function groupKeyFault(
   if (isKnown()) return undefined;
   await waitUntil(isKnown, {
     watch: (wake) => ledger.subscribe(wake, { session: ledger.account }),
-    deadline: { time, epoch: time.epoch() + KEY_PATIENCE },
+    deadline: { time, epoch: time.epoch() + KEY_WAIT_EPOCHS },
   });
   return isKnown() ? undefined : "the session's group key is not the account's";
 }

@@ -1,8 +1,8 @@
 /**
- * Tallies: the records by which a role with side effects learns whether its optional messages were
- * counted. The causal past cannot show that, because it also holds events that arrived after a wait
- * was over.
- *
+ * Writes tallies: records in which a receiver lists the messages that it counted, that is,
+ * continued with. A sender with side effects needs them to know whether to undo an optional
+ * message's action. The causal past cannot show that, because it also holds events that arrived
+ * after a wait was over.
  * All are `SessionComputed` records, which the monitor allows at any point. A session has none
  * unless a role asks for them, or collects with a passed `accept` (`receive/private-checks.ts`).
  */
@@ -29,6 +29,7 @@ export function tallyStep(role: string, label = "all"): string {
   return `computed.${role}.${label}`;
 }
 
+/** Checks whether any role of the session has asked for tallies. */
 export function isRequested({ ledger, session }: RoleEnv): boolean {
   return ledger.events({ session: session.id, step: REQUEST }).length > 0;
 }

@@ -1,14 +1,16 @@
 /**
- * Vector clocks over side effects. The ledger's causal order cannot serve for commit points: it stops at a call, and it also holds
- * events that an author had received without waiting for them, such as those of a parallel block or of the next iteration.
+ * Vector clocks over side effects, which show the effects that precede a commit point: a message
+ * after which earlier effects are never undone. The ledger's causal order cannot serve for that. It
+ * stops at a call, and it also holds events that an author had received without waiting for them,
+ * such as those of a parallel block or of the next iteration.
  */
 import { lengthPrefixed, sha256Hex } from "../../crypto/hash.ts";
 import { isComputedPayload } from "../../event/computed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 
 /**
- * A vector clock that maps each thread to the stamp of its latest side effect. A role's later
- * stamps sort after its earlier ones.
+ * A vector clock that maps each thread (one sequence of a role's steps) to the stamp of its latest
+ * side effect. A role's later stamps sort after its earlier ones.
  */
 export type Clock = Readonly<Record<string, string>>;
 
@@ -48,6 +50,7 @@ export function merged(clock: Clock, other: Clock): Clock {
   return later.length === 0 ? clock : { ...clock, ...Object.fromEntries(later) };
 }
 
+/** Reads the clock in a record, without its malformed entries. */
 export function clockIn(record: SignedEvent | undefined): Clock {
   const entries = Object.entries(isComputedPayload(record?.payload) ? record.payload.hashes : {});
   const valid = entries.filter((entry) => /^[0-9a-f]{20},[0-9a-f]{32}$/.test(entry.join()));

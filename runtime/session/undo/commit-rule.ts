@@ -1,4 +1,8 @@
-/** Decides from the ledger which commit points count, and whether another may follow. `docs/internals/outcomes.md` states the rule. */
+/**
+ * Decides from the ledger which commit points count, and whether another may follow. A commit point
+ * is a message after which earlier side effects are never undone, so a failed role must know all of
+ * them before it undoes. `docs/internals/outcomes.md` states the rule.
+ */
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { CONTINUED } from "../../event/continued.ts";
@@ -28,11 +32,13 @@ export interface CommitPoint {
   readonly needs: readonly string[];
 }
 
+/** The parts of a role's environment that are needed to judge commit points. */
 export type Witness = Pick<RoleEnv, "ledger" | "session" | "hosting" | "device" | "past">;
 
 /** The number of epochs by which a device's clock may be behind the session opener's. */
 const MAX_SKEW = 3600;
 
+/** Lists the commit points of all roles' scripts, including those in calls. */
 export function commitPointsOf({ scripts, session, script: own }: RoleEnv): readonly CommitPoint[] {
   if (!Object.values(scripts).some(hasCommitPoint)) return [];
   return Object.values(scripts).flatMap(({ role, steps, streams }) =>

@@ -1,6 +1,7 @@
 /**
  * Tracks the side effects that causally precede the next step of a thread: one sequence of a role's
- * steps. Each parallel block has its own thread.
+ * steps. Each parallel block has its own thread. Every message carries this vector clock, so that a
+ * commit point (a message with `commits`) shows which effects it makes final.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
@@ -116,11 +117,11 @@ export class Thread {
     const one = result.kind === "Event" && result.event ? [result.event] : [];
     for (const { hash } of result.kind === "CollectedEvents" ? result.events : one) {
       const message = role.env.ledger.get(hash);
-      if (message !== undefined) this.#hear(role, message, isAwaited);
+      if (message !== undefined) this.#mergeClock(role, message, isAwaited);
     }
   }
 
-  #hear(role: Finishing, message: SignedEvent, isAwaited: boolean): void {
+  #mergeClock(role: Finishing, message: SignedEvent, isAwaited: boolean): void {
     const { env } = role;
     const { session, step, iteration, author } = message;
     const [record] = [clockStep("past", step), clockStep("commit", step)].flatMap((each) =>
@@ -129,8 +130,8 @@ export class Thread {
     this.past = { ...this.past, heard: merged(this.past.heard, clockIn(record)) };
     const sender = committerOf(env, labelOf(step));
     if (sender === undefined || !isAwaited) return;
-    // Include the effects that the sender must have seen, so that a Byzantine sender cannot get a
-    // refund by omitting this role from its clock.
+    // Add this role's effects that the sender had to wait for, whatever the sender's clock says. A
+    // Byzantine sender could otherwise omit them, and so have them undone, as in a refund.
     this.#commits.include(message, this.past.told[outerName(role, sender)] ?? {});
     if (isServer(env) && author !== env.device.id && !this.#isClosed)
       writeNote(role, clockStep("seen", step), iteration);

@@ -1,6 +1,7 @@
 /**
- * Stamps a role's side effects, and follows the commit points that make them final, even after the
- * role has ended.
+ * Follows the commit points that make a role's side effects final, even after the role has ended. A
+ * commit point is a message after which earlier effects are never undone. Each effect gets a stamp,
+ * an entry in a vector clock, and is final once a commit point's clock covers that stamp.
  */
 import { toHex } from "../../crypto/hash.ts";
 import { labelOf } from "../../event/addressed.ts";
@@ -22,6 +23,10 @@ const TERMS = "commit terms";
 const STATE = "commit state";
 const STAMP = "commit stamp ";
 
+/**
+ * The fixed inputs of a role's commit tracking: the secret that authenticates its stamps, and the
+ * protocol's commit points.
+ */
 interface Terms {
   readonly secret: string;
   readonly points: readonly CommitPoint[];
@@ -89,8 +94,8 @@ export class Commits {
     this.#state = { ...START, ...readEntry(journal.recovered(STATE) ?? "{}") };
     this.#scan();
     this.#unsubscribe = ledger.subscribe((event) => {
-      this.#take(event);
-      if (this.#count() || effects.hasStopped) onChange();
+      this.#noteCommitPoint(event);
+      if (this.#applyPending() || effects.hasStopped) onChange();
     });
     off?.addEventListener("abort", this.close);
   }
@@ -144,13 +149,13 @@ export class Commits {
   include(commit: SignedEvent, own: Clock): void {
     this.#pending.set(commit, {
       ...this.#pending.get(commit),
-      ...merged(this.#own(this.#pending.get(commit)), own),
+      ...merged(this.#ownStamps(this.#pending.get(commit)), own),
     });
-    if (this.#count()) this.#onChange();
+    if (this.#applyPending()) this.#onChange();
   }
 
   isFinal(key: string): boolean {
-    return this.#isIn(this.#state.final, key);
+    return this.#covers(this.#state.final, key);
   }
 
   /**
@@ -159,21 +164,21 @@ export class Commits {
    */
   missing(key: string): readonly string[] {
     const { published, isOver } = this.#state;
-    if (isOver || !this.#isIn(published, key) || this.isFinal(key)) return [];
+    if (isOver || !this.#covers(published, key) || this.isFinal(key)) return [];
     return this.#missing ?? [];
   }
 
   /**
-   * Rereads the ledger for a stopped role. Call it before `isFinal` and `missing`. A ledger shows a
-   * whole batch of events before it announces the first, so a sender's end can be visible while its
-   * commit point is still unannounced.
+   * Rereads the ledger for a stopped role. Call it before `isFinal` and `missing`. A ledger adds a
+   * whole batch of events before it notifies subscribers of the first, so a sender's end can be
+   * visible before this object has been notified of its commit point.
    */
   catchUp(): void {
     const { hasStopped, all, options } = this.#effects;
     if (!hasStopped || all.size === 0 || this.#missing?.length === 0) return;
     this.#missing = awaitedCommitters(this.#witness(), options.role, this.#terms.points);
     if (this.#missing.length === 0) this.#scan();
-    else this.#count();
+    else this.#applyPending();
   }
 
   /**
@@ -199,15 +204,15 @@ export class Commits {
       ? recentSessions(ledger)
       : [];
     for (const id of new Set([this.#effects.options.session, ...nested].map((each) => each.id)))
-      for (const event of ledger.events({ session: id })) this.#take(event);
-    this.#count();
+      for (const event of ledger.events({ session: id })) this.#noteCommitPoint(event);
+    this.#applyPending();
   }
 
   /**
    * Notes a commit point once both its message and its clock record are present. They can arrive in
    * either order.
    */
-  #take({ session, author, iteration, step: given }: SignedEvent): void {
+  #noteCommitPoint({ session, author, iteration, step: given }: SignedEvent): void {
     const step = clockedStep("commit", given) ?? given;
     if (
       !this.#terms.points.some(({ label, device }) => device === author && label === labelOf(step))
@@ -223,7 +228,7 @@ export class Commits {
   /**
    * Applies the pending commit points that count. Returns true if more effects have become final.
    */
-  #count(): boolean {
+  #applyPending(): boolean {
     const { finalRecord } = this;
     const env = this.#witness();
     const clocks = finalRecord === undefined ? [] : [clockIn(finalRecord)];
@@ -236,18 +241,18 @@ export class Commits {
       clocks.push(clock);
     }
     const before = this.#state;
-    const final = clocks.map((clock) => this.#own(clock)).reduce(merged, before.final);
+    const final = clocks.map((clock) => this.#ownStamps(clock)).reduce(merged, before.final);
     const shared = isServer(env) ? clocks.reduce(merged, before.shared) : before.shared;
     if (before.isOver || (final === before.final && shared === before.shared)) return false;
     this.#save({ final, shared });
     return true;
   }
 
-  #own(clock: Clock = {}): Clock {
+  #ownStamps(clock: Clock = {}): Clock {
     return ownPart(this.#terms.secret, clock);
   }
 
-  #isIn(clock: Clock, key: string): boolean {
+  #covers(clock: Clock, key: string): boolean {
     const stamp = this.#stampAt(key);
     return stamp !== undefined && covers(clock, stamp);
   }

@@ -1,4 +1,8 @@
-/** Undoes a role's steps, the latest first, as their fates are decided. */
+/**
+ * Undoes a role's side effects, the latest first, as `review.ts` finds them due. A failing `undo`
+ * is retried with backoff. An effect that cannot be undone is reported to the application as an
+ * orphan.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
@@ -7,7 +11,7 @@ import { recordSettled } from "../journal/effect.ts";
 import type { Effect } from "../journal/effect.ts";
 import { ACTION_WITHIN } from "../journal/effects.ts";
 import { Doubts } from "./doubts.ts";
-import { completedElsewhere, undoFailed, unsettled } from "./reports.ts";
+import { completedElsewhereError, undoFailedError, outcomeUnknownError } from "./reports.ts";
 import { awaitChange, epochAfter } from "./review-wait.ts";
 import type { Settling } from "./review-wait.ts";
 import type { EffectReview } from "./review.ts";
@@ -135,8 +139,8 @@ export class Compensation {
       if (end === "failed" && table.device.keepsJournals) return false;
       if (end !== "undone") review.reportAsOrphan(effect);
     } else if (fate.as === "elsewhere")
-      reporter.tell((this.remark = completedElsewhere(reporter.orphanOf(effect), session)));
-    else if (fate.as === "unknown") reporter.tell(unsettled(reporter.orphanOf(effect)));
+      reporter.tell((this.remark = completedElsewhereError(reporter.orphanOf(effect), session)));
+    else if (fate.as === "unknown") reporter.tell(outcomeUnknownError(reporter.orphanOf(effect)));
     else review.confirm(effect);
     if (due.has(effect)) {
       recordSettled(journal, key);
@@ -160,6 +164,10 @@ export class Compensation {
     return this.#sorted.pop();
   }
 
+  /**
+   * Calls an effect's `undo`, with retries. The result is `failed` if the attempts ran out, and
+   * `impossible` if the action has no answer or undoing was abandoned.
+   */
   *#undo(effect: Effect): Task<"undone" | "failed" | "impossible"> {
     const { due, reporter, table } = this.#review;
     const undoer = this.#undoer;
@@ -169,7 +177,7 @@ export class Compensation {
       const failure = yield* undoer.undo(effect.call, orphan);
       if (failure === undefined) return "undone";
       const isLast = attempt >= table.device.hosting.settings.undoAttempts;
-      reporter.tell(undoFailed(orphan, failure.cause, !isLast || table.device.keepsJournals));
+      reporter.tell(undoFailedError(orphan, failure.cause, !isLast || table.device.keepsJournals));
       if (isLast) return "failed";
       this.#enter("resting");
       const pause = backoff(attempt - 1, { first: 1, max: MAX_PAUSE });
@@ -181,7 +189,8 @@ export class Compensation {
   }
 
   /**
-   * Waits for the records that resolve a doubt. Returns false if a simulated role stays in doubt.
+   * Waits for the peers' records that decide the undecided effects. Returns false if a simulated
+   * role's time limit passes first.
    */
   *#awaitRecords(): Task<boolean> {
     const error = yield* this.#doubts.awaitRecords();

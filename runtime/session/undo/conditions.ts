@@ -1,6 +1,7 @@
 /**
- * Tracks the conditions under which an effect counts even if its role succeeds: the optional calls
- * around it, its optional message, and the steps after the role's end.
+ * Tracks the conditions that can require a side effect to be undone or reported although its role
+ * succeeds: an optional call around it fails, no receiver continues with its optional message, or a
+ * step fails after the role's end. If none of these happens, the effect *counts*.
  */
 import { boundedCache } from "../../bounded-cache.ts";
 import { getOrMake } from "../../get-or-make.ts";
@@ -29,7 +30,7 @@ const UNSETTLED = "undo unsettled ";
 const ENTRIES = { open: "open", keep: "", undo: "undo" } as const;
 
 /** The conditions of a step with an `undo`, as the scripts show them. */
-interface Scripted {
+interface ScriptConditions {
   readonly scope: Scope;
   readonly calls: readonly Scope[];
   readonly message: Message | undefined;
@@ -49,7 +50,7 @@ export class Conditions {
    * The conditions that come from the scripts. This map and the next two are keyed by the action's
    * journal key.
    */
-  readonly #scripted = new Map<string, Scripted>();
+  readonly #scripted = new Map<string, ScriptConditions>();
   readonly #dependencies = new Map<string, Dependency>();
   readonly #settled = new Map<string, Decision>();
   /** The verdicts on calls, by session. Each is valid until that session's next event. */
@@ -151,7 +152,11 @@ export class Conditions {
     for (const session of this.#subscriptions.keys()) this.#unsubscribe(session);
   }
 
-  #verdictByScripts(key: string, scripted: Scripted): Verdict {
+  /**
+   * Combines the verdicts on a step's optional calls and message. The step is undone if any of them
+   * does not count, and kept once all do.
+   */
+  #verdictByScripts(key: string, scripted: ScriptConditions): Verdict {
     const { scope, calls, message } = scripted;
     const verdicts = [
       ...calls.map((call) =>
@@ -166,6 +171,10 @@ export class Conditions {
     return { decision: isKept ? "keep" : undefined, missing };
   }
 
+  /**
+   * Decides on a journalled dependency of a step without `undo`. The step is kept if no record
+   * decides in time.
+   */
   #decisionOn({ session, script, subject, until }: Dependency): Decision | undefined {
     const { ledger, device, time } = this.#owner;
     const table = this.#table;
@@ -183,7 +192,7 @@ export class Conditions {
   }
 
   /** Checks that the step's message was never written, and never will be. */
-  #isUnsent({ scope: { env }, message }: Scripted): boolean {
+  #isUnsent({ scope: { env }, message }: ScriptConditions): boolean {
     // A missing message proves nothing if a stream has dropped its segment.
     if (message === undefined || env.ledger.hasExpired?.(env.session.id) === true) return false;
     const isOver = this.#table.hasStopped || ownEnd(env).abort !== undefined;
@@ -234,7 +243,7 @@ export class Conditions {
   }
 }
 
-function sessionsOf({ scope, calls }: Scripted): readonly string[] {
+function sessionsOf({ scope, calls }: ScriptConditions): readonly string[] {
   return [scope, ...calls].map(({ env }) => env.session.id);
 }
 

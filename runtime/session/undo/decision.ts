@@ -13,6 +13,7 @@ import { requiredRoles } from "../role/required-roles.ts";
 
 export type Decision = "keep" | "undo";
 
+/** A session's decision, if the records give one yet, with the progress that it follows from. */
 export interface Outlook {
   readonly decision: Decision | undefined;
   /** The progress of the roles whose records decide. */
@@ -74,6 +75,7 @@ export function callVerdict(role: Role, collectors: readonly string[]): Verdict 
   return { decision: missing.length === 0 ? "undo" : undefined, missing };
 }
 
+/** Returns the devices whose roles have not recorded their end. */
 export function missingOf(standings: readonly Standing[]): readonly string[] {
   return standings.flatMap((each) => (each.hasEnded ? [] : each.device));
 }
@@ -99,6 +101,11 @@ export function failsWithoutServer(role: Role): boolean {
   return outlookOf(role).deciders.some(({ hasFailed, mustSend }) => hasFailed && mustSend);
 }
 
+/**
+ * Applies the rule to the deciding roles' progress: undo if one has failed, keep if one completed
+ * after every last message, and undo if all have ended otherwise. Returns `undefined` until one of
+ * these holds.
+ */
 function decisionOf({ env: { past } }: Role, deciders: readonly Standing[]): Decision | undefined {
   if (deciders.some(({ hasFailed }) => hasFailed)) return "undo";
   if (!deciders.every((each) => each.isThrough || each.hasEnded)) return undefined;
@@ -108,8 +115,8 @@ function decisionOf({ env: { past } }: Role, deciders: readonly Standing[]): Dec
     deciders.every(({ lastMessage, abort, isThrough }) => {
       if (lastMessage !== undefined && !past.isBefore(lastMessage.hash, hash)) return false;
       if (abort === undefined || isThrough) return true;
-      // This decider timed out with a step left. Only the peer whose message it missed can overrule
-      // that.
+      // This decider timed out with a step left. A completion overrules that only if its role sent
+      // a message that the decider had not seen when it aborted.
       const missed = peer.hasCalls ? peer.completion : peer.lastMessage;
       return missed !== undefined && !past.isBefore(missed.hash, abort.hash);
     });

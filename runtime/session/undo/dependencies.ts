@@ -1,6 +1,8 @@
 /**
- * Journals the records on which a step without `undo` depends: the count of its optional message, or the steps after its
- * role's end. An entry describes them in full, because a host that restarts may not have the scripts.
+ * Journals the later events that decide whether a side effect without `undo` must be reported as an
+ * orphan: whether a receiver continues with its optional message, and whether the other roles'
+ * remaining steps succeed. An entry describes them in full, because a host that restarts may not
+ * have the scripts.
  */
 import type { Finishing, Hold } from "../finish/complete.ts";
 import type { ActionCall, Site } from "../journal/effect.ts";
@@ -35,7 +37,7 @@ export function followMessage(
 ): void {
   const message = messageOf(role.env, site);
   if (message?.receivers === undefined) return;
-  if (undo === undefined) follow(role, key, message);
+  if (undo === undefined) recordDependency(role, key, message);
   if (message.receivers !== "vote") requestTallies(role);
 }
 
@@ -50,14 +52,14 @@ export function laterStepsHold(role: Finishing): Hold | undefined {
     needsRecord: false,
     *wait() {
       const steps = laterStepsOf(role);
-      if (steps !== undefined) follow(role, LATER_STEPS, steps);
+      if (steps !== undefined) recordDependency(role, LATER_STEPS, steps);
       yield* secret.journal.flush();
       return undefined;
     },
   };
 }
 
-function follow({ env }: Finishing, key: string, subject: Dependency["subject"]): void {
+function recordDependency({ env }: Finishing, key: string, subject: Dependency["subject"]): void {
   const { session, script, effects, hosting, time } = env;
   const entry: Dependency = {
     session: { id: session.id, participants: session.participants },
@@ -72,8 +74,8 @@ function follow({ env }: Finishing, key: string, subject: Dependency["subject"])
 }
 
 export function readDependency(text: string): Dependency;
-// An unchecked cast, which is safe because the journal is authenticated and `follow` wrote the
-// entry.
+// An unchecked cast, which is safe because the journal is authenticated and `recordDependency`
+// wrote the entry.
 export function readDependency(text: string): unknown {
   const entry: unknown = JSON.parse(text);
   return entry;

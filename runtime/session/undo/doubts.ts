@@ -1,15 +1,16 @@
 /**
- * Waits for the records that decide a stopped role's effects. A served session waits only briefly,
- * and a device reports the doubt to the application. Steps with and without an `undo` wait
- * separately, so that a failing `undo` delays no report.
+ * Waits for the records that decide a stopped role's effects that are in doubt: they can be neither
+ * kept nor undone, because a silent peer may have completed the session or used them. A served
+ * session waits only briefly, and a device reports the doubt to the application. Steps with and
+ * without an `undo` wait separately, so that a failing `undo` delays no report.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Task } from "../../task.ts";
 import type { Effect } from "../journal/effect.ts";
 import type { Decision } from "./decision.ts";
 import type { Question } from "./fate.ts";
-import { playingLead } from "./records.ts";
-import { inDoubt, undecided } from "./reports.ts";
+import { runningServerSignal } from "./records.ts";
+import { inDoubtError, noServerDecisionError } from "./reports.ts";
 import { awaitChange, epochAfter } from "./review-wait.ts";
 import type { Settling } from "./review-wait.ts";
 import { endCall } from "./scopes.ts";
@@ -44,7 +45,11 @@ export class Doubts {
    */
   get isBusy(): boolean {
     const { rule } = this.#settling.review.table.device.hosting;
-    return rule.decider === "server" && playingLead(rule) === undefined && this.effects.length > 0;
+    return (
+      rule.decider === "server" &&
+      runningServerSignal(rule) === undefined &&
+      this.effects.length > 0
+    );
   }
 
   /** Waits until none of the steps without an `undo` is in doubt. */
@@ -64,7 +69,7 @@ export class Doubts {
       for (const scope of records.conditions.callsAround(call.key)) endCall(scope);
     if (settling.undoer !== undefined && !this.isBusy) yield* table.options.journal.flush();
     if (rule.decider === "peers") return yield* this.#awaitPeers();
-    const lead = playingLead(rule);
+    const lead = runningServerSignal(rule);
     if (lead !== undefined)
       yield* awaitChange(settling, () => lead.aborted || this.#isDecided(), Infinity, lead);
     const isDecided = yield* awaitChange(
@@ -72,7 +77,7 @@ export class Doubts {
       this.#isDecided,
       epochAfter(settling, SERVER_WITHIN),
     );
-    return isDecided ? undefined : this.#end();
+    return isDecided ? undefined : this.#endUndecided();
   }
 
   readonly #isDecided = (): boolean => {
@@ -85,15 +90,21 @@ export class Doubts {
    * Ends the wait without a decision from the server, because a served session is not kept for long
    * after its end.
    */
-  #end(): ProtocolError | undefined {
+  #endUndecided(): ProtocolError | undefined {
     const { review } = this.#settling;
     const { doubts, records, reporter } = review;
     if (this.#question() === "session" && records.decideWithoutServer()) return undefined;
     const last = this.effects.findLast((effect) => doubts.get(effect)?.about !== "count");
     review.endDoubts(this.effects);
-    return last && !records.isLeftToServer ? undecided(reporter.orphanOf(last)) : undefined;
+    return last && !records.isLeftToServer
+      ? noServerDecisionError(reporter.orphanOf(last))
+      : undefined;
   }
 
+  /**
+   * Waits for the peers' records, and reports an `InDoubt` error if they do not come soon. Returns
+   * that error only if a simulated role's time limit passes.
+   */
   *#awaitPeers(): Task<ProtocolError | undefined> {
     const settling = this.#settling;
     const { table, doubts, reporter } = settling.review;
@@ -107,7 +118,7 @@ export class Doubts {
       missing: [...new Set(effects.flatMap((effect) => doubts.get(effect)?.missing ?? []))],
       settle: (decision: Decision) => this.#choose(effects, decision),
     };
-    const error = inDoubt(doubt, this.#question());
+    const error = inDoubtError(doubt, this.#question());
     reporter.tell(error);
     const { maxDoubt = Infinity } = table.device.hosting.settings;
     const deadline = settling.undoer ? settling.owner.time.epoch() + maxDoubt : Infinity;

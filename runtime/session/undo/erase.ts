@@ -1,4 +1,7 @@
-/** Erases the secret and the journal of a role that has ended, once its orphans have been reported. */
+/**
+ * Erases the secret and the journal of a role that has ended, once its orphans (side effects that
+ * are in no result) have been reported.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SessionState } from "../../account/sessions.ts";
 import { rolesPlayedBy } from "../../event/session.ts";

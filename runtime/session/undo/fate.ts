@@ -1,4 +1,9 @@
-/** Decides the fate of one side effect, with or without an `undo`, on every host. `docs/internals/outcomes.md` states the rule. */
+/**
+ * Decides the fate of one side effect: keep it, undo it, report it to the application as an orphan,
+ * or wait. An effect *counts* unless it belongs to an optional call or message that the other roles
+ * continued without. The decision is a pure function, which all hosts share.
+ * `docs/internals/outcomes.md` states the rule.
+ */
 import type { RolePhase } from "../journal/effect-table.ts";
 import type { Use } from "../journal/effect.ts";
 import type { OutcomeRule } from "../journal/hosting.ts";
@@ -97,15 +102,17 @@ type Rule = Pick<OutcomeRule, "decider">;
 const UNDO: Fate = { kind: "undo" };
 const REPORT: Fate = { kind: "report" };
 
+/** Returns an effect's fate, from its own state and from the records of its role and session. */
 export function fateOf(effect: EffectState, records: Records, rule: Rule): Fate {
   const { phase } = records;
   if (effect.status === undefined) return wait("action");
-  if (phase === "running") return whileRunning(effect, records);
-  if (phase === "paused" || phase === "unrecorded") return untilRestart(effect, records);
-  const fate = afterEnd(effect, records);
+  if (phase === "running") return fateWhileRunning(effect, records);
+  if (phase === "paused" || phase === "unrecorded") return fateUntilRestart(effect, records);
+  const fate = fateAfterEnd(effect, records);
   if (fate.kind !== "doubt" || !records.isOverdue) return fate;
-  // A served message stands unless a record shows that nobody counted it. That needs the server,
-  // through which such a record would arrive.
+  // The host has stopped waiting for records. In a served session, an optional message stands
+  // unless a record shows that nobody counted it. That does not apply if the role has lost its
+  // server, through which such a record would arrive.
   const stands = fate.about === "count" && rule.decider === "server" && !records.isLeftToServer;
   return stands ? { kind: "keep", as: "unknown" } : REPORT;
 }
@@ -118,7 +125,8 @@ export function reversalOf({ undo, status }: Pick<EffectState, "undo" | "status"
   return undo === "available" && status !== "threw" ? UNDO : REPORT;
 }
 
-function whileRunning(effect: EffectState, records: Records): Fate {
+/** Returns the fate of an effect whose role is still running. */
+function fateWhileRunning(effect: EffectState, records: Records): Fate {
   const { use } = effect;
   const reversal = reversalOf(effect);
   if (use === "unused" || use === "late") return reversal;
@@ -143,13 +151,14 @@ function whileRunning(effect: EffectState, records: Records): Fate {
  * Returns the fate of an effect whose role will resume. Nothing is undone, because the next run may
  * still use the answer, and a report says so with `resumes`.
  */
-function untilRestart({ use, isJournalled }: EffectState, records: Records): Fate {
+function fateUntilRestart({ use, isJournalled }: EffectState, records: Records): Fate {
   if (use === "unused" || use === "late") return REPORT;
   const isRecovered = records.phase === "paused" && isJournalled;
   return isRecovered || records.isCommitted() ? wait("restart") : REPORT;
 }
 
-function afterEnd(effect: EffectState, records: Records): Fate {
+/** Returns the fate of an effect whose role has ended for good. */
+function fateAfterEnd(effect: EffectState, records: Records): Fate {
   const { use } = effect;
   const { phase } = records;
   // After an interrupted `save`, report instead of undoing, because the `save` may still succeed.

@@ -1,4 +1,10 @@
-/** Keeps a role with side effects from completing while a later step of another role can still fail. */
+/**
+ * Keeps a role with side effects from completing while a later step of another role can still fail.
+ * If a bank has charged a card and the shop's next step throws, the bank must still be there to
+ * undo the charge. This wait after the script's return is a *hold*. Its length depends on whether
+ * the role is a peer, a server, a client or in an optional call. The *deciders* are the roles whose
+ * records decide the outcome (`decision.ts`).
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { membersOf } from "../../event/session.ts";
 import { protocolFacts } from "../../interpreter/protocol-facts.ts";
@@ -37,8 +43,8 @@ import { waitPaced } from "./paced.ts";
 import type { Scope } from "./scopes.ts";
 
 /**
- * The epochs that a server waits for its clients to finish their steps. `CALLEE_GRACE` is the wait
- * for a callee's receivers.
+ * The epochs that a server waits for its clients to finish their steps. `CALLEE_GRACE` is the
+ * epochs that a role in an optional call waits for the peers that only have to receive.
  */
 const CLIENTS_WITHIN = 3600;
 const CALLEE_GRACE = 2;
@@ -69,12 +75,16 @@ export function holdOf(role: Finishing): Hold | undefined {
   };
 }
 
+/**
+ * Holds a role that has something to undo, in a session where no server has a role, until the other
+ * roles have no steps left. A role that is not a decider also waits for the deciders to complete.
+ */
 function* holdForPeers(
   role: Finishing,
   label: string,
   onFollowing: () => void,
 ): Task<ProtocolError | undefined> {
-  const deadline = doubtEnd(role);
+  const deadline = simulationDeadline(role);
   if (requiredRoles(role.env).length === 0) return yield* awaitMessages(role, label, deadline);
   const error =
     (yield* awaitSteps(role, label, deadline, true)) ??
@@ -99,13 +109,14 @@ function serverHold(role: Finishing): Hold | undefined {
     nodesWithin(Object.values(scripts)).some(isOnceInContract);
   if (!hasEffects) return undefined;
   const isClient = (each: Standing): boolean => each.device !== device.id;
-  const acting = (each: Standing): boolean => isClient(each) && !each.isThrough;
-  // Count idle steps here, because the role's record is needed to show that a failure in one came
-  // after its last step.
+  const isStillActing = (each: Standing): boolean => isClient(each) && !each.isThrough;
+  // Unlike the wait below, count the clients' `local` steps without side effects here. The hold
+  // makes this role record that its script has returned, and that record shows that a failure in
+  // such a step came too late to end the session.
   const view = ledgerViewOf(env, script.role);
   if (
     !pendingSenders(role, view).some(isClient) &&
-    !(hasUndo && outlookOf(role, view).deciders.some(acting))
+    !(hasUndo && outlookOf(role, view).deciders.some(isStillActing))
   )
     return undefined;
   return {
@@ -118,11 +129,11 @@ function serverHold(role: Finishing): Hold | undefined {
       if (failure !== undefined || !hasUndo) return failure;
       const deadline = keepDeadline(
         "hold",
-        Math.min(time.epoch() + CLIENTS_WITHIN, doubtEnd(role)),
+        Math.min(time.epoch() + CLIENTS_WITHIN, simulationDeadline(role)),
       );
       const awaited = awaitedOnServer(env, Object.keys(scripts), deadline - CLIENTS_WITHIN);
-      const error = yield* awaitDeciders(role, label, acting, deadline, awaited);
-      return error === "late" ? timeout(role, label) : error;
+      const error = yield* awaitDeciders(role, label, isStillActing, deadline, awaited);
+      return error === "late" ? holdTimeoutError(role, label) : error;
     },
   };
 }
@@ -137,12 +148,12 @@ function* holdClient(role: Finishing, label: string): Task<ProtocolError | undef
     abort.failure ??
     serverEnd(env) ??
     (serverState(env) === "stopped" ? serverFailure() : undefined);
-  const deadline = doubtEnd(role);
+  const deadline = simulationDeadline(role);
   const end = yield* waitFor({
     ...abortWatch(abort.waitAt(label)),
     check,
     deadline,
-    atDeadline: () => timeout(role, label),
+    atDeadline: () => holdTimeoutError(role, label),
     isExternal: true,
   });
   return end === "completed" ? yield* awaitMessages(role, label, deadline) : end;
@@ -167,7 +178,8 @@ function* awaitMessages(
         ),
       )
       .find((members) => members.every((each) => each.abort));
-    // Within one family, a member that waited in vain for another is among the senders.
+    // If all remaining senders have aborted, and one only forwarded another's abort, the messages
+    // will never come. That happens if a family member waited in vain for another member.
     const stranded = senders.every((each) => each.abort)
       ? senders.find((each) => each.abort && abortCauseOf(each.abort)?.isPassedOn)
       : undefined;
@@ -176,11 +188,11 @@ function* awaitMessages(
   };
   const end = yield* waitPaced({
     ...abort.waitAt(label),
-    listen: followCalls(env),
+    listen: watchCalls(env),
     check,
     awaited,
     deadline,
-    atDeadline: () => timeout(role, label),
+    atDeadline: () => holdTimeoutError(role, label),
     kind: "NewEvents",
     need: 0,
     missing: () => [...new Set(senders.map(({ device }) => device))],
@@ -192,13 +204,13 @@ function* awaitMessages(
  * Returns a subscription to the whole ledger if the protocol has calls, because the remaining steps
  * may be in their sessions.
  */
-function followCalls({ ledger, scripts }: RoleEnv): (wake: () => void) => () => void {
+function watchCalls({ ledger, scripts }: RoleEnv): (wake: () => void) => () => void {
   const hasCalls = protocolFacts(scripts).callees.size > 0;
   return (wake) => (hasCalls ? ledger.subscribe(wake) : () => undefined);
 }
 
 /** Returns the epoch at which a simulated role stops waiting, or `Infinity` for a real one. */
-function doubtEnd({ env }: Finishing): number {
+function simulationDeadline({ env }: Finishing): number {
   const {
     rule,
     settings: { maxDoubt },
@@ -231,19 +243,23 @@ export function callHold(role: Finishing, scope: Scope | undefined): Hold | unde
   };
 }
 
+/**
+ * Holds a role in an optional call until the other roles' steps are done, for at most the call's
+ * own duration.
+ */
 function* awaitCallee(role: Finishing, label: string): Task<ProtocolError | undefined> {
   const { env } = role;
-  const patience = Math.max(sessionDuration(env, 0), COMPARE_WITHIN);
-  const deadline = env.keepDeadline("hold", env.time.epoch() + patience);
-  const awaited = awaitedOnServer(env, Object.keys(env.scripts), deadline - patience);
+  const maxWait = Math.max(sessionDuration(env, 0), COMPARE_WITHIN);
+  const deadline = env.keepDeadline("hold", env.time.epoch() + maxWait);
+  const awaited = awaitedOnServer(env, Object.keys(env.scripts), deadline - maxWait);
   const error = yield* awaitSteps(role, label, deadline, isRequired(role), awaited);
   return error ?? (yield* awaitReceivers(role, label, CALLEE_GRACE));
 }
 
 /**
  * Waits until the deciding roles have no steps left.
- * @param areStepsEnough if false, also waits for a completion, as a role must whose own records
- * decide nothing
+ * @param areStepsEnough if false, also waits for them to complete. A role that is not a decider
+ * needs that, because its own completion would not keep the session
  */
 function* awaitSteps(
   role: Finishing,
@@ -252,10 +268,10 @@ function* awaitSteps(
   areStepsEnough = isRequired(role),
   awaited?: Awaited,
 ): Task<ProtocolError | undefined> {
-  const acting = (each: Standing): boolean =>
+  const isStillActing = (each: Standing): boolean =>
     areStepsEnough ? !each.isThrough : each.completion === undefined;
-  const error = yield* awaitDeciders(role, label, acting, deadline, awaited);
-  return error === "late" ? timeout(role, label) : error;
+  const error = yield* awaitDeciders(role, label, isStillActing, deadline, awaited);
+  return error === "late" ? holdTimeoutError(role, label) : error;
 }
 
 /**
@@ -271,6 +287,10 @@ function* awaitReceivers(
   return error === "late" ? undefined : error;
 }
 
+/**
+ * Waits until the session is decided as kept, or `isAwaited` holds for no decider. Returns the
+ * error if the session fails, and `"late"` at the deadline.
+ */
 function* awaitDeciders(
   role: Finishing,
   label: string,
@@ -289,13 +309,13 @@ function* awaitDeciders(
     if (ended?.abort !== undefined) return errorOfAbortRecord(role.env, label, ended.abort);
     const outer = abort.caller?.aborts();
     if (outer?.decided === true) return abortedError(outer, placeOf(env, label), []);
-    if (decision === "undo") return timeout(role, label);
+    if (decision === "undo") return holdTimeoutError(role, label);
     missing = [...new Set(deciders.filter(isAwaited).map(({ device }) => device))];
     return missing.length === 0 ? "over" : undefined;
   };
   const end = yield* waitPaced({
     ...abort.waitAt(label),
-    listen: followCalls(env),
+    listen: watchCalls(env),
     check,
     awaited,
     // Stop before the expiry, so that an offline peer that only has to receive cannot turn a
@@ -309,7 +329,7 @@ function* awaitDeciders(
   return end === "over" ? undefined : end;
 }
 
-function timeout({ env }: Finishing, label: string): ProtocolError {
+function holdTimeoutError({ env }: Finishing, label: string): ProtocolError {
   return new ProtocolError({
     code: "Timeout",
     reason: env.session.expires === undefined ? "Timeout" : "Expired",

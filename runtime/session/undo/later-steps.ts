@@ -63,6 +63,10 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
   return awaited.length === 0 ? undefined : { awaited, decisive };
 }
 
+/**
+ * Decides from the ledger whether the later steps have succeeded (`"keep"`) or failed (`"undo"`).
+ * Returns `undefined` while they may do either.
+ */
 export function laterDecision(
   { ledger, session, past }: Author,
   { awaited, decisive }: LaterSteps,

@@ -1,4 +1,8 @@
-/** Decides from a session's records whether any receiver has counted an optional message of this device. */
+/**
+ * Decides from a session's records whether any receiver has counted (continued with) an optional
+ * message of this device. If none has, the side effect of the message's action is undone. Receivers
+ * list the messages that they counted in records called tallies.
+ */
 import { addressedStep } from "../../event/addressed.ts";
 import { membersOf } from "../../event/session.ts";
 import { voteStep } from "../../event/vote.ts";
@@ -53,6 +57,10 @@ export function eventOf(env: Author, { step, iteration }: Message): SignedEvent 
   return recordOf(env, env.device.id, step, iteration);
 }
 
+/**
+ * Returns `keep` once a receiver has counted the message, and `undo` once none can. Until then, it
+ * lists the devices whose records are missing.
+ */
 export function messageVerdict(env: Author, message: Message): Verdict {
   const { receivers } = message;
   if (receivers === undefined) return { decision: "keep", missing: [] };
@@ -71,18 +79,20 @@ function hasCounted(
 ): boolean | undefined {
   const sent = eventOf(env, message);
   const tally = recordOf(env, device, tallyStep(role, message.label), message.iteration);
-  if (tally !== undefined) return sent !== undefined && lists(tally, sent);
+  if (tally !== undefined) return sent !== undefined && tallyLists(tally, sent);
   const { afterLastStep: end, hasEnded, isCompleted } = endOf(env, role, device);
   if (end === undefined) return undefined;
   if (sent === undefined || !env.past.isBefore(sent.hash, end.hash)) return false;
   if (!hasEnded) return undefined;
-  // A receiver that had the request would have written a tally, unless it runs an earlier release.
+  // The receiver has ended with the message in its causal past, but without a tally. Assume that it
+  // counted the message if it was not asked for tallies in time, or completed under an earlier
+  // release, which writes none.
   const request = recordOf(env, env.device.id, REQUEST);
   if (request === undefined || request.nonce > sent.nonce) return true;
   return isCompleted && recordOf(env, device, tallyStep(role)) === undefined;
 }
 
-function lists({ payload }: SignedEvent, { author, hash }: SignedEvent): boolean {
+function tallyLists({ payload }: SignedEvent, { author, hash }: SignedEvent): boolean {
   return Reflect.get(Object(Reflect.get(Object(payload), "hashes")), author) === hash;
 }
 

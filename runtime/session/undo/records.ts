@@ -1,4 +1,8 @@
-/** Reads the facts that `fateOf` needs from a role's journal and from the ledger. It journals a decision when it first reads it. */
+/**
+ * Reads the facts from which `fateOf` decides whether a side effect is kept or undone: commit
+ * points, optional calls and messages, and the session's decision. They come from the role's
+ * journal and from the ledger. The decision is journalled when it is first read.
+ */
 import type { Finishing } from "../finish/complete.ts";
 import { isServer, serverRoles, serverState } from "../finish/server-rule.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
@@ -28,7 +32,7 @@ const DECISION = "undo decision";
  * Returns the signal that fires when the server's own roles stop, if this is a member on the server
  * and they are still running.
  */
-export function playingLead(rule: OutcomeRule): AbortSignal | undefined {
+export function runningServerSignal(rule: OutcomeRule): AbortSignal | undefined {
   return rule.decider === "server" && rule.leadEnd?.aborted === false ? rule.leadEnd : undefined;
 }
 
@@ -75,7 +79,8 @@ export class EffectRecords {
     const { ledger, device } = this.#owner;
     const env = { ledger, device, session: options.session, hosting: host.hosting };
     commits?.catchUp();
-    if (role !== undefined && this.#table.phase === "failed") this.#server ??= this.#serverOf(role);
+    if (role !== undefined && this.#table.phase === "failed")
+      this.#server ??= this.#serverStateFor(role);
     return (effect, isOverdue) => {
       const { key, blocks = [] } = effect.call;
       return {
@@ -87,7 +92,7 @@ export class EffectRecords {
         count: () => conditions.verdictAt(key),
         session: () =>
           (session ??= role
-            ? this.#onSession(role)
+            ? this.#sessionDecision(role)
             : { decision: serverDecision({ env }), missing: [] }),
         laterSteps: () =>
           (later ??= conditions.verdictAt(LATER_STEPS) ?? { decision: "keep", missing: [] }),
@@ -143,6 +148,10 @@ export class EffectRecords {
     this.commits?.close();
   }
 
+  /**
+   * Checks whether an action with an `undo` is still running in the effect's lost block or failed
+   * call. That action must be undone first.
+   */
   #isBehindAction({ call: { key }, lostBlock }: Effect): boolean {
     const { conditions } = this;
     return this.#table.acting.some((other) => {
@@ -156,7 +165,7 @@ export class EffectRecords {
   /**
    * Returns the session's decision, and journals it. It is durable after the journal's next flush.
    */
-  #onSession(role: Finishing): Verdict | "unknowable" {
+  #sessionDecision(role: Finishing): Verdict | "unknowable" {
     if (this.#server === "unknown") return "unknowable";
     if (this.#decision === undefined && serverRoles(role.env).length > 0)
       this.#decide(serverDecision(role));
@@ -172,12 +181,13 @@ export class EffectRecords {
    * Returns the server's state for a failed role. A decision in the journal or on the ledger holds
    * even if the server has forgotten the session.
    */
-  #serverOf(role: Finishing): ServerState | "connected" {
+  #serverStateFor(role: Finishing): ServerState | "connected" {
     const { env } = role;
     const isRecorded =
       !isServer(env) && serverRoles(env).length > 0 && serverDecision(role) !== undefined;
     const state = this.#decision !== undefined || isRecorded ? undefined : serverState(env);
-    const isRepeatingSave = state === "unknown" && playingLead(env.hosting.rule) !== undefined;
+    const isRepeatingSave =
+      state === "unknown" && runningServerSignal(env.hosting.rule) !== undefined;
     return isRepeatingSave ? "reconnecting" : (state ?? "connected");
   }
 

@@ -1,4 +1,7 @@
-/** Passes a role's orphans to `onOrphan`, and its errors to `onError`. */
+/**
+ * Passes a role's orphans to `onOrphan`, and its errors to `onError`. An orphan is a side effect
+ * that may have happened, but is neither part of a result nor undone.
+ */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { andThen } from "../../task.ts";
@@ -7,7 +10,7 @@ import { recordSettled } from "../journal/effect.ts";
 import type { Effect } from "../journal/effect.ts";
 import { reportOrphan, tellError, withSecrets } from "../journal/orphan.ts";
 import type { ActionEnd, Orphan } from "../journal/orphan.ts";
-import { completedElsewhere } from "./reports.ts";
+import { completedElsewhereError } from "./reports.ts";
 
 export class EffectReporter {
   /** True if `onOrphan` has failed, so that the journal must stay for the next start. */
@@ -36,7 +39,7 @@ export class EffectReporter {
 
   /** Reports an effect that stands although its role has failed, and removes it from the table. */
   reportKept(effect: Effect): void {
-    const error = completedElsewhere(this.orphanOf(effect), this.#table.options.session);
+    const error = completedElsewhereError(this.orphanOf(effect), this.#table.options.session);
     this.#table.remove(effect);
     this.#settle(effect, () => (this.tell(error), true));
   }
@@ -63,6 +66,10 @@ export class EffectReporter {
     tellError(error, this.#table.device.options);
   }
 
+  /**
+   * Calls `onOrphan`. The report is final unless the role `resumes`, in which case the journal
+   * keeps the effect.
+   */
   #deliver(effect: Effect, resumes: boolean): void {
     const table = this.#table;
     const { options } = table.device;

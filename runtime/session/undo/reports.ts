@@ -1,4 +1,7 @@
-/** Builds the errors that compensation reports to the application through `onError`. */
+/**
+ * Builds the errors that `onError` receives when a side effect was not undone, or cannot be yet.
+ * Most carry an `orphan` property, which describes the action and has its answer.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Session } from "../../event/session.ts";
 import { loggable } from "../../value/loggable.ts";
@@ -7,7 +10,12 @@ import { loggableOrphan } from "../journal/orphan.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Question } from "./fate.ts";
 
-export function inDoubt(doubt: Doubt, subject: Question): ProtocolError {
+/**
+ * Builds the error for side effects that can be neither kept nor undone until silent peers send
+ * their records. `subject` is the open question: whether the session completed, a commit point was
+ * sent, or an optional step was used.
+ */
+export function inDoubtError(doubt: Doubt, subject: Question): ProtocolError {
   const { session, role, steps, missing } = doubt;
   const settle: Doubt["settle"] = (given) => {
     if (!["keep", "undo"].includes(given)) throw new TypeError('settle takes "keep" or "undo"');
@@ -35,7 +43,7 @@ export function inDoubt(doubt: Doubt, subject: Question): ProtocolError {
  * Builds the error for an action that was kept because its session completed on another device.
  * @param session the role's own session, or that of an optional call
  */
-export function completedElsewhere(orphan: Orphan, session: Session): ProtocolError {
+export function completedElsewhereError(orphan: Orphan, session: Session): ProtocolError {
   return orphanError(orphan, {
     reason: "CompletedElsewhere",
     what: `session ${session.id} failed here but counts as completed, so the action with the idempotency key ${orphan.idempotencyKey} was not undone`,
@@ -43,7 +51,11 @@ export function completedElsewhere(orphan: Orphan, session: Session): ProtocolEr
   });
 }
 
-export function undecided(orphan: Orphan): ProtocolError {
+/**
+ * Builds the error for a session whose server's decision did not arrive in time, so that its steps
+ * went to `onOrphan`.
+ */
+export function noServerDecisionError(orphan: Orphan): ProtocolError {
   return orphanError(orphan, {
     reason: "InDoubt",
     what: `the decision on session ${orphan.session.id} did not arrive in time, so its steps went to onOrphan and were not undone`,
@@ -51,7 +63,11 @@ export function undecided(orphan: Orphan): ProtocolError {
   });
 }
 
-export function unsettled(orphan: Orphan): ProtocolError {
+/**
+ * Builds the error for an action that was kept because no record shows whether its optional call or
+ * message was used.
+ */
+export function outcomeUnknownError(orphan: Orphan): ProtocolError {
   return orphanError(orphan, {
     reason: "OutcomeUnknown",
     what: `no record shows whether session ${orphan.session.id} counts the action with the idempotency key ${orphan.idempotencyKey}, so it was not undone`,
@@ -59,7 +75,8 @@ export function unsettled(orphan: Orphan): ProtocolError {
   });
 }
 
-export function undoFailed(orphan: Orphan, cause: unknown, isRetried: boolean): ProtocolError {
+/** Builds the error for an `undo` that threw or did not return in time. */
+export function undoFailedError(orphan: Orphan, cause: unknown, isRetried: boolean): ProtocolError {
   return orphanError(orphan, {
     reason: "Orphaned",
     what: `the undo of the action with the idempotency key ${orphan.idempotencyKey} failed, in session ${orphan.session.id}`,
@@ -70,7 +87,8 @@ export function undoFailed(orphan: Orphan, cause: unknown, isRetried: boolean): 
   });
 }
 
-export function journalFailed(
+/** Builds the error for steps that cannot be undone because the journal cannot be written. */
+export function journalFailedError(
   { session, role }: Pick<Orphan, "session" | "role">,
   cause: unknown,
 ): ProtocolError {

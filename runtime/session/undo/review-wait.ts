@@ -7,6 +7,7 @@ import type { Owner } from "./owner.ts";
 import type { EffectReview } from "./review.ts";
 import type { Undoer } from "./undoer.ts";
 
+/** The objects that settle one role's side effects. */
 export interface Settling {
   readonly owner: Owner;
   readonly review: EffectReview;

@@ -1,6 +1,7 @@
 /**
- * Applies `fateOf` to a role's effects whenever the table or the records change. It keeps and reports at once, and lists
- * the effects whose fate takes time for `./compensation.ts`.
+ * Decides again whether to keep, undo or report each of a role's side effects, by `fateOf`,
+ * whenever an effect or the ledger changes. It keeps and reports at once. Effects whose fate takes
+ * time are listed in `due`, for `./compensation.ts`.
  */
 import { Notifier } from "../../time/notifier.ts";
 import type { EffectTable } from "../journal/effect-table.ts";
@@ -11,7 +12,7 @@ import { fateOf } from "./fate.ts";
 import type { EffectState, Fate } from "./fate.ts";
 import { EffectRecords } from "./records.ts";
 import { EffectReporter } from "./reporter.ts";
-import { completedElsewhere } from "./reports.ts";
+import { completedElsewhereError } from "./reports.ts";
 import type { Undoer } from "./undoer.ts";
 
 export type FateOf<Kind extends Fate["kind"]> = Extract<Fate, { readonly kind: Kind }>;
@@ -23,6 +24,10 @@ export class EffectReview {
   readonly changes = new Notifier();
   /** The effects whose fate is decided, and must be durable before it is carried out. They are not reviewed again. */
   readonly due = new Map<Effect, FateOf<"undo" | "keep">>();
+  /**
+   * The effects of a stopped role that are undecided because records are missing. Unlike those in
+   * `waiting`, they have a time limit or are reported to the application.
+   */
   readonly doubts = new Map<Effect, FateOf<"doubt">>();
   /** The effects that wait for records or for another action. */
   readonly waiting = new Set<Effect>();
@@ -112,7 +117,9 @@ export class EffectReview {
     const [failed] = conditions.isUnsettled(key) ? conditions.failedCalls(key) : [];
     conditions.settle(key, "keep");
     if (failed !== undefined)
-      this.reporter.tell(completedElsewhere(this.reporter.orphanOf(effect), failed.env.session));
+      this.reporter.tell(
+        completedElsewhereError(this.reporter.orphanOf(effect), failed.env.session),
+      );
   }
 
   #apply(effect: Effect, fate: Fate): void {
@@ -125,6 +132,10 @@ export class EffectReview {
     else if (fate.on !== "use" && effect.end !== undefined) this.waiting.add(effect);
   }
 
+  /**
+   * Keeps an effect. If a stopped role could undo it and the decision must first be durable, it
+   * goes to `due` instead.
+   */
   #keep(effect: Effect, fate: FateOf<"keep">): void {
     const { table } = this;
     const { key } = effect.call;
@@ -137,6 +148,7 @@ export class EffectReview {
     this.confirm(effect);
   }
 
+  /** Returns the collection that currently holds the effect, in order to detect a change. */
   #listOf(effect: Effect): unknown {
     return [this.due, this.doubts, this.waiting, this.table].find((list) => list.has(effect));
   }

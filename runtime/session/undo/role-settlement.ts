@@ -1,6 +1,7 @@
 /**
- * Connects a role's table of effects to their review and compensation, and shows the host which
- * work is left.
+ * Settles one role's side effects, each of which ends up kept, undone or reported. It connects the
+ * table of effects to their review, which decides, and to the compensation, which calls `undo`. It
+ * also shows the host which work is left.
  */
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
@@ -12,7 +13,7 @@ import type { Commits } from "./commits.ts";
 import type { Owner } from "./owner.ts";
 import { Compensation } from "./compensation.ts";
 import { Doubts } from "./doubts.ts";
-import { journalFailed } from "./reports.ts";
+import { journalFailedError } from "./reports.ts";
 import { EffectReview } from "./review.ts";
 import type { Undoer } from "./undoer.ts";
 
@@ -26,8 +27,8 @@ export class RoleSettlement implements TrackedRole {
   readonly #table: EffectTable;
   readonly #review: EffectReview;
   /**
-   * The doubts about steps that can only be reported. `#doubting` is the running wait for their
-   * records.
+   * The wait for the records that decide the undecided steps without an `undo`. `#doubting` is set
+   * while it runs.
    */
   readonly #doubts: Doubts;
   #doubting: Promise<void> | undefined;
@@ -116,7 +117,8 @@ export class RoleSettlement implements TrackedRole {
     const { off } = this.options;
     const run = this.#table.device.hosting.drive ?? drive;
     await run(work, off).catch((error: unknown) => {
-      if (off?.aborted !== true) this.#review.reporter.tell(journalFailed(this.options, error));
+      if (off?.aborted !== true)
+        this.#review.reporter.tell(journalFailedError(this.options, error));
     });
   }
 
@@ -162,6 +164,10 @@ export class RoleSettlement implements TrackedRole {
     this.#review.run();
   }
 
+  /**
+   * Reacts to a change in the effects: starts the wait for missing records, and closes this object
+   * once nothing is left.
+   */
   #changed(): void {
     const { device, isEndRecorded, running } = this.#table;
     if (isEndRecorded)

@@ -1,6 +1,7 @@
 /**
- * Journals a role's values at each step that it may have to undo. A session that has ended is not
- * replayed, so after a restart this is the only source of an `undo`'s context.
+ * Journals a role's values at each step that it may have to undo. Such a step with its values is a
+ * *site*. A session that has ended is not replayed, so after a restart this is the only source of
+ * an `undo`'s context.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -78,7 +79,7 @@ export class Sites {
       Object.fromEntries(
         Object.entries(values).map(([name, value]) => [
           name,
-          this.#keep(`${VALUE}${key} ${part} ${name}`, value),
+          this.#journalValue(`${VALUE}${key} ${part} ${name}`, value),
         ]),
       );
     const stored: StoredSite = {
@@ -148,7 +149,7 @@ export class Sites {
     return context;
   }
 
-  #keep(key: string, value: unknown): string {
+  #journalValue(key: string, value: unknown): string {
     const known = this.#keys.get(value);
     if (known !== undefined) return known;
     const snapshot = snapshotOf(value);

@@ -26,24 +26,24 @@ export function* withUndo<Result>(
     void settlement.inBackground(compensation.work());
     return yield* play(earlierAbort(role));
   }
-  let take = (): Result => {
+  let takeOutcome = (): Result => {
     throw new TypeError("a role has ended without an outcome");
   };
-  const played = function* (): Task<void> {
+  const playAndCapture = function* (): Task<void> {
     try {
       const result = yield* play(earlierAbort(role));
-      take = () => {
+      takeOutcome = () => {
         if (compensation.remark?.reason === "InDoubt") throw compensation.remark;
         return result;
       };
     } catch (error) {
-      take = () => {
+      takeOutcome = () => {
         throw compensation.remark ?? error;
       };
     }
   };
-  yield* sideBySide([played(), compensation.work()]);
-  return take();
+  yield* sideBySide([playAndCapture(), compensation.work()]);
+  return takeOutcome();
 }
 
 /**

@@ -1,4 +1,7 @@
-/** Decides the fate of an answer that a host has stored, and that no prompt will take. */
+/**
+ * Decides whether to undo or report an answer that a server has stored for a prompt, but that no
+ * role will take, such as a payment's webhook after its step has timed out.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Facts } from "../../interpreter/instruction.ts";

@@ -11,7 +11,7 @@ import { signatures } from "../../crypto/signature.ts";
 import { groupEventBytes } from "../../event/group-signed.ts";
 import type { GroupEvent, GroupSigned } from "../../event/group-signed.ts";
 import { getOrMake } from "../../get-or-make.ts";
-import { DRAFT_PATIENCE, Drafts } from "../../session/send/draft-approval.ts";
+import { DRAFT_WAIT_EPOCHS, Drafts } from "../../session/send/draft-approval.ts";
 import type { ApprovalRequest, PollingGroup } from "../../session/send/group.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch, checkBeforeRepeat } from "../../wait/aborts.ts";
@@ -78,7 +78,7 @@ export class SimulatedGroup implements PollingGroup {
       listen: (wake) => this.#subscribe(players, wake),
       judge: () => this.#poll(event, missing(), verdicts),
       check,
-      deadline: wait.time.epoch() + DRAFT_PATIENCE,
+      deadline: wait.time.epoch() + DRAFT_WAIT_EPOCHS,
       atDeadline: () => failure("Timeout", `no answer from ${missing().join(", ")}`),
       missing,
     });
