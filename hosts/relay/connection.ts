@@ -89,7 +89,7 @@ export class Connection {
       heartbeat(length);
       announce(length);
     });
-    this.#watch(this.#heardAt);
+    this.#watchForSilence(this.#heardAt);
     stream.on("drain", () => this.#onDrain?.());
     socket.on("error", () => socket.terminate());
     socket.on("ping", () => this.#charge(MIN_COST));
@@ -169,15 +169,18 @@ export class Connection {
     this.#socket.close(code, reason);
   }
 
-  #watch(since: number): void {
+  /**
+   * Pings a client that has been silent since `since`, and tells the session if no answer comes.
+   */
+  #watchForSilence(since: number): void {
     const time = this.#time;
     const ask = (): void => {
-      if (this.#heardAt > since) return this.#watch(this.#heardAt);
+      if (this.#heardAt > since) return this.#watchForSilence(this.#heardAt);
       const askedAt = time.epoch();
       const judge = (): void => {
         // Silence proves nothing while the relay itself has paused reading from the socket.
         if (this.#heardAt < askedAt && !this.#socket.isPaused) this.#session?.onSilent?.();
-        this.#watch(askedAt);
+        this.#watchForSilence(askedAt);
       };
       this.#socket.ping();
       this.#cancelWatch = time.at(askedAt + ANSWER_WITHIN, judge, "deadline");
@@ -194,6 +197,10 @@ export class Connection {
     }
   }
 
+  /**
+   * Deducts bytes from the rate limit's token bucket, and pauses or resumes reading from the
+   * socket. Drops a client whose send buffer is over the limit.
+   */
   #charge(bytes: number): void {
     if (!this.isOpen) return;
     if (this.#socket.bufferedAmount > MAX_BACKLOG_BYTES) return this.#socket.terminate();

@@ -1,7 +1,8 @@
 /**
- * A copy of the credentials beside a SQLite database, so that a restore does not undo their changes even if no relay is
- * running. The relay and the commands append one line per change. Of an account's lines, the one with the highest
- * sequence number counts, so writers need no lock.
+ * A journal of the relay's credentials in a file beside its SQLite database. Without it, restoring
+ * the database from a backup while no relay runs would bring back revoked tokens and purged
+ * (deleted) messages. The relay and the commands append one line per change. Of an account's lines,
+ * the one with the highest sequence number counts, so writers need no lock.
  */
 import { closeSync, existsSync, fsyncSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -31,6 +31,7 @@ const SUMMARY = `
 interface Snapshot extends Credentials<AccountRow> {
   readonly summary: string;
   readonly id: string | undefined;
+  /** An identifier of the database instance, which changes with a restore or failover. */
   readonly incarnation: string;
   readonly defaultToken: string | undefined;
 }
@@ -100,6 +101,10 @@ export class DatabaseWatch {
     if (!this.#isPurging) void this.#purge();
   }
 
+  /**
+   * Handles a database that differs from the last snapshot. If it is a restored copy of the same
+   * database, the lost credential changes are applied again. Then the listener is notified.
+   */
   async #compare(before: Snapshot): Promise<void> {
     const now = await this.#readSnapshot();
     const isRestored =

@@ -6,7 +6,7 @@ import type { TimeSource } from "../../runtime/time/time-source.ts";
 import type { RelayContext } from "./logs.ts";
 import { readSetting } from "./store/settings.ts";
 
-const PATIENCE_MS = 2000;
+const TIMEOUT_MS = 2000;
 
 /**
  * Returns a function that tests whether the database answers. Overlapping calls share one query.
@@ -19,7 +19,7 @@ export function databaseProbe(
   let query: Promise<string | undefined> | undefined;
   return () =>
     new Promise((resolve) => {
-      const cancel = clock.at(clock.epoch() + PATIENCE_MS, () => resolve(false), "deadline");
+      const cancel = clock.at(clock.epoch() + TIMEOUT_MS, () => resolve(false), "deadline");
       query ??= readSetting(database, "version")
         .catch(report)
         .finally(() => (query = undefined));

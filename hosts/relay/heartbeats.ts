@@ -1,7 +1,7 @@
 /**
- * Heartbeats between relay processes, which detect that another process has died, is cut off, or
- * has dropped broadcasts. The disconnect notices of its clients are then missing too, and idle
- * devices would take those clients for online.
+ * Heartbeats between relay processes that share a database. They detect a *gap*: another process
+ * has died, is cut off, or has dropped broadcasts. The notices that its clients have disconnected
+ * are then lost too, and idle devices would keep treating those clients as online.
  */
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";

@@ -1,6 +1,7 @@
 /**
- * Decides whether an inbox has space for a message from a guest (a sender without a token), and
- * leaves a notice for the inbox's owner if not.
+ * Decides whether a device's *inbox*, the relay channel to which other accounts may append, has
+ * space for a message from a guest (a sender without a token). If not, it leaves a notice for the
+ * inbox's owner.
  */
 import * as v from "valibot";
 import { utf8ToBytes } from "../../runtime/crypto/hash.ts";

@@ -1,5 +1,7 @@
 /**
- * Serves guests, the clients without a token, which can append to one inbox and do nothing else.
+ * Serves *guests*, the clients without a token. A guest knows the address of one device's *inbox*,
+ * the channel in which that device receives messages from other accounts. It can append to that
+ * inbox and do nothing else.
  */
 import * as v from "valibot";
 import { equalBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";

@@ -1,4 +1,7 @@
-/** The server's side of the log protocol. */
+/**
+ * The server's side of the log protocol, for one client. The client appends to, reads and truncates
+ * stored logs, and publishes and listens on topics, whose messages are only forwarded.
+ */
 import { LOG_VERSION, encodeFrame, readClientFrame } from "../wire/log-frames.ts";
 import type { ClientFrame, Outcome, ServerFrame } from "../wire/log-frames.ts";
 import { piecesOf } from "../wire/pieces.ts";

@@ -131,6 +131,10 @@ export class Logs {
         resolve(this.#announce(message, undefined));
   }
 
+  /**
+   * Notifies the channel's readers of an append's result, updates the metrics, and returns the
+   * outcome for the client.
+   */
   #announce(message: NewMessage, result: Appended | undefined): Outcome {
     const { metrics } = this.#context;
     metrics.appends.inc({ status: result?.status ?? "failed" });

@@ -69,6 +69,10 @@ export class ChannelReader {
     this.#options.connection.whenWritable(() => this.#load());
   }
 
+  /**
+   * Reads and delivers the next page, and retries in a second if the database fails. It reads again
+   * if a wake-up arrived meanwhile.
+   */
   async #load(): Promise<void> {
     const { load, deliver, time } = this.#options;
     const wakes = this.#wakes;

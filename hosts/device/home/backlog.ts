@@ -6,7 +6,7 @@ import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Backlog, BacklogScope } from "../../../runtime/wait/backlog.ts";
-import { FRESH, RelayBacklog } from "../network/backlog.ts";
+import { FRESH_MS, RelayBacklog } from "../network/backlog.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import type { RelayConnection } from "../network/relay.ts";
 import { inSeconds } from "../../wire/seconds.ts";
@@ -112,7 +112,7 @@ export class AccountBacklog implements Backlog {
    */
   #hasRead(peer: string): boolean {
     const now = this.#clock.epoch() * (this.#clock.epochMs ?? 1000);
-    if (now - (this.#readUntil.get(peer) ?? -Infinity) < FRESH) return true;
+    if (now - (this.#readUntil.get(peer) ?? -Infinity) < FRESH_MS) return true;
     this.#peers.readFrom(peer, () => {
       this.#readUntil.set(peer, now);
       this.#changes.notify();

@@ -17,7 +17,7 @@ import { voterIds } from "../account/calls.ts";
 import { partsOf } from "../account/device.ts";
 import { askPolicy } from "../account/policy.ts";
 import { invite } from "../network/invitation.ts";
-import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
+import type { DeviceInvitation, InviteContext } from "../network/invitation.ts";
 import { devicesAhead, leftBehindError } from "./left-behind.ts";
 import { CATCH_UP_WAIT } from "./lifecycle.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -201,7 +201,7 @@ export class DeviceInvitations {
 
   async #start(
     { lifetime = 3 * DAY, signal }: InviteOptions,
-    admit: Inviting["admit"],
+    admit: InviteContext["admit"],
   ): Promise<DeviceInvitation> {
     const open = this.#open;
     const epochs = epochsOf("lifetime", lifetime, open.time);

@@ -22,11 +22,11 @@ export interface BacklogSource {
 /**
  * How long an answer from the relay counts as current. All times in this file are in milliseconds.
  */
-export const FRESH = 1000;
+export const FRESH_MS = 1000;
 const TICK = 250;
 const OFFLINE_TICK = 5000;
 /** A timer that fires this many milliseconds late shows that the process was suspended. */
-const LATE = 2000;
+const SUSPENDED_IF_LATE_MS = 2000;
 /**
  * After this many milliseconds of silence the relay counts as stalled, and directly connected peers
  * can answer in its place.
@@ -37,9 +37,9 @@ const REVIVE_AFTER = 3000;
  * Milliseconds of silence after which the device stops waiting: without a connection, with one, and
  * after a piece of a longer backlog.
  */
-const PATIENCE = { unreachable: 5000, silent: 10_000, piece: 20_000 };
+const MAX_SILENCE_MS = { unreachable: 5000, silent: 10_000, piece: 20_000 };
 /** The longest total wait in milliseconds, for a backlog that never ends. */
-const LONGEST = 600_000;
+const MAX_WAIT_MS = 600_000;
 
 interface Waiting {
   readonly kind: "waiting";
@@ -98,9 +98,9 @@ export class RelayBacklog {
    * answer is too old.
    */
   isUnread(): boolean {
-    if (this.#state.kind === "gave-up") this.#reconsider(this.#state.wasConnected);
+    if (this.#state.kind === "gave-up") this.#retryIfRelayIsBack(this.#state.wasConnected);
     if (this.#state.kind !== "read") return this.#state.kind === "waiting";
-    const isStale = this.#now() - this.#checkedAt >= FRESH;
+    const isStale = this.#now() - this.#checkedAt >= FRESH_MS;
     if (isStale) this.#source.check();
     if (!this.#source.isBehind()) return false;
     const isConnected = this.#source.isConnected();
@@ -122,7 +122,7 @@ export class RelayBacklog {
     // Also refresh the group's other recent answers, or two slow relays would alternate in being
     // out of date.
     for (const each of state.isChecked ? this.#group : [])
-      if (each === this || each.#checkedAt > state.since - FRESH) each.#checkedAt = this.#now();
+      if (each === this || each.#checkedAt > state.since - FRESH_MS) each.#checkedAt = this.#now();
     this.#enter({ kind: "read" });
   }
 
@@ -168,6 +168,10 @@ export class RelayBacklog {
     this.#setTimer(TICK, () => this.#tick(state));
   }
 
+  /**
+   * Advances a wait by one timer tick. As the silence grows, it marks the relay as stalled,
+   * replaces the connection once, and finally stops waiting.
+   */
   #tick(state: Waiting): void {
     this.update();
     if (this.#state !== state) return;
@@ -181,8 +185,9 @@ export class RelayBacklog {
       this.#source.revive();
     }
     const wasConnected = this.#source.isConnected();
-    const patience = PATIENCE[state.hasPieces ? "piece" : wasConnected ? "silent" : "unreachable"];
-    const isEndless = state.total >= LONGEST;
+    const patience =
+      MAX_SILENCE_MS[state.hasPieces ? "piece" : wasConnected ? "silent" : "unreachable"];
+    const isEndless = state.total >= MAX_WAIT_MS;
     if (isEndless || state.silence >= patience)
       return this.#enter({ kind: "gave-up", wasConnected, isEndless });
     this.#setTimer(TICK, () => this.#tick(state));
@@ -200,7 +205,7 @@ export class RelayBacklog {
     this.#setTimer(TICK, () => this.#tick(state));
   }
 
-  #reconsider(wasConnected: boolean): void {
+  #retryIfRelayIsBack(wasConnected: boolean): void {
     const isBack = !this.#source.isBehind() || (!wasConnected && this.#source.isConnected());
     if (isBack || this.#wasSuspended()) this.noteConnection();
   }
@@ -216,7 +221,7 @@ export class RelayBacklog {
   }
 
   #wasSuspended(): boolean {
-    return this.#now() > this.#timer.dueAt + LATE;
+    return this.#now() > this.#timer.dueAt + SUSPENDED_IF_LATE_MS;
   }
 
   #setTimer(delay: number, callback: () => void): void {

@@ -30,7 +30,7 @@ const START = "omN1cm";
  */
 export function readInvitationCode(pasted: string): RelayPlace {
   const given = typeof pasted === "string" ? pasted : "";
-  const alone = placeOf(
+  const alone = decodeInvitation(
     given
       .replace(/^.*\bdevice\s+join\s+(?:<[^>]*>|\S+)/s, "")
       .replaceAll(WRAPPING, "")
@@ -38,7 +38,7 @@ export function readInvitationCode(pasted: string): RelayPlace {
   );
   if (alone !== undefined) return alone;
   const found = codesIn(given, START).map((words) =>
-    readWords(words, (rest) => placeOf(START + rest)),
+    readWords(words, (rest) => decodeInvitation(START + rest)),
   );
   // An incomplete second code also makes the text ambiguous, since it may be the intended one.
   const isAmbiguous = new Set(found.map((place) => place && invitationCode(place))).size > 1;
@@ -52,7 +52,7 @@ export function readInvitationCode(pasted: string): RelayPlace {
   });
 }
 
-function placeOf(code: string): RelayPlace | undefined {
+function decodeInvitation(code: string): RelayPlace | undefined {
   const base64 = code.replaceAll("-", "+").replaceAll("_", "/");
   if (!/^[A-Za-z0-9+/]+$/.test(base64) || base64.length % 4 === 1) return undefined;
   const encoded = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));

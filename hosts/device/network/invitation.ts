@@ -38,11 +38,11 @@ interface Welcome {
   readonly key: Uint8Array;
 }
 
-type Card = Required<Omit<DeviceMember, "kind">>;
+type JoinerKeys = Required<Omit<DeviceMember, "kind">>;
 
 /** The new device's request to join. */
 interface Request {
-  readonly card: Card;
+  readonly card: JoinerKeys;
   /** A random key under which the inviter encrypts its answer. */
   readonly secret: Uint8Array;
   /** A signature by the card's signing key, so that no device can join with another's keys. */
@@ -71,10 +71,10 @@ const MAX_ROSTER_BYTES = 1 << 18;
 const LIMITS = { maxBytes: 2 * MAX_ROSTER_BYTES, maxDepth: 4 };
 const welcome = record<Welcome>({ height: integer({ min: 1 }), key: bytes(SEALING_KEY_BYTES) });
 const request = record<Request>({
-  card: record<Card>({
+  card: record<JoinerKeys>({
     id: text({ matches: DEVICE_ID }),
     signingKey: bytes(32),
-    votingKey: record<Card["votingKey"]>({ root: bytes(32), from: integer({ min: 0 }) }),
+    votingKey: record<JoinerKeys["votingKey"]>({ root: bytes(32), from: integer({ min: 0 }) }),
   }),
   secret: bytes(CHANNEL_KEY_BYTES),
   signature: bytes(64),
@@ -89,7 +89,7 @@ const answer = record<Answer>({
   refusal: optional(text()),
 });
 
-export interface Inviting {
+export interface InviteContext {
   readonly device: Device;
   readonly time: TimeSource;
   readonly access: RelayAccess;
@@ -129,7 +129,7 @@ export interface DeviceInvitation {
  * Creates an invitation, and serves join requests until it is withdrawn or expires. At most one
  * device is admitted.
  */
-export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
+export async function invite(inviting: InviteContext): Promise<DeviceInvitation> {
   const { device, time, access, relay, expires, onError } = inviting;
   const { random } = device;
   const opening = random(32);
@@ -141,10 +141,10 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
   /** The admission in progress, or the one that succeeded. */
   let admission: Promise<unknown> | undefined;
   let admitted: string | undefined;
-  const take = async (card: Card, gone: Asking): Promise<void> => {
+  const take = async (card: JoinerKeys, gone: Asking): Promise<void> => {
     closing.signal.throwIfAborted();
     if (!isMember(card, inviting.roster())) {
-      if (admission !== undefined) throw alreadyUsed();
+      if (admission !== undefined) throw alreadyUsedError();
       requireFreeName(card, inviting.roster());
       const signal = anySignal([gone.signal, closing.signal]);
       admission = inviting.admit({ ...card, kind: "device" }, { signal, expires });
@@ -153,7 +153,7 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
       } catch (error) {
         admission = undefined;
         if (time.epoch() >= expires && error instanceof ProtocolError && error.missing.length > 0) {
-          const expired = unapproved(error.missing);
+          const expired = unapprovedError(error.missing);
           reject(expired);
           throw expired;
         }
@@ -165,10 +165,13 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
     admitted = card.id;
   };
   const found = (channel: Channel): void => {
-    receive(channel, { ...inviting, key, opening, take }).then(resolve, (error: unknown) => {
-      if (!closing.signal.aborted) onError(error);
-      channel.close();
-    });
+    serveJoinRequest(channel, { ...inviting, key, opening, take }).then(
+      resolve,
+      (error: unknown) => {
+        if (!closing.signal.aborted) onError(error);
+        channel.close();
+      },
+    );
   };
   const lent = relay.client.logs?.() && relay.lend();
   const leave = await meetAtRelay(meeting, { time, random, found, ...access, onError, lent });
@@ -201,7 +204,7 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
  * `what` reaches the joining device, so that includes the remedy.
  */
 function requireFreeName(
-  { id, signingKey }: Card,
+  { id, signingKey }: JoinerKeys,
   { constitution: { members, former } }: AccountRoster,
 ): void {
   const hasKey = (one: { readonly signingKey: Uint8Array }): boolean =>
@@ -236,14 +239,21 @@ function requireCapacity(roster: AccountRoster): void {
   });
 }
 
-interface Receiving extends Pick<Inviting, "device" | "relay" | "roster" | "time" | "dataKeysFor"> {
+interface JoinRequestContext extends Pick<
+  InviteContext,
+  "device" | "relay" | "roster" | "time" | "dataKeysFor"
+> {
   readonly key: Uint8Array;
   /** The secret half of the one-time key `key`. */
   readonly opening: Uint8Array;
-  readonly take: (card: Card, asking: Asking) => Promise<void>;
+  readonly take: (card: JoinerKeys, asking: Asking) => Promise<void>;
 }
 
-async function receive(channel: Channel, receiving: Receiving): Promise<string> {
+/**
+ * Runs the inviter's side of the handshake with one peer: sends the one-time key, verifies the
+ * request, has the device admitted, and answers. Returns the new device's id.
+ */
+async function serveJoinRequest(channel: Channel, receiving: JoinRequestContext): Promise<string> {
   const { device, relay, roster, time, key, opening, take } = receiving;
   const inbox = Inbox.of(channel);
   const hello = encode({ height: roster().constitution.height + 1, key });
@@ -253,8 +263,8 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
     sealed: await sendUntilAnswered(hello, { channel, inbox, time }),
   };
   const { card, secret, signature } = read(await open(opening, sealed), request);
-  if (!signatures.verify(card.signingKey, signed(key, { card, secret }), signature))
-    throw refused(`${card.id} sent an invalid signature for its keys`);
+  if (!signatures.verify(card.signingKey, signedBytes(key, { card, secret }), signature))
+    throw refusedError(`${card.id} sent an invalid signature for its keys`);
   const sendMessage = (message: Answer, dataKeys?: Uint8Array): void => {
     const before = dataKeys ? [keysChannel(secret, device).seal(dataKeys)] : [];
     const answered = new RelayChannel(secret, device.random).seal(encode(message));
@@ -293,7 +303,10 @@ function keysChannel(secret: Uint8Array, { random }: Device): RelayChannel {
  * Returns true if the account has already admitted this device, which may have gone offline before
  * it got the answer.
  */
-function isMember({ id, signingKey, votingKey }: Card, { constitution }: AccountRoster): boolean {
+function isMember(
+  { id, signingKey, votingKey }: JoinerKeys,
+  { constitution }: AccountRoster,
+): boolean {
   const same = constitution.members.find((member) => member.id === id);
   if (same === undefined || !equalBytes(same.signingKey, signingKey)) return false;
   if (same.kind === "guardian") return true;
@@ -344,9 +357,9 @@ export async function join(
     onClosed,
     onError: reject,
   });
-  const cancelTimer = time.at(time.epoch() + INVITER_WAIT, () => reject(unanswered()));
+  const cancelTimer = time.at(time.epoch() + INVITER_WAIT, () => reject(unansweredError()));
   const cancel = (): void => {
-    reject(interrupted(signal));
+    reject(interruptedError(signal));
     met.then(
       ({ channel }) => channel.close(),
       () => undefined,
@@ -362,7 +375,9 @@ export async function join(
     );
     return { roster: readRoster(roster), place: { url: meeting.url, ...secret }, dataKeys };
   } catch (error) {
-    throw error instanceof ProtocolError && error.code === "Aborted" ? interrupted(signal) : error;
+    throw error instanceof ProtocolError && error.code === "Aborted"
+      ? interruptedError(signal)
+      : error;
   } finally {
     cancelTimer();
     signal?.removeEventListener("abort", cancel);
@@ -403,6 +418,10 @@ async function sendUntilAnswered(
   }
 }
 
+/**
+ * Runs the joining device's side of the handshake: checks the inviter's key against the code, sends
+ * the sealed request, and returns the answer.
+ */
 async function requestAdmission(
   { first, ...end }: FirstContact & Connection,
   name: Uint8Array,
@@ -410,11 +429,11 @@ async function requestAdmission(
 ) {
   const { height, key } = read(first, welcome);
   if (!equalBytes(channelKeyOf(key), name))
-    throw refused("the inviter's key does not match the code");
+    throw refusedError("the inviter's key does not match the code");
   const { random, signing } = device;
   const { id, signingKey, votingKey } = await memberAgain(device, height);
   const asked = { card: { id, signingKey, votingKey }, secret: random(CHANNEL_KEY_BYTES) };
-  const signature = signatures.sign(signing.secretKey, signed(key, asked));
+  const signature = signatures.sign(signing.secretKey, signedBytes(key, asked));
   const plaintext = encode({ ...asked, signature });
   const sealing = { recipient: key, info: INFO, aad: key, plaintext, entropy: random(64) };
   const sealed = await seal(sealing);
@@ -428,7 +447,7 @@ async function requestAdmission(
     opened = relayChannel.open(message);
   }
   const { joined, refusal = "it gave no reason" } = read(opened, answer);
-  if (joined === undefined) throw refused(refusal);
+  if (joined === undefined) throw refusedError(refusal);
   return { ...joined, dataKeys };
 }
 
@@ -444,7 +463,7 @@ function channelKeyOf(key: Uint8Array): Uint8Array {
  * Returns the bytes that the new device signs, which bind its keys to this invitation and to its
  * answer secret.
  */
-function signed(key: Uint8Array, { card, secret }: Omit<Request, "signature">): Uint8Array {
+function signedBytes(key: Uint8Array, { card, secret }: Omit<Request, "signature">): Uint8Array {
   const { id, signingKey, votingKey } = card;
   return labelled(`${INFO} request`, key, secret, encode({ id, signingKey, votingKey }));
 }
@@ -453,7 +472,9 @@ function read<Value>(encoded: Uint8Array | undefined, schema: Schema<Value>): Va
   const reading = encoded && readCbor(encoded, LIMITS);
   if (reading?.ok === true && fits(schema, reading.value)) return reading.value;
   refuseNewerMessage("the other device's message", encoded);
-  throw refused("the other device sent an unreadable message: one of the two may need an update");
+  throw refusedError(
+    "the other device sent an unreadable message: one of the two may need an update",
+  );
 }
 
 function closed(state: string): ProtocolError {
@@ -462,7 +483,7 @@ function closed(state: string): ProtocolError {
   return new ProtocolError({ code: "NotAdmitted", reason, what, todo: "Use a new invitation" });
 }
 
-function unapproved(missing: readonly string[]): ProtocolError {
+function unapprovedError(missing: readonly string[]): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
     reason: "Expired",
@@ -472,7 +493,7 @@ function unapproved(missing: readonly string[]): ProtocolError {
   });
 }
 
-function unanswered(): ProtocolError {
+function unansweredError(): ProtocolError {
   return new ProtocolError({
     code: "Timeout",
     what: "the inviting device did not answer: it is offline or has restarted, or the code is mistyped or no longer valid",
@@ -480,7 +501,7 @@ function unanswered(): ProtocolError {
   });
 }
 
-function interrupted(signal: AbortSignal | undefined): ProtocolError {
+function interruptedError(signal: AbortSignal | undefined): ProtocolError {
   const isCancelled = signal?.aborted === true;
   const what = isCancelled ? "the join was cancelled" : "the inviting device disconnected";
   return new ProtocolError({
@@ -495,7 +516,7 @@ function interrupted(signal: AbortSignal | undefined): ProtocolError {
  * Builds the error for a second device that uses a code. Both sides get it, since one of the two
  * joining devices is not the owner's.
  */
-function alreadyUsed(): ProtocolError {
+function alreadyUsedError(): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
     what: "another device has already used this invitation",
@@ -503,7 +524,7 @@ function alreadyUsed(): ProtocolError {
   });
 }
 
-function refused(why: string): ProtocolError {
+function refusedError(why: string): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
     reason: "Declined",

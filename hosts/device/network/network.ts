@@ -141,7 +141,11 @@ export class DeviceNetwork {
     const handshake = new AbortController();
     this.#handshakes.add(handshake);
     const cancel = time.at(time.epoch() + HANDSHAKE_TIMEOUT, () => handshake.abort());
-    secureChannel(heldBack(channel, afterWriting), { device, ledger, signal: handshake.signal })
+    secureChannel(delayedUntilWritten(channel, afterWriting), {
+      device,
+      ledger,
+      signal: handshake.signal,
+    })
       .then(({ peer, channel: secure }) =>
         this.#addConnection(peer, { ...channel, ...secure }, way),
       )
@@ -396,7 +400,7 @@ function isDirect({ way }: DeviceConnection): boolean {
   return way === "direct";
 }
 
-function heldBack(channel: Channel, afterWriting: AfterWriting = atOnce): Channel {
+function delayedUntilWritten(channel: Channel, afterWriting: AfterWriting = atOnce): Channel {
   return { ...channel, send: (message) => afterWriting(() => channel.send(message)) };
 }
 

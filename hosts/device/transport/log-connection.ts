@@ -40,7 +40,7 @@ export class WebSocketLogClient implements LogClient {
    * The active subscriptions and unacknowledged requests by id, which are sent again on each new
    * connection.
    */
-  readonly #standing = new Map<number, ClientFrame>();
+  readonly #framesToResend = new Map<number, ClientFrame>();
   readonly #requests = new Map<number, Request>();
   readonly #readers = new Map<number, (page: LogPage) => void>();
   readonly #topics = new Map<number, TopicListener>();
@@ -56,7 +56,7 @@ export class WebSocketLogClient implements LogClient {
     this.#afterWriting = options.afterWriting ?? atOnce;
     this.#socket = new LogSocket(options, {
       onOpen: () => {
-        for (const frame of this.#standing.values()) this.#socket.send(frame);
+        for (const frame of this.#framesToResend.values()) this.#socket.send(frame);
         for (const { onConnect } of this.#topics.values()) onConnect();
         this.#connections.notify();
       },
@@ -106,9 +106,9 @@ export class WebSocketLogClient implements LogClient {
 
   read(channel: string, cursor: string, onPage: (page: LogPage) => void): () => void {
     const id = (this.#lastId += 1);
-    this.#start(id, valid({ type: "read", id, channel, cursor }));
+    this.#start(id, requireValidFrame({ type: "read", id, channel, cursor }));
     this.#readers.set(id, (page) => {
-      this.#standing.set(id, { type: "read", id, channel, cursor: page.cursor });
+      this.#framesToResend.set(id, { type: "read", id, channel, cursor: page.cursor });
       if (!page.isCurrent) this.#socket.send({ type: "more", id });
       onPage(page);
     });
@@ -121,11 +121,11 @@ export class WebSocketLogClient implements LogClient {
   topic(channel: string, listener: TopicListener): RelayTopic {
     const id = (this.#lastId += 1);
     const { address, notices } = listener;
-    this.#start(id, valid({ type: "listen", id, channel, address, notices }));
+    this.#start(id, requireValidFrame({ type: "listen", id, channel, address, notices }));
     this.#topics.set(id, listener);
     return {
       publish: (message, to) => {
-        const frame = valid({ type: "publish", id, message, to });
+        const frame = requireValidFrame({ type: "publish", id, message, to });
         if (this.#socket.bufferedBytes < MAX_BUFFERED_BYTES)
           this.#afterWriting(() => this.#socket.send(frame));
       },
@@ -168,22 +168,22 @@ export class WebSocketLogClient implements LogClient {
       reject(closed());
     }
     this.#requests.clear();
-    this.#standing.clear();
+    this.#framesToResend.clear();
   }
 
   #start(id: number, frame: ClientFrame): void {
-    this.#standing.set(id, frame);
+    this.#framesToResend.set(id, frame);
     this.#socket.send(frame);
   }
 
   #stop(id: number): void {
-    if (this.#standing.delete(id)) this.#socket.send({ type: "stop", id });
+    if (this.#framesToResend.delete(id)) this.#socket.send({ type: "stop", id });
   }
 
   #request(frame: ClientFrame & { readonly id: number }): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#closing !== undefined) throw closed();
-      valid(frame);
+      requireValidFrame(frame);
       this.#requests.set(frame.id, { resolve, reject, failures: 0 });
       this.#afterWriting(() => this.#start(frame.id, frame));
     });
@@ -195,10 +195,14 @@ export class WebSocketLogClient implements LogClient {
     else if (frame.type === "result") this.#settle(frame.id, frame.outcome);
   }
 
+  /**
+   * Resolves or rejects a request with the relay's outcome. An `unavailable` outcome is retried
+   * instead, and reported if it persists.
+   */
   #settle(id: number, outcome: Outcome): void {
     const { url, clock } = this.#options;
     const request = this.#requests.get(id);
-    const frame = this.#standing.get(id);
+    const frame = this.#framesToResend.get(id);
     if (request === undefined || frame === undefined) return;
     request.cancelRetry?.();
     if (outcome === "unavailable") {
@@ -210,7 +214,7 @@ export class WebSocketLogClient implements LogClient {
     }
     this.#isFailureReported = false;
     this.#requests.delete(id);
-    this.#standing.delete(id);
+    this.#framesToResend.delete(id);
     if (outcome === "done") request.resolve();
     else request.reject(relayCannotStore(url, outcome));
     if (this.#requests.size === 0) this.#onIdle();
@@ -221,7 +225,7 @@ export class WebSocketLogClient implements LogClient {
  * Throws for an invalid frame before it is queued. The relay would close the connection on it, and
  * it would be sent again forever.
  */
-function valid(frame: ClientFrame): ClientFrame {
+function requireValidFrame(frame: ClientFrame): ClientFrame {
   if (isValidFrame(frame)) return frame;
   throw new ProtocolError({
     code: "InvalidInput",

@@ -50,9 +50,9 @@ const INTERVAL_MS = 5000;
 const PING_EVERY = 2;
 const WATCHED_PING_EVERY = 5;
 const ANSWER_WITHIN = 4;
-const CONNECT_PATIENCE = 4;
-const MIN_PATIENCE = 6;
-const MAX_PATIENCE = 96;
+const CONNECT_TIMEOUT = 4;
+const MIN_SILENCE_TIMEOUT = 6;
+const MAX_SILENCE_TIMEOUT = 96;
 const RETRY_MS = { first: 100, max: 4000 };
 const REPORT_AFTER_MS = 15_000;
 const SILENT_AFTER_MS = 1000;
@@ -75,11 +75,11 @@ export class LogSocket {
   /** True if a frame has been sent since the last one was received. */
   #awaitsReply = false;
   /** The interval of the current silence in which the relay was first pinged, or `Infinity`. */
-  #askedIn = Infinity;
-  #watches = false;
+  #firstPingInterval = Infinity;
+  #relayMonitorsClients = false;
   readonly #assembler = new Assembler();
   #isClosed = false;
-  #patience = MIN_PATIENCE;
+  #silenceTimeout = MIN_SILENCE_TIMEOUT;
   /** The time at which the current outage is to be reported, or `Infinity` once it has been. */
   #reportAt: number | undefined = 0;
 
@@ -89,8 +89,12 @@ export class LogSocket {
     this.#socket = this.#dial();
   }
 
+  /**
+   * True if the connection is open, and the relay monitors it and will tell this device's peers
+   * when it ends.
+   */
   get isWatched(): boolean {
-    return this.state === "open" && this.#watches;
+    return this.state === "open" && this.#relayMonitorsClients;
   }
 
   /** True if data is moving in either direction, and a ping is queued behind it. */
@@ -119,8 +123,8 @@ export class LogSocket {
       pingInterval: INTERVAL_MS,
       patience: () =>
         this.state === "open"
-          ? Math.max(this.#patience, this.#askedIn + ANSWER_WITHIN)
-          : CONNECT_PATIENCE,
+          ? Math.max(this.#silenceTimeout, this.#firstPingInterval + ANSWER_WITHIN)
+          : CONNECT_TIMEOUT,
       backoff: (failures) => backoff(failures, { ...RETRY_MS, jitter: random }),
       greeting: () =>
         encodeFrame({
@@ -142,7 +146,7 @@ export class LogSocket {
 
   /** Sends a frame, or drops it if there is no connection. */
   send(frame: ClientFrame): void {
-    if (this.#watches) this.#quietIntervals = 0;
+    if (this.#relayMonitorsClients) this.#quietIntervals = 0;
     this.#awaitsReply = true;
     if (this.state === "open") this.#socket.send(encodeFrame(frame));
   }
@@ -159,20 +163,20 @@ export class LogSocket {
    */
   #keepAlive(silentIntervals: number): void {
     this.#quietIntervals += 1;
-    if (silentIntervals === 1) this.#askedIn = Infinity;
+    if (silentIntervals === 1) this.#firstPingInterval = Infinity;
     // Ping sooner if a frame is unanswered, so that a dead connection is replaced sooner when it is
     // in use.
     const limit = this.#awaitsReply || this.#unansweredPings > 0 ? PING_EVERY : WATCHED_PING_EVERY;
-    const isOverdue = silentIntervals >= limit && this.#askedIn === Infinity;
+    const isOverdue = silentIntervals >= limit && this.#firstPingInterval === Infinity;
     if (isOverdue || this.#quietIntervals >= this.#pingEvery()) {
-      this.#askedIn = Math.min(this.#askedIn, silentIntervals);
+      this.#firstPingInterval = Math.min(this.#firstPingInterval, silentIntervals);
       this.#ping();
     }
-    if (silentIntervals === MIN_PATIENCE) this.#noteSilence();
+    if (silentIntervals === MIN_SILENCE_TIMEOUT) this.#noteSilence();
   }
 
   #pingEvery(): number {
-    return this.#watches ? WATCHED_PING_EVERY : PING_EVERY;
+    return this.#relayMonitorsClients ? WATCHED_PING_EVERY : PING_EVERY;
   }
 
   #ping(): void {
@@ -193,7 +197,7 @@ export class LogSocket {
   }
 
   #noteSilence(): void {
-    if (this.isWatched) this.#listener.onSilence(MIN_PATIENCE * INTERVAL_MS);
+    if (this.isWatched) this.#listener.onSilence(MIN_SILENCE_TIMEOUT * INTERVAL_MS);
   }
 
   /** Handles one frame, reassembling pieces. Returns false if the frame is invalid. */
@@ -217,7 +221,10 @@ export class LogSocket {
       if (frame.type !== "pong") return this.#listener.onFrame(frame);
       if (frame.isUnasked === true) return this.#noteProgress();
       this.#unansweredPings = Math.max(0, this.#unansweredPings - 1);
-      this.#patience = Math.max(MIN_PATIENCE, this.#patience - this.#pingEvery());
+      this.#silenceTimeout = Math.max(
+        MIN_SILENCE_TIMEOUT,
+        this.#silenceTimeout - this.#pingEvery(),
+      );
     } else if (frame.type === "peer") {
       this.close();
       this.#options.onAutomerge();
@@ -227,7 +234,7 @@ export class LogSocket {
         return this.#fail(newerFormat("the relay's greeting", frame.version));
       }
       this.state = "open";
-      this.#watches = frame.watches === true;
+      this.#relayMonitorsClients = frame.watches === true;
       this.#unansweredPings = 0;
       this.#reportAt = undefined;
       this.#listener.onOpen();
@@ -238,7 +245,7 @@ export class LogSocket {
     if (closed === undefined && this.state === "open") {
       this.#noteSilence();
       // The link may only be very slow, so double the timeout for the next connection.
-      this.#patience = Math.min(2 * this.#patience, MAX_PATIENCE);
+      this.#silenceTimeout = Math.min(2 * this.#silenceTimeout, MAX_SILENCE_TIMEOUT);
     }
     const isRefused = closed?.code === CLOSE.revoked || closed?.code === CLOSE.subscriptions;
     if (isRefused) this.#reportAt ??= 0;

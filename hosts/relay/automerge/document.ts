@@ -23,7 +23,7 @@ export class ChannelDocument {
   readonly #marker: Reading;
   /** Hashes of the committed changes. Only these are announced as heads. */
   readonly #stored = new Set<string>();
-  #theirs = new Set<string>();
+  #clientHeads = new Set<string>();
   /**
    * The hashes last requested from the client, joined. Repeating a request that the client cannot
    * satisfy would loop forever.
@@ -56,7 +56,7 @@ export class ChannelDocument {
 
   receive(data: Uint8Array): void {
     const { heads, changes } = Automerge.decodeSyncMessage(data);
-    this.#theirs = new Set(heads);
+    this.#clientHeads = new Set(heads);
     const messages = changes
       .filter((change) => !this.#stored.has(hashOf(change)))
       .flatMap((change) => readEventChanges(change))
@@ -79,7 +79,7 @@ export class ChannelDocument {
       .filter((change) => {
         const hash = hashOf(change);
         this.#stored.add(hash);
-        return !this.#theirs.has(hash);
+        return !this.#clientHeads.has(hash);
       });
     this.#isLoaded ||= isCurrent;
     this.#sync(changes);
@@ -88,7 +88,7 @@ export class ChannelDocument {
 
   #missing(): string[] {
     return this.#isLoaded
-      ? [...this.#theirs].filter((hash) => !this.#stored.has(hash)).toSorted()
+      ? [...this.#clientHeads].filter((hash) => !this.#stored.has(hash)).toSorted()
       : [];
   }
 

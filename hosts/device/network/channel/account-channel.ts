@@ -1,7 +1,8 @@
 /**
- * The encrypted relay channel through which an account's members communicate. A removed member
- * knows the channel's key, so the others rotate it. A device that was offline finds the
- * announcement of the new key on the `Board`, and follows.
+ * The encrypted relay channel through which an account's members communicate. It has a *mailbox*,
+ * which stores events for offline members, and a *meeting*, where online members find each other. A
+ * removed member knows the channel's key, so the others rotate it. The new key is announced on the
+ * `Board`, a log whose own key never changes, where a device that was offline finds it.
  */
 import type { Device } from "../../../../runtime/event/device.ts";
 import { oneByOne } from "../../../../runtime/event/one-by-one.ts";
@@ -98,7 +99,7 @@ export class AccountChannel {
   readonly #options: AccountChannelOptions;
   readonly #unsubscribe: () => void;
   readonly #inTurn = oneByOne();
-  #kept: ChannelSecret;
+  #secret: ChannelSecret;
   #parts: Parts;
   #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
   /**
@@ -111,14 +112,14 @@ export class AccountChannel {
 
   constructor(options: AccountChannelOptions) {
     this.#options = options;
-    this.#kept = options.kept;
+    this.#secret = options.kept;
     this.board = new Board(options, options.kept, () => this.refresh());
     const onProgress = (): void => options.onProgress?.();
     const isSuperseded = (): boolean =>
-      this.board.hasMovedFrom(this.#kept) || this.board.aheadOfDevice().length > 0;
+      this.board.hasMovedFrom(this.#secret) || this.board.aheadOfDevice().length > 0;
     const stored = { ...options, device: options.device.id, onProgress, isSuperseded };
     this.storedSets = new StoredSets(stored, this.board.relayChannel);
-    this.#parts = this.#enter();
+    this.#parts = this.#openKeyedParts();
     const { ledger } = options;
     this.#unsubscribe = ledger.subscribe(() => this.refresh(), { session: ledger.account });
     this.refresh();
@@ -126,7 +127,7 @@ export class AccountChannel {
 
   /** The current channel secret. */
   get kept(): ChannelSecret {
-    return this.#kept;
+    return this.#secret;
   }
 
   get moves(): Moves {
@@ -140,7 +141,7 @@ export class AccountChannel {
   get state(): ChannelState {
     if (!this.#options.relay.isConnected()) return "disconnected";
     if (!this.storedSets.isCurrent) return "loading";
-    if (this.board.hasMovedFrom(this.#kept)) return "locked-out";
+    if (this.board.hasMovedFrom(this.#secret)) return "locked-out";
     return this.mailboxes.state;
   }
 
@@ -165,6 +166,10 @@ export class AccountChannel {
     this.refresh();
   }
 
+  /**
+   * Reads the mailbox of the latest announced channel into the ledger, until this device's
+   * constitution has changed.
+   */
   async #followAhead(): Promise<void> {
     const { relay, ledger, device, onError } = this.#options;
     const ahead = this.#ahead;
@@ -196,12 +201,12 @@ export class AccountChannel {
     this.#unsubscribe();
     this.#timer?.cancel();
     this.board.close();
-    this.#leave();
+    this.#closeKeyedParts();
   }
 
-  #enter(): Parts {
+  #openKeyedParts(): Parts {
     const { device } = this.#options;
-    const relayChannel = new RelayChannel(this.#kept.roomKey, device.random);
+    const relayChannel = new RelayChannel(this.#secret.roomKey, device.random);
     let discovery: PeerDiscovery | undefined;
     const onConnect = (): void => {
       this.mailboxes.noteConnection();
@@ -227,48 +232,52 @@ export class AccountChannel {
     };
   }
 
-  #leave(): void {
+  #closeKeyedParts(): void {
     const { discovery, moves, mailboxes } = this.#parts;
     for (const part of [discovery, moves, mailboxes]) part.close();
   }
 
+  /**
+   * Queues a check of the key announcements, which may switch to a new key or schedule a rotation.
+   */
   refresh(): void {
     this.#pendingRefreshes += 1;
-    this.#inTurn(() => this.#follow().finally(() => (this.#pendingRefreshes -= 1))).catch(
-      this.#options.onError,
-    );
+    this.#inTurn(() =>
+      this.#followAnnouncements().finally(() => (this.#pendingRefreshes -= 1)),
+    ).catch(this.#options.onError);
   }
 
   /**
    * Switches to the channel key that the announcements name. If a needed announcement is missing,
    * it schedules writing one.
    */
-  async #follow(): Promise<void> {
+  async #followAnnouncements(): Promise<void> {
     if (this.#isClosed) return;
     this.#options.onRefresh?.();
     if (this.#ahead !== undefined) await this.#followAhead();
-    const next = await this.board.nextSecret(this.#kept);
-    if (next !== undefined) return this.#move(next);
+    const next = await this.board.nextSecret(this.#secret);
+    if (next !== undefined) return this.#switchToKey(next);
     const { ledger, device, isRestoring, onProgress } = this.#options;
     // A voter that cannot decrypt the new key rotates it again. Other members and restored devices
     // must request it.
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);
-    if (isRestoring?.() === true || !isVoter) await this.board.requestKey(this.#kept);
-    if (isRestoring?.() !== true && !this.board.isSettled(this.#kept)) this.#scheduleAnnouncement();
+    if (isRestoring?.() === true || !isVoter) await this.board.requestKey(this.#secret);
+    if (isRestoring?.() !== true && !this.board.isSettled(this.#secret))
+      this.#scheduleAnnouncement();
     onProgress?.();
   }
 
-  #move(next: ChannelSecret): void {
+  #switchToKey(next: ChannelSecret): void {
     if (this.#isClosed) return;
     this.#options.keep(next);
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#leave();
-    this.#kept = next;
+    this.#closeKeyedParts();
+    this.#secret = next;
     const { ledger } = this.#options;
     const members = ledger.state.constitution.members.map(({ id }) => id);
     const { usesAutomerge } = this.mailboxes;
-    this.#parts = this.#enter();
+    this.#parts = this.#openKeyedParts();
     if (usesAutomerge && !supportsFormat(ledger, members, 2)) this.mailboxes.expectAutomerge();
     this.refresh();
   }
@@ -282,8 +291,8 @@ export class AccountChannel {
       .filter(({ id }) => offeredBy(ledger, id).length > 0)
       .findIndex(({ id }) => id === device.id);
     if (place < 0 || this.#isClosed) return;
-    const isOwed = this.board.owesKey(this.#kept);
-    const delay = this.board.lacksNotice(this.#kept) ? REPEATS_AFTER : ROTATES_AFTER;
+    const isOwed = this.board.owesKey(this.#secret);
+    const delay = this.board.lacksNotice(this.#secret) ? REPEATS_AFTER : ROTATES_AFTER;
     const epoch = time.epoch() + (isOwed ? ANSWERS_AFTER : delay) + place * NEXT_AFTER;
     if (this.#timer !== undefined && !(isOwed && epoch < this.#timer.epoch)) return;
     this.#timer?.cancel();
@@ -299,9 +308,9 @@ export class AccountChannel {
 
   async #announce(): Promise<void> {
     if (this.#isClosed || this.#options.isRestoring?.() === true) return;
-    if (this.board.isSettled(this.#kept)) return;
-    await this.board.write(this.#kept);
-    this.#leaveProof();
+    if (this.board.isSettled(this.#secret)) return;
+    await this.board.write(this.#secret);
+    this.#postRemovalProof();
   }
 
   /**
@@ -309,12 +318,12 @@ export class AccountChannel {
    * messages are permanent, since nobody will refill that mailbox. An Automerge mailbox needs none,
    * since it never expires.
    */
-  #leaveProof(): void {
+  #postRemovalProof(): void {
     const { relay, ledger, device } = this.#options;
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);
     if (this.#isClosed || !isVoter || relay.logs?.() === undefined) return;
-    const relayChannel = new RelayChannel(this.#kept.roomKey, device.random);
-    const events = removalProof(ledger, this.#kept.left).map(({ bytes }) => bytes);
+    const relayChannel = new RelayChannel(this.#secret.roomKey, device.random);
+    const events = removalProof(ledger, this.#secret.left).map(({ bytes }) => bytes);
     for (const batch of batches(events, MAX_BATCH_EVENTS, MAX_BATCH_BYTES, ({ length }) => length))
       relay.log(relayChannel.document("events")).append(relayChannel.seal(encode(batch)));
   }

@@ -1,9 +1,11 @@
 /**
- * The board, a relay log with the announcements (notices) of an account's channel key rotations.
- * Its own key never changes, so a member finds it however long it was offline.
- *
- * Removed members can read and write it too. So announcements are signed, and the board also holds
- * the membership votes that show who may sign.
+ * The *board*, a relay log on which an account's devices announce each rotation of their relay
+ * channel's key. An announcement (`ChannelNotice`) has the new key sealed to each remaining member,
+ * and is numbered by `left`, the count of members removed so far. `kept` is the channel key that
+ * this device has.
+ * The board's own key never changes, so a member finds it however long it was offline. Removed
+ * members can read and write it too, so announcements are signed, and the board also holds the
+ * membership votes that show who may sign.
  */
 import { equalBytes, labelled } from "../../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../../runtime/crypto/hpke.ts";
@@ -108,7 +110,7 @@ export class Board {
       this.#save(announcement);
       return undefined;
     }
-    for (const one of [announcement, ...this.#forwarded(announcement)]) {
+    for (const one of [announcement, ...this.#forwardsOf(announcement)]) {
       const key = await openNotice(one, this.#reader, this.#requested.get(announcement.left));
       if (key !== undefined) return { roomKey: key, left: announcement.left, boardKey: this.#key };
     }
@@ -222,7 +224,7 @@ export class Board {
     const announcement = this.#noticeInForce(kept);
     if (announcement?.left !== former.length || !announcesKey(announcement, kept)) return false;
     return (
-      this.#answersAll(announcement) &&
+      this.#answersAllRequests(announcement) &&
       members
         .filter(({ id }) => this.#lastOffer(id).some(({ hash }) => this.#posted.has(hash)))
         .every(({ id }) =>
@@ -280,7 +282,7 @@ export class Board {
     return (
       announcement?.left === former.length &&
       announcesKey(announcement, kept) &&
-      !this.#answersAll(announcement)
+      !this.#answersAllRequests(announcement)
     );
   }
 
@@ -292,7 +294,7 @@ export class Board {
     const { ledger, device } = this.#reader;
     const announcement = this.#noticeInForce(kept);
     if (announcement === undefined || !this.owesKey(kept)) return;
-    const sent = this.#forwarded(announcement).flatMap(({ from, boxes }) =>
+    const sent = this.#forwardsOf(announcement).flatMap(({ from, boxes }) =>
       from === device.id ? boxes : [],
     );
     for (const requester of requesters(this.#reader, this.#requests))
@@ -304,14 +306,15 @@ export class Board {
    * Returns the members' forwards of an announced key. They must match its commitment, so a member
    * cannot pass on a different key.
    */
-  #forwarded({ left, commitment }: ChannelNotice): readonly ChannelNotice[] {
+  #forwardsOf({ left, commitment }: ChannelNotice): readonly ChannelNotice[] {
     const { members } = this.#reader.ledger.state.constitution;
     return this.#forwards.filter(
-      (one) => one.left === left && one.commitment === commitment && this.#isFrom(members, one),
+      (one) =>
+        one.left === left && one.commitment === commitment && this.#isSignedByOneOf(members, one),
     );
   }
 
-  #answersAll({ boxes }: ChannelNotice): boolean {
+  #answersAllRequests({ boxes }: ChannelNotice): boolean {
     return requesters(this.#reader, this.#requests).every(({ name }) =>
       boxes.some(({ key }) => key === name),
     );
@@ -374,10 +377,10 @@ export class Board {
    * recovery could lead the guardians away from the devices that can veto it.
    */
   #isByVoter(announcement: ChannelNotice): boolean {
-    return this.#isFrom(this.#reader.ledger.state.constitution.voters, announcement);
+    return this.#isSignedByOneOf(this.#reader.ledger.state.constitution.voters, announcement);
   }
 
-  #isFrom(authors: readonly Member[], announcement: ChannelNotice): boolean {
+  #isSignedByOneOf(authors: readonly Member[], announcement: ChannelNotice): boolean {
     const author = authors.find(({ id }) => id === announcement.from);
     // Reject a serial beyond the number of announcements. Otherwise one with the maximum serial
     // could never be superseded.

@@ -1,7 +1,7 @@
 /**
- * Lets a guardian pass the channel key to a recovery's new device, which the voter that rotated the
- * key does not know. The message wraps an announcement, so that no release mistakes it for a
- * rotation.
+ * Lets a guardian pass the relay channel's key to a recovery's new device. The voter that last
+ * rotated the key did not know that device, and so did not seal the key to it. The message has the
+ * format of a key announcement inside a wrapper, so that no release mistakes it for a rotation.
  */
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { bytes, fits, oneOf, record } from "../../../../runtime/schema.ts";

@@ -40,7 +40,7 @@ export function makeKeyRequest(
   const request = { version: 2, from: device.id, left, serial, key } as const;
   return encode({
     ...request,
-    signature: signatures.sign(device.signing.secretKey, signed(logId, request)),
+    signature: signatures.sign(device.signing.secretKey, signedBytes(logId, request)),
   });
 }
 
@@ -59,12 +59,14 @@ export function requesters(
     const latest = requests
       .filter(({ from, left }) => from === id && left === former.length)
       .toSorted((a, b) => b.serial - a.serial || (nameOfKey(a.key) < nameOfKey(b.key) ? -1 : 1))
-      .find((request) => signatures.verify(signingKey, signed(logId, request), request.signature));
+      .find((request) =>
+        signatures.verify(signingKey, signedBytes(logId, request), request.signature),
+      );
     return latest === undefined ? [] : { to: id, key: latest.key, name: nameOfKey(latest.key) };
   });
 }
 
-function signed(
+function signedBytes(
   logId: string,
   { from, left, serial, key }: Omit<KeyRequest, "signature">,
 ): Uint8Array {

@@ -1,11 +1,10 @@
 /**
  * The mailbox, a relay log that carries events between devices that are not online together. The
  * ledger validates them like any other events.
- *
- * A device that reads the log from its start looks for a refill request, and appends one if there
- * is none. Every device that reads the request posts all its events that do not yet follow it in
- * the log. This fills a new mailbox, and serves a device that was offline past the retention. The
- * request is a constant, so the relay stores it at most once per retention period.
+ * The relay deletes messages after its retention period, so a device that reads the log from its
+ * start may be missing some. It then appends a *refill request*, unless the log has one. Every
+ * device that reads the request posts all its events again, except those that already follow the
+ * request. The request is a constant, so the relay stores it at most once per retention period.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { equalBytes, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
@@ -109,6 +108,7 @@ export class LogMailbox {
    */
   readonly #waiting = new Set<string>();
   #cursor: string;
+  /** The cursor to save: the latest one up to which the ledger has stored every event. */
   #safeCursor: string;
   #needsRefill = false;
   #isCurrent = false;
@@ -135,9 +135,10 @@ export class LogMailbox {
     const unposted = position && unpostedSince(ledger, position);
     this.#safeCursor = this.#cursor = (unposted && position.cursor) ?? "";
     if (unposted === undefined) this.#startOver();
-    for (const hash of unposted ?? []) this.#expect(hash, ledger.find(hash)?.author === device);
+    for (const hash of unposted ?? [])
+      this.#queueForPosting(hash, ledger.find(hash)?.author === device);
     this.#unsubscribe = ledger.subscribe(({ hash, author, step }) => {
-      if (!this.#waiting.delete(hash)) this.#expect(hash, author === device);
+      if (!this.#waiting.delete(hash)) this.#queueForPosting(hash, author === device);
       if (author === device && recordStep(step)?.kind === "aborted")
         void Promise.resolve().then(() => this.#sendAbort());
       this.#changed();
@@ -187,7 +188,7 @@ export class LogMailbox {
     this.#outbox.due.clear();
   }
 
-  #expect(hash: string, isOwn: boolean): void {
+  #queueForPosting(hash: string, isOwn: boolean): void {
     if (isOwn) this.fresh.add(hash);
     this.#outbox.due.set(hash, this.#options.time.epoch() + (isOwn ? 1 : OTHERS_AFTER));
   }
@@ -205,7 +206,7 @@ export class LogMailbox {
    * Schedules the acknowledged events that have not been read back for sending again. The delay
    * lets a later page deliver them, since this page may predate their commit.
    */
-  #expectUnread(): void {
+  #requeueUnread(): void {
     const epoch = this.#options.time.epoch() + REFILL_AFTER;
     for (const hash of this.#outbox.unread) this.#outbox.due.set(hash, epoch);
     this.#outbox.unread.clear();
@@ -215,10 +216,10 @@ export class LogMailbox {
     this.#needsRefill = true;
     this.#requestedAt = -Infinity;
     this.#safeCursor = "";
-    this.#expectAll();
+    this.#queueAllEvents();
   }
 
-  #expectAll(): void {
+  #queueAllEvents(): void {
     const { ledger, device, time } = this.#options;
     const now = time.epoch();
     // Post the oldest events first, so that a reader already knows each event's author as a member.
@@ -252,6 +253,10 @@ export class LogMailbox {
     });
   }
 
+  /**
+   * Passes a page's events to the ledger, takes them off the queue of events to post, and advances
+   * the cursor.
+   */
   #receive({ messages, cursor, isGap, isCurrent }: LogPage): void {
     const { ledger } = this.#options;
     if (isGap) this.#startOver();
@@ -271,7 +276,7 @@ export class LogMailbox {
       this.#waiting.add(hash);
     }
     for (const hash of this.#waiting) if (!waiting.has(hash)) this.#waiting.delete(hash);
-    if (isCurrent) this.#expectUnread();
+    if (isCurrent) this.#requeueUnread();
     this.#cursor = cursor;
     this.#isCurrent = isCurrent;
     this.#isChecking = false;
@@ -285,7 +290,7 @@ export class LogMailbox {
   #open(message: Uint8Array): readonly Uint8Array[] {
     if (equalBytes(message, this.#request)) {
       this.#needsRefill = false;
-      this.#expectAll();
+      this.#queueAllEvents();
       return [];
     }
     const opened = this.#options.relayChannel.open(message);

@@ -91,7 +91,7 @@ export class Mailbox {
     const { ledger } = options;
     this.noteConnection();
     this.#openNextDocument();
-    this.#unsubscribe = ledger.subscribe((event) => this.#expect(event));
+    this.#unsubscribe = ledger.subscribe((event) => this.#queueForPosting(event));
     for (const hash of ledger.shared().below(""))
       this.#due.set(hash, this.#epochAfter(OTHERS_AFTER));
     for (const hash of fresh) if (!this.#posted.has(hash)) this.#fresh.add(hash);
@@ -128,7 +128,7 @@ export class Mailbox {
     return this.#options.time.epoch() + epochs;
   }
 
-  #expect({ hash, author }: SignedEvent): void {
+  #queueForPosting({ hash, author }: SignedEvent): void {
     if (this.#posted.has(hash)) return;
     const isOwn = author === this.#options.device;
     if (isOwn) this.#fresh.add(hash);

@@ -1,7 +1,8 @@
 /**
- * Chooses between the two kinds of mailbox for a channel. The log mailbox is used if the relay has
- * logs, and the Automerge mailbox otherwise. Both are used once an Automerge client has opened the
- * channel: a format 1 device, or one with a `relayAdapter`.
+ * Chooses between the two kinds of *mailbox*, the storage at the relay that carries events to
+ * offline devices. The log mailbox is used if the relay has logs, and the Automerge mailbox
+ * otherwise. Both are used once an Automerge client has opened the channel: a device on an old
+ * release (format 1), or one with a `relayAdapter`.
  */
 import { automergeMarker } from "../../../wire/log-client.ts";
 import type { NegotiatedClient } from "../../../wire/log-client.ts";
@@ -15,6 +16,7 @@ interface MailboxesOptions extends LogMailboxOptions {
 
 export class Mailboxes {
   readonly #options: MailboxesOptions;
+  /** The id of a side log that is non-empty while an Automerge client uses this channel. */
   readonly #marker: string;
   readonly #stops: readonly ((() => void) | undefined)[];
   #markerCursor = "";

@@ -67,7 +67,7 @@ export class Moves {
    * should stay.
    */
   destination(url: string): string | undefined {
-    const moves = this.#valid();
+    const moves = this.#validMoves();
     const [last] = moves;
     if (last === undefined || last.to === url) return undefined;
     const has = (wanted: Move["kind"]): boolean =>
@@ -83,7 +83,7 @@ export class Moves {
   /** Builds the signed, encrypted announcements for the old relay and the new one. */
   announce(from: string, to: string, epoch: number): Readonly<Record<Move["kind"], Uint8Array>> {
     const { device, relayChannel } = this.#options;
-    const serial = Math.max(epoch, (this.#valid()[0]?.serial ?? 0) + 1);
+    const serial = Math.max(epoch, (this.#validMoves()[0]?.serial ?? 0) + 1);
     const seal = (kind: Move["kind"]): Uint8Array => {
       const move = {
         version: 2,
@@ -93,14 +93,14 @@ export class Moves {
         from: hashUrl(from),
         to,
       } as const;
-      const signature = signatures.sign(device.signing.secretKey, this.#signed(move));
+      const signature = signatures.sign(device.signing.secretKey, this.#signedBytes(move));
       return relayChannel.seal(encode({ ...move, signature }));
     };
     return { departure: seal("departure"), arrival: seal("arrival") };
   }
 
   /** Returns the moves that a current voter has signed, latest first. */
-  #valid(): readonly Move[] {
+  #validMoves(): readonly Move[] {
     const { voters } = this.#options.ledger.state.constitution;
     return this.#moves
       .filter((move) => {
@@ -108,14 +108,14 @@ export class Moves {
         return (
           key !== undefined &&
           getOrMake(this.#isSigned, move, () =>
-            signatures.verify(key, this.#signed(move), move.signature),
+            signatures.verify(key, this.#signedBytes(move), move.signature),
           )
         );
       })
       .toSorted((a, b) => b.serial - a.serial || (a.to < b.to ? -1 : 1));
   }
 
-  #signed({ author, kind, serial, from, to }: Omit<Move, "signature">): Uint8Array {
+  #signedBytes({ author, kind, serial, from, to }: Omit<Move, "signature">): Uint8Array {
     return labelled("aura/relay-move/v1", this.channel, encode({ author, kind, serial, from, to }));
   }
 }

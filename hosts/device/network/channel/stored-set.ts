@@ -89,7 +89,7 @@ export class StoredSet {
   readonly #channel: string;
   readonly #reportNewer: (bytes: Uint8Array | undefined) => void;
   readonly #unsubscribe: () => void;
-  readonly #held: Set<string>;
+  readonly #hashesAtRelay: Set<string>;
   readonly #inFlight = new Set<string>();
   /** Maps the hash of each event that the log lacks to the epoch at which it is to be posted. */
   #due = new Map<string, number>();
@@ -120,7 +120,7 @@ export class StoredSet {
     const saved = contents.position?.load();
     const position = saved?.channel === this.#channel ? saved : undefined;
     this.#cursor = position?.cursor ?? "";
-    this.#held = new Set(position?.held);
+    this.#hashesAtRelay = new Set(position?.held);
     this.#unsubscribe = ledger.subscribe((event) => this.#wake(contents.delayAfter(event)));
     this.#read();
   }
@@ -128,7 +128,8 @@ export class StoredSet {
   /** True if the relay has every event of the set. */
   get isComplete(): boolean {
     return (
-      this.isCurrent && this.#contents.events().every(({ hash }) => this.#held.has(nameOf(hash)))
+      this.isCurrent &&
+      this.#contents.events().every(({ hash }) => this.#hashesAtRelay.has(shortHash(hash)))
     );
   }
 
@@ -154,7 +155,9 @@ export class StoredSet {
    * next tick retries and reports it.
    */
   async flushOverQuota(): Promise<void> {
-    const lacking = this.#contents.events().filter(({ hash }) => !this.#held.has(nameOf(hash)));
+    const lacking = this.#contents
+      .events()
+      .filter(({ hash }) => !this.#hashesAtRelay.has(shortHash(hash)));
     if (this.#mayPost()) await this.#append(lacking, "headroom").catch(() => undefined);
   }
 
@@ -199,7 +202,7 @@ export class StoredSet {
       else if (events.length === 0 && !this.#contents.isPermanent) this.#forget();
       else ledger.receive(events, members);
       for (const hash of (events ?? []).map(eventHash)) {
-        this.#held.add(nameOf(hash));
+        this.#hashesAtRelay.add(shortHash(hash));
         this.#waiting.add(hash);
       }
     }
@@ -209,7 +212,7 @@ export class StoredSet {
   }
 
   #forget(): void {
-    this.#held.clear();
+    this.#hashesAtRelay.clear();
     this.#waiting.clear();
   }
 
@@ -229,9 +232,15 @@ export class StoredSet {
   }
 
   #missing(events: readonly SignedEvent[]): readonly SignedEvent[] {
-    return events.filter(({ hash }) => !this.#held.has(nameOf(hash)) && !this.#inFlight.has(hash));
+    return events.filter(
+      ({ hash }) => !this.#hashesAtRelay.has(shortHash(hash)) && !this.#inFlight.has(hash),
+    );
   }
 
+  /**
+   * Posts the missing events that are due or, on a voter, compacts a bloated log. Then it saves the
+   * read position.
+   */
   #tick(): void {
     const { ledger, device, time } = this.#options;
     const now = time.epoch();
@@ -249,9 +258,10 @@ export class StoredSet {
       this.#hasLost || author === device ? now : (this.#due.get(hash) ?? now + OTHERS_AFTER);
     this.#due = new Map(missing.map((event) => [event.hash, dueAt(event)]));
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device);
-    const isBloated = !this.#contents.isPermanent && this.#held.size > 2 * events.length + SLACK;
+    const isBloated =
+      !this.#contents.isPermanent && this.#hashesAtRelay.size > 2 * events.length + SLACK;
     if (isVoter && isBloated && this.#inFlight.size === 0)
-      this.#track(events, this.#replace(events));
+      this.#track(events, this.#compactLog(events));
     else this.#post(missing.filter((event) => dueAt(event) <= now));
     this.#hasLost = false;
     if (this.#missing(missing).length > 0) this.#wake(OTHERS_AFTER);
@@ -278,6 +288,10 @@ export class StoredSet {
       this.#track(events, this.#append(events, this.#hasUrgent(events) ? "headroom" : undefined));
   }
 
+  /**
+   * Marks events as in flight until the request ends. Records a refusal for the backoff, and
+   * reports the first of a series.
+   */
   #track(events: readonly SignedEvent[], request: Promise<void>): void {
     const { time, onError } = this.#options;
     for (const { hash } of events) this.#inFlight.add(hash);
@@ -301,7 +315,7 @@ export class StoredSet {
     await Promise.all(messages.map((batch) => this.#send(batch, budget)));
   }
 
-  async #replace(events: readonly SignedEvent[]): Promise<void> {
+  async #compactLog(events: readonly SignedEvent[]): Promise<void> {
     const cursor = this.#cursor;
     await this.#send([]);
     await this.#append(events);
@@ -320,12 +334,17 @@ export class StoredSet {
   #save(): void {
     const waiting = new Set(this.#options.ledger.waiting().map(({ hash }) => hash));
     for (const hash of this.#waiting) if (!waiting.has(hash)) this.#waiting.delete(hash);
-    if (this.#waiting.size > 0 || this.#held.size > MAX_SAVED || this.#cursor === "") return;
-    const position = { channel: this.#channel, cursor: this.#cursor, held: [...this.#held] };
+    if (this.#waiting.size > 0 || this.#hashesAtRelay.size > MAX_SAVED || this.#cursor === "")
+      return;
+    const position = {
+      channel: this.#channel,
+      cursor: this.#cursor,
+      held: [...this.#hashesAtRelay],
+    };
     this.#contents.position?.save(position);
   }
 }
 
-function nameOf(hash: string): string {
+function shortHash(hash: string): string {
   return hash.slice(0, NAME_LENGTH);
 }

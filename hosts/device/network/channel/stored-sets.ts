@@ -1,7 +1,8 @@
 /**
- * Stores the recovery set at the relay, in two logs. The membership is under the board's permanent
- * key, so that every member can follow it without the current channel key. The other records are
- * under the channel key, which no removed device has.
+ * Stores at the relay, without expiry, the events that a recovery needs besides the guardians'
+ * shares (the *recovery set*). There are two logs. The membership votes are under a key that never
+ * changes (the board's), so that every member can follow them without the current channel key. The
+ * other records are under the channel key, which no removed device has.
  */
 import type { NegotiatedClient } from "../../../wire/log-client.ts";
 import type { RelayChannel } from "./relay-channel.ts";
