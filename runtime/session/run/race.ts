@@ -230,6 +230,10 @@ export class Race {
     return { ...pause, until };
   }
 
+  /**
+   * Waits until a block may start an action or abort the session, so that it overtakes no block
+   * that should end first.
+   */
   *#awaitPermission(lane: Lane, occasion: Occasion): Task<void> {
     yield* this.#awaitStalledRivals(lane);
     if (occasion === "abort")
