@@ -93,6 +93,10 @@ export const commands: readonly AddCommand[] = [
   ),
 ];
 
+/**
+ * Registers a command, loading its module only if it is the one called. Otherwise a stub with its
+ * description serves the help.
+ */
 function onDemand(name: string, description: string, load: () => Promise<AddCommand>): AddCommand {
   return async (program, host, exit, called) => {
     if (called === name) await (await load())(program, host, exit, called);

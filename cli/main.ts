@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+/** The entry point of the `aura` command. */
 import { runCommand } from "../codegen/command.ts";
 import { fileError } from "../dsl/errors/file-error.ts";
 import { commands } from "./commands.ts";

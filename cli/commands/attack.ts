@@ -38,7 +38,7 @@ export const addAttack: AddCommand = (program, host, exit) => {
         runAttacks({ trial, options }, jobs, progress),
       );
       const ranked = reports.toSorted((a, b) => rankOf(a) - rankOf(b));
-      const lines = json === true ? [JSON.stringify(ranked, undefined, 2)] : linesOf(ranked);
+      const lines = json === true ? [JSON.stringify(ranked, undefined, 2)] : reportLines(ranked);
       for (const line of lines) host.out(line);
       if (reports.some(({ harm }) => harm === "bad")) exit(1);
     });
@@ -55,7 +55,7 @@ function rankOf({ harm, noticed, failure }: AttackReport): number {
   return noticed.length === 0 && failure === undefined ? 2 : 3;
 }
 
-function linesOf(reports: readonly AttackReport[]): readonly string[] {
+function reportLines(reports: readonly AttackReport[]): readonly string[] {
   const [only] = reports;
   const header = ["", "attack", "noticed by", "blamed", "outcome"];
   const rows = reports.map(({ name, harm, noticed, blamed, outcome, failure }) => {

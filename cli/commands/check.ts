@@ -92,11 +92,11 @@ interface FileReport {
    * The file's choreographies, each with its maximum duration in epochs. Empty if the file has
    * problems.
    */
-  readonly lengths: readonly Length[];
+  readonly lengths: readonly ChoreographyLength[];
   readonly warnings?: readonly string[];
 }
 
-interface Length {
+interface ChoreographyLength {
   readonly name: string;
   readonly endsWithin: string;
   /**
@@ -115,7 +115,7 @@ export function checkFiles(
   cwd: string,
   onFile?: OnFile,
 ): readonly FileReport[] {
-  const named = namesOf(files, cwd);
+  const named = expandFiles(files, cwd);
   const project = openProject();
   // Add all files up front, because each file added later makes the compiler rebuild its program.
   for (const path of named.keys())
@@ -128,7 +128,7 @@ export function checkFiles(
   return [...named].flatMap(([path, file], done) => {
     onFile?.(done, named.size);
     const nameOf = (each: string) => named.get(each) ?? relative(cwd, each);
-    const { problems, ...rest } = reportOn(path, project, taken, nameOf);
+    const { problems, ...rest } = checkFile(path, project, taken, nameOf);
     if (!given.has(path) && problems.some(({ code }) => code === noChoreographyCode)) return [];
     return [{ file, ...rest, problems: problems.map((problem) => withFiles(problem, nameOf)) }];
   });
@@ -138,7 +138,7 @@ export function checkFiles(
  * Expands folders into the choreography files inside them, and maps each absolute path to the name
  * to print for it.
  */
-function namesOf(files: readonly string[], cwd: string): ReadonlyMap<string, string> {
+function expandFiles(files: readonly string[], cwd: string): ReadonlyMap<string, string> {
   const named = new Map<string, string>();
   const add = (path: string, name: string) => named.set(path, named.get(path) ?? name);
   const folders: string[] = [];
@@ -162,7 +162,11 @@ function namesOf(files: readonly string[], cwd: string): ReadonlyMap<string, str
 const unreadableCode = "AURA1804";
 const noChoreographyCode = "AURA1805";
 
-function reportOn(
+/**
+ * Compiles one TypeScript or Scribble file, and returns its problems, or else its choreographies'
+ * durations and warnings.
+ */
+function checkFile(
   path: string,
   project: Project,
   taken: Set<string>,
@@ -218,7 +222,7 @@ function formatReports(
   }
 }
 
-function lengthLine({ name, endsWithin, hasDurations }: Length): string {
+function lengthLine({ name, endsWithin, hasDurations }: ChoreographyLength): string {
   if (isUnbounded(endsWithin)) return `  ${name} can run until it is cancelled.`;
   const seconds = Number(endsWithin);
   const time = hasDurations && seconds >= 60 ? ` (${inUnits(seconds)} at one second each)` : "";

@@ -76,6 +76,10 @@ export const addDevice: AddCommand = (program, host) => {
     .action((name: string, _: unknown, called: Command) => runDevice(name, called, host));
 };
 
+/**
+ * Gets the passphrase, opens the device, and runs its console until the user quits.
+ * @param setUp creates or joins the account first. Absent for an existing device
+ */
 async function runDevice(
   name: string,
   called: Command,

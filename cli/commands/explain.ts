@@ -13,10 +13,10 @@ export const addExplain: AddCommand = (program, host) => {
   program
     .command("explain")
     .argument("<code>", "the rule's code, as aura check prints it: AURA1001")
-    .action((code: string) => explained(code).forEach((line) => host.out(line)));
+    .action((code: string) => explanationLines(code).forEach((line) => host.out(line)));
 };
 
-function explained(code: string): readonly string[] {
+function explanationLines(code: string): readonly string[] {
   const name = code.trim().toUpperCase();
   if (!isDiagnosticCode(name)) {
     throw new ProtocolError({
@@ -30,7 +30,7 @@ function explained(code: string): readonly string[] {
   const heading = remedy.some((line) => line.includes("…"))
     ? "Example fix (… stands for the other options):"
     : "Example fix:";
-  return [`${name} (${rule}): ${title}`, "", ...wrapped(explanation), "", heading, "", ...remedy];
+  return [`${name} (${rule}): ${title}`, "", ...wrapLines(explanation), "", heading, "", ...remedy];
 }
 
 /**
@@ -55,7 +55,7 @@ function nearestCode(name: string): string {
   return ranked[0] ?? "";
 }
 
-function wrapped(text: string): readonly string[] {
+function wrapLines(text: string): readonly string[] {
   const lines: string[] = [];
   for (const word of text.split(" ")) {
     const last = lines.at(-1);

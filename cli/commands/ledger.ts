@@ -69,6 +69,10 @@ function sessionLines(inspection: SessionInspection): readonly string[] {
   ];
 }
 
+/**
+ * Lists the sessions whose stored events differ from their snapshot, with the events that no other
+ * event follows.
+ */
 function unclosedLines({ unclosed }: LedgerInspection): readonly string[] {
   if (unclosed.length === 0) return [];
   return [

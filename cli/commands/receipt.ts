@@ -20,6 +20,10 @@ import { accessToLedger } from "../loading/ledger-keys.ts";
 import { serverSignatures } from "../output/served-parties.ts";
 
 interface ReceiptFlags {
+  /**
+   * Verifies a receipt file and prints its summary. Returns true if it is valid and every signer's
+   * key is verified.
+   */
   readonly check?: string;
   readonly out?: string;
   readonly force?: boolean;
@@ -52,15 +56,16 @@ export const addReceipt: AddCommand = (program, host, exit) => {
     });
 };
 
-function write(folder: string, begins: string, flags: ReceiptFlags, host: CommandHost): void {
+/** Exports the receipt of the one session whose id has the given prefix. */
+function write(folder: string, idPrefix: string, flags: ReceiptFlags, host: CommandHost): void {
   const { ledger } = readWith(folder, nodeFiles, accessToLedger(folder));
   const ids = ledger.state.sessions().map(({ id }) => id);
-  const [id, other] = ids.filter((each) => each.startsWith(begins));
+  const [id, other] = ids.filter((each) => each.startsWith(idPrefix));
   if (id === undefined || other !== undefined) {
     const what = id === undefined ? "no session" : "more than one session";
-    if (flags.passphrase === true && !/^[\da-f]+$/.test(begins))
+    if (flags.passphrase === true && !/^[\da-f]+$/.test(idPrefix))
       throw takesNoValue("the session id is not hexadecimal");
-    throw refused(`${what} here begins with ${begins}`, "`aura ledger inspect` lists them");
+    throw refused(`${what} here begins with ${idPrefix}`, "`aura ledger inspect` lists them");
   }
   const receipt = makeReceipt(ledger, id);
   const file = flags.out ?? `receipt-${id.slice(0, 12)}.json`;

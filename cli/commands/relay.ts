@@ -29,11 +29,11 @@ interface RelayFlags {
   readonly maxConnections?: number;
 }
 
-const size = quantity(
+const size = quantityParser(
   { b: 1, kb: 1e3, mb: 1e6, gb: 1e9, tb: 1e12, kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30 },
   "500MB, 2GB",
 );
-const time = quantity({ s: 1, min: 60, h: 3600, d: 86_400 }, "90m, 12h, 30d");
+const time = quantityParser({ s: 1, min: 60, h: 3600, d: 86_400 }, "90m, 12h, 30d");
 /**
  * Parses a duration. The units of `time` ignore case and so omit `m`: otherwise `6M`, meant as
  * months, would delete messages after six minutes.
@@ -169,7 +169,8 @@ function tlsOf(
     : { cert: read("--tls-cert", tlsCert), key: read("--tls-key", tlsKey) };
 }
 
-function quantity(
+/** Returns a parser for a number with one of the given units, or for `unlimited`. */
+function quantityParser(
   units: Readonly<Record<string, number>>,
   examples: string,
 ): (text: string) => number {

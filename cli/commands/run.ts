@@ -36,6 +36,7 @@ interface RunFlags {
   readonly terminals: number;
 }
 
+/** This terminal's part in the session: its roles, and what it needs to play them. */
 interface Part {
   readonly protocol: AnyProtocol;
   readonly roles: string[];
@@ -47,6 +48,10 @@ interface Part {
 }
 
 const refusal = rejected("NoKeys", "a temporary account has no keys");
+/**
+ * Refuses every request that involves an account's keys or members, which a temporary account does
+ * not use.
+ */
 const policy: Policy = {
   change: () => false,
   derive: () => refusal,
@@ -101,6 +106,10 @@ export const addRun: AddCommand = (program, host, exit) => {
     });
 };
 
+/**
+ * Creates a throwaway account, plays the roles, and deletes it again. Returns true if the session
+ * completed.
+ */
 async function inTemporaryAccount(part: Part, port: number, host: CommandHost): Promise<boolean> {
   const root = onDisk(`the temporary folder ${tmpdir()}`, () =>
     mkdtempSync(join(tmpdir(), "aura-run-")),
@@ -113,7 +122,7 @@ async function inTemporaryAccount(part: Part, port: number, host: CommandHost): 
     lobby = await Lobby.enter(port, root, part.signal);
     await createAccount({ folder }, name, lobby.url);
     home = await Home.open({ folder, policy, onError: (error) => host.error(String(error)) });
-    return await report(await begin(part, home, lobby, host), host);
+    return await printRun(await startOrJoin(part, home, lobby, host), host);
   } finally {
     await home?.close();
     await lobby?.leave();
@@ -121,7 +130,11 @@ async function inTemporaryAccount(part: Part, port: number, host: CommandHost): 
   }
 }
 
-async function begin(
+/**
+ * Announces this terminal in the lobby, where the terminals meet, and waits until all roles are
+ * taken. The first terminal then starts the session, and the others join it.
+ */
+async function startOrJoin(
   part: Part,
   home: Home,
   lobby: Lobby,
@@ -152,7 +165,8 @@ async function begin(
   });
 }
 
-async function report(run: SessionRun<unknown>, host: CommandHost): Promise<boolean> {
+/** Prints the run's steps, and then its result or error. Returns true if it completed. */
+async function printRun(run: SessionRun<unknown>, host: CommandHost): Promise<boolean> {
   for await (const { role, step, kind } of run.events())
     host.error(printable(`${role}: ${kind} ${step}`));
   try {

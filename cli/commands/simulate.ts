@@ -55,7 +55,7 @@ export const addSimulate: AddCommand = (program, host, exit) => {
     .option("--seed <number>", "seed of the first scenario", naturalNumber, 1)
     .option("--devices <count>", "number of devices (default: 2 to 5)", deviceCount)
     .option("--threshold <count>", "signing threshold", deviceCount)
-    .option("--faults <kinds>", `none, or some of ${faultKinds.join(",")}`, faultsNamed)
+    .option("--faults <kinds>", `none, or some of ${faultKinds.join(",")}`, parseFaultKinds)
     .option("--aim", "aim faults at steps in every run (default: for even seeds)")
     .option("--no-aim", "begin all faults at random epochs")
     .addOption(new Option("--strategy <name>", "scheduling strategy").choices(strategyNames))
@@ -83,33 +83,37 @@ export const addSimulate: AddCommand = (program, host, exit) => {
       const place = setup.trial.path;
       const flags =
         trialWords(options) + (options.server ? ` --server ${options.server.join()}` : "");
-      const again = (report: Report) =>
+      const replayCommand = (report: Report) =>
         `aura simulate ${protocol}${flags} --replay ${encodeScenario(report.scenario)}`;
       const source = choreographyFile(resolve(host.cwd, place));
       // `aura explore` has no `--server` flag and would show a different run, so it is suggested
       // only without that flag.
       const isShown = source !== undefined && options.server === undefined;
-      const see = ({ scenario }: Report): readonly string[] =>
+      const exploreLines = ({ scenario }: Report): readonly string[] =>
         isShown
           ? [`Explore: aura explore ${place}${flags} --replay ${encodeScenario(scenario)}`]
           : [];
       const lines =
         options.json === true
-          ? [asJson(series, findings, again)]
+          ? [asJson(series, findings, replayCommand)]
           : [
               ...summary(protocol, series, isRandom),
-              ...findings.flatMap((each) => findingLines(each, see, again)),
+              ...findings.flatMap((each) => findingLines(each, exploreLines, replayCommand)),
             ];
       for (const line of lines) host.out(line);
       const isBare = trial.begin === undefined;
       const hasFailed = isBare && options.json !== true && series.broken.some(isOfReasons);
-      if (hasFailed && mayNeedTrial(trial, source)) host.out(writeTrial);
+      if (hasFailed && mayNeedTrial(trial, source)) host.out(WRITE_TRIAL_ADVICE);
       if (series.broken.length > 0) exit(1);
     });
 };
 
+/**
+ * Returns true for the property `reasons`, whose violation may only mean that the protocol needs a
+ * trial (a fixture with params and inputs).
+ */
 const isOfReasons = ({ property }: BrokenRuns): boolean => property === "reasons";
-const writeTrial =
+const WRITE_TRIAL_ADVICE =
   "There is no trial, so the actions had neither params nor inputs. Write a trial.ts that gives them: docs/guides/testing.md";
 
 function setupOf(protocol: string, options: SimulateOptions, cwd: string): SeriesSetup {
@@ -132,6 +136,10 @@ interface Finding extends BrokenRuns {
   readonly smallest: Report;
 }
 
+/**
+ * Shrinks the first failing scenario of each violated property to a smaller one that still violates
+ * it.
+ */
 async function shrinkFindings(
   { broken }: Series,
   run: RunScenario,
@@ -158,9 +166,9 @@ async function shrinkFindings(
 function summary(
   protocol: string,
   { runs, ends, hasty, notReached }: Series,
-  isWide: boolean,
+  isRandomSeries: boolean,
 ): readonly string[] {
-  const never = isWide ? notReached : [];
+  const never = isRandomSeries ? notReached : [];
   const sorted = [...ends].toSorted(([, one], [, other]) => other - one);
   return [
     `${protocol}: ${runs === 1 ? "1 run" : `${runs} runs`}. The roles ended with`,
@@ -178,8 +186,8 @@ function summary(
  */
 function findingLines(
   { property, runs, smallest }: Finding,
-  see: (report: Report) => readonly string[],
-  again: (report: Report) => string,
+  exploreLines: (report: Report) => readonly string[],
+  replayCommand: (report: Report) => string,
 ): readonly string[] {
   const { broken, trace } = smallest;
   const reasons = broken.filter((each) => each.property === property).map(({ what }) => what);
@@ -189,25 +197,33 @@ function findingLines(
     ...reasons.map((what) => `  ${what}.`),
     `In ${trace.length} steps:`,
     ...lanesOf(smallest),
-    ...see(smallest),
-    `Replay: ${again(smallest)}`,
+    ...exploreLines(smallest),
+    `Replay: ${replayCommand(smallest)}`,
   ];
 }
 
 function asJson(
   { runs, ends, hasty, notReached }: Series,
   findings: readonly Finding[],
-  again: (report: Report) => string,
+  replayCommand: (report: Report) => string,
 ): string {
   const broken = findings.map(({ property, what, runs: count, smallest }) => {
     const { scenario, trace, fingerprint } = smallest;
-    return { property, what, runs: count, scenario, trace, fingerprint, again: again(smallest) };
+    return {
+      property,
+      what,
+      runs: count,
+      scenario,
+      trace,
+      fingerprint,
+      again: replayCommand(smallest),
+    };
   });
   const counts = { ends: Object.fromEntries(ends), hasty: Object.fromEntries(hasty) };
   return JSON.stringify({ runs, ...counts, notReached, broken }, undefined, 2);
 }
 
-function faultsNamed(text: string): readonly FaultKind[] {
+function parseFaultKinds(text: string): readonly FaultKind[] {
   const { faultKinds } = simulator;
   const names = text === "none" ? [] : text.split(",").map((name) => name.trim());
   const strange = names.find((name) => !faultKinds.some((kind) => kind === name));

@@ -51,8 +51,8 @@ export const addVerify: AddCommand = (program, host, exit) => {
   program
     .command("verify")
     .argument("<file>", "a file with choreographies")
-    .option("--devices <counts>", "members per role family, comma-separated", numbers, [3, 4])
-    .option("--faults <counts>", "numbers of crashes, comma-separated", numbers, [0, 1, 2])
+    .option("--devices <counts>", "members per role family, comma-separated", parseCounts, [3, 4])
+    .option("--faults <counts>", "numbers of crashes, comma-separated", parseCounts, [0, 1, 2])
     .addOption(timeoutsOption())
     .option("--turns <count>", "maximum iterations of a loop", between(0, 1_000_000), 2)
     .option(
@@ -86,10 +86,10 @@ export const addVerify: AddCommand = (program, host, exit) => {
       );
       const [first] = protocols;
       if (first === undefined) throw noChoreography(file);
-      const worlds = (one: SymbolicProtocol) => modelsOf(one, symbolic, options);
+      const modelsFor = (one: SymbolicProtocol) => modelsOf(one, symbolic, options);
       if (options.promela !== undefined) {
         const target = options.promela;
-        const text = worlds(first).map((world) =>
+        const text = modelsFor(first).map((world) =>
           promelaOf(new ModelSetting(first.scripts, world), options.faults[0] ?? 0),
         );
         writeOutput(target, text[0] ?? "", {
@@ -101,7 +101,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
         return;
       }
       const models = servedAmong(protocols, options).flatMap((one) =>
-        worlds(one).map((world) => ({ one, world })),
+        modelsFor(one).map((world) => ({ one, world })),
       );
       const results = await withProgress(host.status, (progress) =>
         checkAll(models, options.faults, progress),
@@ -241,11 +241,11 @@ function verdictOf({
   return [...(holds && isExhaustive ? ["holds"] : []), ...broken, ...never, ...partly].join("; ");
 }
 
-function numbers(text: string): readonly number[] {
-  return text.split(",").map(count);
+function parseCounts(text: string): readonly number[] {
+  return text.split(",").map(parseCount);
 }
 
-function count(text: string): number {
+function parseCount(text: string): number {
   if (/^\d{1,9}$/.test(text.trim())) return Number(text);
   throw modelInputError(
     `'${text}' is not a number from 0 to 999999999`,
@@ -255,5 +255,5 @@ function count(text: string): number {
 
 function param(text: string, before: Readonly<Record<string, number>>) {
   const [name = "", value = ""] = text.split("=");
-  return { ...before, [name]: count(value) };
+  return { ...before, [name]: parseCount(value) };
 }

@@ -57,7 +57,7 @@ export function requireKey({ constitution }: Home, keyset: string): void {
 }
 
 /** Parses a typed duration such as `10m`. A bare number means seconds. */
-export function durationIn(name: string, word: string): Duration {
+export function parseDuration(name: string, word: string): Duration {
   const seconds = secondsOf(word.replace(/^\d+$/, "$&s")) ?? 0;
   if (Number.isSafeInteger(seconds) && seconds > 0) return `${BigInt(seconds)}s`;
   throw new ProtocolError({

@@ -47,6 +47,7 @@ export class DeviceConsole {
   readonly #commands: Commands;
   readonly #running = new Set<AbortController>();
   #isWatching = false;
+  /** True if the device is closing while it leads a recovery, which continues when it reopens. */
   #closesAsSponsor = false;
 
   private constructor(
@@ -182,6 +183,10 @@ export class DeviceConsole {
     warn(escaped(`${removed} (${error.what})`));
   }
 
+  /**
+   * Runs a typed command, or prints its usage if the arguments do not fit. A command that takes
+   * time can be aborted with `cancel`.
+   */
   async #execute(name: string, words: readonly string[], text: string): Promise<void> {
     const { print } = this.#context;
     const found = Object.entries(this.#commands).find(

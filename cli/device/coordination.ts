@@ -1,6 +1,6 @@
 /** Commands for locks, counters and presence tickets. */
 import type { OwnLock } from "../../hosts/device/index.ts";
-import { durationIn, fromText, toText } from "./command.ts";
+import { parseDuration, fromText, toText } from "./command.ts";
 import type { CommandContext, Commands } from "./command.ts";
 
 export function lockCommands({ home, print }: CommandContext): Commands {
@@ -13,7 +13,7 @@ export function lockCommands({ home, print }: CommandContext): Commands {
       run: async ({ words: [operation = "", ...options], signal }) => {
         const lease = options.find((word) => word !== "majority") ?? "10m";
         const lock = await home.lock(operation, {
-          lease: durationIn("lease", lease),
+          lease: parseDuration("lease", lease),
           majority: options.includes("majority"),
           signal,
         });
@@ -55,7 +55,7 @@ export function ticketCommands({ home, print }: CommandContext): Commands {
       usage: "[lifetime]",
       summary: "issue a presence ticket for this device, for a lifetime such as 10m (default: 1h)",
       run: async ({ words: [lifetime = "1h"] }) => {
-        const ticket = await home.issueTicket({ lifetime: durationIn("lifetime", lifetime) });
+        const ticket = await home.issueTicket({ lifetime: parseDuration("lifetime", lifetime) });
         print(`Ticket: ${toText(ticket)}`);
       },
     },

@@ -1,6 +1,6 @@
 /** Commands that manage and use the account's keys. */
 import { toHex } from "../../runtime/index.ts";
-import { durationIn, fromText, requireKey, toText } from "./command.ts";
+import { parseDuration, fromText, requireKey, toText } from "./command.ts";
 import type { CommandContext, Commands } from "./command.ts";
 
 export function sharingCommands({ home, print }: CommandContext): Commands {
@@ -108,7 +108,7 @@ export function linkCommands({ home, print }: CommandContext): Commands {
       summary:
         "offer to link with another account, for a lifetime such as 1h (default: 1d); needs the link and sig keys",
       run: async ({ words: [lifetime = "1d"], signal }) => {
-        const until = durationIn("lifetime", lifetime);
+        const until = parseDuration("lifetime", lifetime);
         for (const keyset of ["link", "sig"]) requireKey(home, keyset);
         const { offer, publicKey } = await home.offerLink({ until, signal });
         own = offer;

@@ -1,7 +1,7 @@
 /** Commands for membership and recovery. */
 import type { DeviceInvitation } from "../../hosts/device/index.ts";
 import type { CommandContext, Commands } from "./command.ts";
-import { durationIn } from "./command.ts";
+import { parseDuration } from "./command.ts";
 import { durationInWords } from "./recovery.ts";
 
 const LIFETIME = "3d";
@@ -19,7 +19,7 @@ export function memberCommands({ home, print }: CommandContext): Commands {
         if (kind !== "device" && kind !== "guardian")
           return print("Type invite [guardian] [lifetime]");
         const invitation = await home.invite(kind, {
-          lifetime: durationIn("lifetime", lifetime),
+          lifetime: parseDuration("lifetime", lifetime),
           signal,
         });
         showCode(print, invitation, lifetime);

@@ -1,5 +1,6 @@
 /**
- * Commands for the manual override, which removes devices without a quorum. The roster is passed in
+ * Commands for the manual override, which removes lost devices when too few remain to vote. The
+ * other members must then adopt the new *roster*, the account's id and membership. It is passed in
  * a file, because it is too long for a terminal's input line.
  */
 import { readFileSync, writeFileSync } from "node:fs";
@@ -52,6 +53,9 @@ export function overrideCommands(context: CommandContext): Commands {
   };
 }
 
+/**
+ * Removes members without a vote, after warning of the keys that would be left with too few shares.
+ */
 async function override(
   { home, print, ask }: CommandContext,
   remove: readonly string[],
@@ -65,23 +69,23 @@ async function override(
     return print(
       `Name the lost ones among the other members: ${others.join(", ") || "there are none"}.`,
     );
-  const stranded = (await home.status()).keys
+  const lostKeys = (await home.status()).keys
     .filter(
       ({ members: holders, missing = [], threshold }) =>
         holders.filter((id) => ![...remove, ...missing].includes(id)).length < threshold,
     )
     .map(({ keyset }) => keyset);
   const cost =
-    stranded.length === 0
+    lostKeys.length === 0
       ? ""
-      : ` Too few shares will be left of ${stranded.join(", ")}: these keys, and all keys derived from them, are lost for good.`;
+      : ` Too few shares will be left of ${lostKeys.join(", ")}: these keys, and all keys derived from them, are lost for good.`;
   const question = `This removes ${remove.join(", ")} for good, without a vote.${cost} Continue?`;
   if (!(await ask(question, { signal }))) return print(UNCHANGED);
   await home.adopt(changedByHand(home.account.agent.ledger, { remove }));
   print(`The account continues without ${remove.join(", ")}.`);
   const remaining = others.filter((id) => !remove.includes(id));
   if (remaining.length > 0) print(`Type roster <file>, and have ${remaining.join(", ")} adopt it.`);
-  for (const keyset of stranded) print(`Type replace ${keyset} for a new ${keyset} key.`);
+  for (const keyset of lostKeys) print(`Type replace ${keyset} for a new ${keyset} key.`);
 }
 
 function withFile<Result>(todo: string, access: () => Result): Result {

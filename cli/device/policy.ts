@@ -24,13 +24,13 @@ export function askedPolicy({ ask, own, cooldown, onDeclined }: PolicyOptions): 
   const verdict = async (question: string, asking: Asking) =>
     (await ask(question, asking)) ? accepted : rejected("Refused", "its user refused");
   return {
-    change: (proposal, asking) => ask(aboutChange(proposal), asking),
+    change: (proposal, asking) => ask(membershipQuestion(proposal), asking),
     derive: ({ coordinator, application, context, devices }, asking) =>
       verdict(
         `${coordinator} wants to derive the key of ${application} ${context}. This device will learn the key, as will ${devices.filter((id) => id !== own()).join(", ")}.`,
         asking,
       ),
-    keyChange: (change, asking) => ask(aboutKeys(change), asking),
+    keyChange: (change, asking) => ask(keyChangeQuestion(change), asking),
     link: ({ coordinator, peer, groupKey }, asking) =>
       coordinator === own()
         ? accepted
@@ -61,7 +61,7 @@ export function askedPolicy({ ask, own, cooldown, onDeclined }: PolicyOptions): 
   };
 }
 
-function aboutKeys({ operation, proposer, keys, remove }: KeyChange): string {
+function keyChangeQuestion({ operation, proposer, keys, remove }: KeyChange): string {
   const changes = keys.map(({ keyset, before, after, guardians }) => {
     const key =
       operation === "replace"
@@ -74,7 +74,7 @@ function aboutKeys({ operation, proposer, keys, remove }: KeyChange): string {
   return `${proposer} wants ${[...remove.map((id) => `to remove ${id}`), ...changes].join("; and ")}.`;
 }
 
-function aboutChange({ from, added, removed, keys, lost }: Proposal): string {
+function membershipQuestion({ from, added, removed, keys, lost }: Proposal): string {
   if (lost !== undefined)
     return `${from} reports ${lost} as lost, and wants to remove it for good. Is it really lost?`;
   const changes = [

@@ -1,4 +1,8 @@
-/** The messages that the interactive device prints about an account recovery. */
+/**
+ * The messages that the interactive device prints about an account recovery. In a recovery,
+ * guardians give the account to a new device after a cooldown, in which the owner's devices can
+ * veto. The *sponsor* is the guardian that started it.
+ */
 import type { HomeStatus } from "../../hosts/device/index.ts";
 import type { RecoveryRequest } from "../../protocols/index.ts";
 import { durationText } from "../output/duration.ts";

@@ -1,6 +1,7 @@
 /**
- * Bundles the simulator and a protocol into one script, which the explorer page runs in a web
- * worker.
+ * Bundles the simulator with a user's protocol into one script, which is embedded in the explorer
+ * page and run there in a web worker. That lets the page simulate new "what if" scenarios without a
+ * server.
  */
 import { fileURLToPath } from "node:url";
 import type { Plugin } from "esbuild";
@@ -12,27 +13,29 @@ import { ProtocolError } from "../../dsl/index.ts";
 const packageRoot = fileURLToPath(new URL("../../../", import.meta.url));
 
 /**
- * Returns the source of the bundled worker script.
- * @param modules the modules that export the protocol's trial or scripts
- * @param actions the modules given with `--actions`
+ * Returns the source of the worker script. Its entry point is generated: it imports the user's
+ * modules, and passes them to `serve` in `worker.ts`.
+ * @param modules the paths of the modules that export the protocol's scripts, or its trial
+ * (simulation fixture)
+ * @param actions the paths given with `--actions`
  * @param params the value of `--params`
  * @throws ProtocolError `InvalidInput` if the modules cannot be bundled for a browser
  */
-export async function bundled(
+export async function bundleWorker(
   modules: readonly string[],
   actions: readonly string[],
   params: unknown,
 ): Promise<string> {
   // Import esbuild lazily, so that it is loaded only when a page is built.
   const { build } = await import("esbuild");
-  const all = [...modules, ...actions];
-  const names = all.map((_, at) => `module${at}`);
+  const paths = [...modules, ...actions];
+  const names = paths.map((_, at) => `module${at}`);
   const own = names.slice(0, modules.length);
-  const added = names.slice(modules.length);
+  const actionNames = names.slice(modules.length);
   const lines = [
     `import { serve } from ${JSON.stringify(fileURLToPath(new URL("worker.js", import.meta.url)))};`,
-    ...all.map((path, at) => `import * as ${names[at]} from ${JSON.stringify(path)};`),
-    `serve([${own.join()}], { modules: [${added.join()}], params: ${JSON.stringify(params)} }, globalThis);`,
+    ...paths.map((path, at) => `import * as ${names[at]} from ${JSON.stringify(path)};`),
+    `serve([${own.join()}], { modules: [${actionNames.join()}], params: ${JSON.stringify(params)} }, globalThis);`,
   ];
   try {
     const { outputFiles } = await build({
@@ -43,7 +46,7 @@ export async function bundled(
       format: "iife",
       target: "es2022",
       logLevel: "silent",
-      plugins: [oneRuntime],
+      plugins: [singleRuntimePlugin],
     });
     return outputFiles[0]?.text ?? "";
   } catch (cause) {
@@ -57,10 +60,14 @@ export async function bundled(
 }
 
 /**
- * An esbuild plugin that resolves the DSL and the runtime to the CLI's own copy. With two copies in
- * the bundle, neither would recognize the other's error classes.
+ * An esbuild plugin that resolves every import of the DSL and the runtime to the CLI's own compiled
+ * copy, whether it names the package or, as the built-in protocols do, a relative path to its
+ * sources. With two copies in the bundle, neither would recognize the other's error classes.
+ *
+ * `build.resolve` calls this plugin again, so its own calls are marked with `pluginData` to end the
+ * recursion.
  */
-const oneRuntime: Plugin = {
+const singleRuntimePlugin: Plugin = {
   name: "one runtime",
   setup: (build) => {
     build.onLoad({ filter: /\.[cm]?ts$/ }, ({ path }) => ({

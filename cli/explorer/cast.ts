@@ -1,6 +1,6 @@
 /**
- * Translates a run's notices into the explorer's lanes and wording, mapping the roles of nested
- * calls back to the top-level roles.
+ * Translates a simulation's progress notices into the explorer's lanes (one per device and role)
+ * and wording. The roles of nested calls are mapped back to the top-level roles.
  */
 import { errorMessage } from "../../dsl/support/built-ins.ts";
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -34,6 +34,10 @@ export function nameIn({ call }: PlayedRole, label: string): string {
 
 type Description = Pick<Moment, "kind" | "text"> & { readonly more?: string };
 
+/**
+ * An index of a protocol's scripts that tells which top-level role a notice belongs to, and how to
+ * describe it.
+ */
 export class Cast {
   /**
    * The top-level role behind each script, keyed by "ROLE of PROTOCOL" and by "ROLE in CALL PATH".
@@ -64,6 +68,10 @@ export class Cast {
     this.#calls.set(session, path);
   }
 
+  /**
+   * Returns the top-level role behind a notice, or `undefined` if the notice is from another
+   * protocol.
+   */
   partOf({
     protocol,
     role,
@@ -169,6 +177,7 @@ export class Cast {
     }
   }
 
+  /** Indexes a script's steps, and those of the scripts that it calls. */
   #add(script: Script, part: PlayedRole): void {
     this.#parts.set(`${script.role} of ${script.protocol}`, part);
     if (part.call !== undefined) this.#parts.set(`${script.role} in ${part.call}`, part);

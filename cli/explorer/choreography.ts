@@ -58,13 +58,17 @@ export function explored(
 /** Descriptions of one role's actions, by step label. */
 type RoleActions = ReadonlyMap<string, readonly string[]>;
 
+/**
+ * Converts steps to their displayed form, attaching to each its description, each role's part in
+ * it, and its problems.
+ */
 class ChoreographyReader {
   /** The problems that have been attached to a step. The rest are shown above the list of steps. */
   readonly placed = new Set<SourceProblem>();
   readonly #choreography: SourceChoreography;
   readonly #problems: readonly SourceProblem[];
   readonly #known: KnownWhere<SourceCode>;
-  readonly #doing: ReadonlyMap<string, RoleActions>;
+  readonly #actionsByRole: ReadonlyMap<string, RoleActions>;
   #count = 0;
   /** The words for the point from which finish times are measured. */
   #start = "the start";
@@ -77,7 +81,7 @@ class ChoreographyReader {
     this.#choreography = choreography;
     this.#problems = problems;
     this.#known = knowledgeIn(choreography.global);
-    this.#doing = new Map(locals.map((local) => [local.role, roleActionsOf(local)]));
+    this.#actionsByRole = new Map(locals.map((local) => [local.role, roleActionsOf(local)]));
   }
 
   steps(steps: readonly Step[]): readonly ShownStep[] {
@@ -92,24 +96,29 @@ class ChoreographyReader {
       id,
       label: step.label,
       kind: kinds[step.verb],
-      ...this.#whoIn(step),
+      ...this.#sendersAndReceivers(step),
       ...(isEventStep(step) && quorumShown(step)),
       ...(isRace(step) && { stride: strideOf(step) }),
       says: sentenceOf(step, global.roles),
       about: commentOn(purposeOf(step)),
-      does: this.#does(step.label),
+      does: this.#rolePartsAt(step.label),
       details: this.#details(step),
       findings: this.#findings(step),
       parts: partsOf(step).map((part) => ({
         label: part.label,
-        wrong: this.#wrongIn(part),
+        wrong: this.#ambiguityNotes(part),
         steps: this.steps(part.steps),
       })),
-      ...("callee" in step && { called: this.#called(step) }),
+      ...("callee" in step && { called: this.#describeCall(step) }),
     };
   }
 
-  #called({ verb, label, roles, callee }: Extract<Step, { readonly callee: unknown }>): ShownCall {
+  #describeCall({
+    verb,
+    label,
+    roles,
+    callee,
+  }: Extract<Step, { readonly callee: unknown }>): ShownCall {
     const { steps: inside } = callee;
     if (verb !== "call" || !isFromSource(inside)) return shownCall(label, roles, []);
     const global = { ...this.#choreography.global, ...callee, steps: inside };
@@ -121,7 +130,8 @@ class ChoreographyReader {
     return shownCall(label, roles, steps);
   }
 
-  #whoIn(step: Step): Pick<ShownStep, "from" | "to"> {
+  /** Returns the roles that perform a step, and those that receive its message. */
+  #sendersAndReceivers(step: Step): Pick<ShownStep, "from" | "to"> {
     const roles = Object.keys(this.#choreography.global.roles);
     if (isEventStep(step)) return { from: [step.by], to: receiversOf(step, roles) };
     if (isRace(step))
@@ -135,9 +145,10 @@ class ChoreographyReader {
     return { from, to: step.verb === "abort" ? roles.filter((role) => role !== step.by) : [] };
   }
 
-  #does(label: string): Readonly<Record<string, string>> {
+  /** Returns a description of each role's part in the step with this label. */
+  #rolePartsAt(label: string): Readonly<Record<string, string>> {
     return Object.fromEntries(
-      [...this.#doing].flatMap(([role, doing]) => {
+      [...this.#actionsByRole].flatMap(([role, doing]) => {
         const texts = doing.get(label);
         return texts === undefined ? [] : [[role, texts.join(", then ")]];
       }),
@@ -161,7 +172,7 @@ class ChoreographyReader {
       ),
       ...detail("Known to", fact?.audience.join(", ")),
       ...detail("Agreement", fact && agreementText(fact.view)),
-      ...detail("Validated by", isEventStep(step) ? ruleOf(step) : undefined),
+      ...detail("Validated by", isEventStep(step) ? acceptRuleText(step) : undefined),
       ...detail(
         "Times out",
         isEventStep(step) ? timeoutText(step, isRaced) : callTimeoutText(step),
@@ -187,7 +198,7 @@ class ChoreographyReader {
   }
 
   /** If a role cannot tell this branch from another, describes what the role does in this one. */
-  #wrongIn(part: Branch<SourceCode>): readonly string[] {
+  #ambiguityNotes(part: Branch<SourceCode>): readonly string[] {
     return this.#problems.flatMap(({ role, locals = {}, places: [, ...others] }) => {
       if (!others.some((place) => this.#isAt(place, [part]))) return [];
       const local = locals[part.label];
@@ -251,7 +262,7 @@ function quorumShown(step: EventStep): Pick<ShownStep, "need" | "isOptional" | "
   };
 }
 
-function ruleOf({ accept }: EventStep): string | undefined {
+function acceptRuleText({ accept }: EventStep): string | undefined {
   if (accept === undefined) return undefined;
   const said = commentOn(accept);
   return said === "" ? accept.text.replaceAll(/\s+/g, " ") : said;

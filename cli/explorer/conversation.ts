@@ -1,6 +1,6 @@
 /**
- * Computes the moments and arrows of the explorer's sequence diagram from a session's signed
- * events.
+ * Computes the rows (*moments*) and arrows of the explorer's sequence diagram from a session's
+ * signed events. Each column (*lane*) is one device in one role.
  */
 import type { ReceiptEvent } from "../../runtime/index.ts";
 import { callOf } from "../output/receipt-calls.ts";
@@ -20,7 +20,10 @@ interface Conversation {
  * Builds the diagram of a session between devices. Each event gets an arrow from each of its causal
  * parents by another author.
  */
-export function betweenDevices(events: readonly ReceiptEvent[], scene: SignedScene): Conversation {
+export function diagramOfDevices(
+  events: readonly ReceiptEvent[],
+  scene: SignedScene,
+): Conversation {
   const arrows = events.flatMap(({ author, after }, to) =>
     after
       .filter((number) => events[number - 1]?.author !== author)
@@ -36,11 +39,14 @@ export function betweenDevices(events: readonly ReceiptEvent[], scene: SignedSce
  * Instead, each message gets an arrow to each receiver: immediately within the server, and
  * otherwise to the receiver's first event that causally follows the message.
  */
-export function betweenRoles(events: readonly ReceiptEvent[], scene: SignedScene): Conversation {
+export function diagramOfServedRoles(
+  events: readonly ReceiptEvent[],
+  scene: SignedScene,
+): Conversation {
   const moments: Moment[] = [];
   const arrows: Arrow[] = [];
   const unseen = new Set<{ author: string; number: number; from: number; lane: number }>();
-  const pasts = pastsOf(events);
+  const pasts = vectorClocks(events);
   const ended = new Set<number>();
   const places = events.map((event, at) => {
     const moment = momentOf(event, scene);
@@ -92,7 +98,7 @@ function receiversOf(
  * Computes a vector clock for each event: the number of each author's latest event in its causal
  * past.
  */
-function pastsOf(events: readonly ReceiptEvent[]): readonly ReadonlyMap<string, number>[] {
+function vectorClocks(events: readonly ReceiptEvent[]): readonly ReadonlyMap<string, number>[] {
   const pasts: Map<string, number>[] = [];
   for (const { author, after } of events) {
     const past = new Map([[author, pasts.length + 1]]);

@@ -84,6 +84,10 @@ function withCallPaths(text: string): string {
   return text.replaceAll(/(?<=[A-Z]\w*)(?:[.#][^/]*)?\//g, ".");
 }
 
+/**
+ * Converts the model checker's trace to a run, with an arrow from each send to the steps that read
+ * it.
+ */
 export function runOfCounterexample(
   { devices, broken, steps }: EncodedCounterexample,
   shown: Pick<Explored, "roles" | "steps">,

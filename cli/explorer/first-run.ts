@@ -10,13 +10,14 @@ import type { Lane, PlayedWorld, ShownRun } from "./model.ts";
 import { faultFreeWorld, play } from "./play.ts";
 
 /**
- * Simulates the trial twice: once to learn which device plays which role, and again with devices
- * renamed after their roles, so that payloads and errors use those names too.
+ * Simulates the trial (the protocol's simulation fixture) twice: once to learn which device plays
+ * which role, and again with devices renamed after their roles, so that payloads and errors use
+ * those names too.
  * @param isContract true if the roles pass their actions at run time
  */
 export async function firstRun(trial: Trial, isContract: boolean): Promise<ShownRun> {
   const { server, parties = isContract || server !== undefined } = trial;
-  const world = worldFor(trial);
+  const world = defaultScenario(trial);
   const { devices } = world.scenario;
   const run = await play(trial, world);
   // Keep the default names for an account's devices that play several roles each.
@@ -24,7 +25,7 @@ export async function firstRun(trial: Trial, isContract: boolean): Promise<Shown
   try {
     const ids = idsByRole(devices, run.lanes, server);
     const named = await play(trial, withDevices(run.world ?? world, ids));
-    return outcomeOf(named) === outcomeOf(run) ? named : run;
+    return outcomeSignature(named) === outcomeSignature(run) ? named : run;
   } catch (error) {
     // A trial or its params may refer to the default device ids, in which case the renamed run
     // fails.
@@ -37,7 +38,7 @@ export async function firstRun(trial: Trial, isContract: boolean): Promise<Shown
  * Returns a fault-free scenario with three devices, or more if the roles need them. If the trial's
  * server has one of the device ids of `aura simulate`, the scenario uses those ids.
  */
-function worldFor({ scripts, server }: Trial): PlayedWorld {
+function defaultScenario({ scripts, server }: Trial): PlayedWorld {
   const families = familiesIn(scripts).size;
   const count = Math.max(3, Object.keys(scripts).length - families + Math.min(families, 1));
   const world = faultFreeWorld(count);
@@ -70,6 +71,6 @@ function idsByRole(devices: readonly string[], lanes: readonly Lane[], server?: 
   });
 }
 
-function outcomeOf({ moments, broken }: ShownRun): string {
+function outcomeSignature({ moments, broken }: ShownRun): string {
   return `${moments.filter(({ kind }) => kind === "returned").length} ${broken.length}`;
 }

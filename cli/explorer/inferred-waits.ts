@@ -1,8 +1,11 @@
 /**
  * Infers which messages each device was waiting for, in a run where only the sends are known, such
- * as a ledger or a counterexample.
- * The inference ignores deadlines, treats parallel blocks as sequential, and stops at calls and at
- * branches without events.
+ * as a ledger or a counterexample. Time is the index of a *moment* (one action), and a *lane* is
+ * one device in one role.
+ *
+ * It walks the choreography along the path that the run took, finds when each step ended, and lets
+ * each receiver wait until then. It ignores deadlines, treats parallel blocks as sequential, and
+ * stops at calls and at branches without events.
  */
 import { waitStatus } from "../../runtime/interpreter/wait-rule.ts";
 import type { Quorum } from "../../runtime/interpreter/wait-rule.ts";
@@ -19,8 +22,12 @@ interface Visit extends ShownStep {
   readonly writes: Writes;
 }
 
+/**
+ * Returns each lane's waits. A wait is split whenever one of the awaited messages arrives, so that
+ * each part lists the senders still missing.
+ */
 export function inferredWaits(run: Written, steps: readonly ShownStep[]): readonly ShownWait[] {
-  const path = withEnds(pathOf(run, steps), run);
+  const path = withEndMoments(visitedSteps(run, steps), run);
   return run.lanes.flatMap(({ device: self, role }, lane) => {
     const last = run.moments.findIndex(
       (moment) => moment.lane === lane && ["returned", "aborted", "fault"].includes(moment.kind),
@@ -65,10 +72,11 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
 }
 
 /**
- * Adds to each visit the moment at which it ended: when the wait rule was satisfied, or when a
- * waiting role moved on, for example after a timeout.
+ * Adds to each visit the moment at which it ended: when enough messages had been sent, or when a
+ * waiting role moved on, for example after a timeout. It works backwards, because a role's next
+ * send shows that it has moved on.
  */
-function withEnds(path: readonly Visit[], { lanes, moments }: Written) {
+function withEndMoments(path: readonly Visit[], { lanes, moments }: Written) {
   const movedOnAt = new Map<string, number>();
   const first = (roles: readonly string[]): number =>
     Math.min(...roles.map((role) => movedOnAt.get(role) ?? Infinity));
@@ -136,7 +144,7 @@ function earliestEnd(
  * Lists the steps that take time, following the branches and iterations that the run took, up to
  * the first undecided choice.
  */
-function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit[] {
+function visitedSteps({ moments }: Written, all: readonly ShownStep[]): readonly Visit[] {
   const slots = writesBySlot(moments);
   const turns = new Map<string, number>();
   const writesOf = ({ label }: ShownStep): Writes =>

@@ -36,11 +36,18 @@ export interface Finding {
 }
 
 export interface ShownStep {
-  /** For a race: the number of iterations that a losing block's steps skip. */
+  /**
+   * For a race: the amount by which the iteration numbers of a losing block's steps advance, so
+   * that a late event cannot count for the next run of the race. Absent for other steps.
+   */
   readonly stride?: number;
   /** The step's index among all steps, from 0. */
   readonly id: number;
   readonly label: string;
+  /**
+   * The kind of step. `tells` is any message, `looks` a `check`, `side by side` a parallel or a
+   * race, `runs` a call or a lock operation, and `gives up` an abort.
+   */
   readonly kind:
     | "message"
     | "computes"
@@ -144,6 +151,7 @@ export interface Lane {
   readonly isOnServer?: boolean;
 }
 
+/** One action of one lane, which is a row of the sequence diagram. */
 export interface Moment {
   /** For an arbiter's record: the block that won the race. */
   readonly winner?: string;

@@ -1,6 +1,6 @@
 /**
- * Lets the explorer run a protocol that has no trial or actions yet. The messages follow the
- * protocol, but their payloads are empty.
+ * Lets the explorer run a protocol that has no actions or trial (a simulation fixture with params
+ * and inputs) yet. The messages follow the protocol, but their payloads are empty.
  */
 import { accepted } from "../../dsl/model/action.ts";
 import type { AnyAmount } from "../../dsl/model/amount.ts";
@@ -17,24 +17,30 @@ export function withPlaceholders(written: Script): Script {
   const { params: _, dates: _dates, ...script } = written;
   return {
     ...script,
-    steps: changedBody(script.steps, (body) => body.map(undated).map(emptied).map(withEmptyUndo)),
+    steps: changedBody(script.steps, (body) =>
+      body.map(withoutDate).map(withStubs).map(withEmptyUndo),
+    ),
   };
 }
 
 /** Replaces a step's `until` date with a short fixed duration. */
-function undated(node: ScriptNode): ScriptNode {
+function withoutDate(node: ScriptNode): ScriptNode {
   if (!("until" in node)) return node;
   const { until: _, ...step } = node;
   if (step.instruction === "WaitEpochs") return { ...step, epochs: 5 };
   return step.within === undefined ? step : { ...step, within: 10 };
 }
 
-function emptied(node: ScriptNode): ScriptNode {
+/**
+ * Replaces a step's functions with stubs, its schema with one that accepts anything, and its
+ * computed amounts with constants.
+ */
+function withStubs(node: ScriptNode): ScriptNode {
   if (isEventWait(node)) {
     const waits = { event: unchecked(node.event), accept: () => accepted };
-    const within = fixed(node.within, 10);
+    const within = constantOr(node.within, 10);
     return node.instruction === "AwaitThreshold"
-      ? { ...node, ...waits, within, atLeast: fixed(node.atLeast, 2) }
+      ? { ...node, ...waits, within, atLeast: constantOr(node.atLeast, 2) }
       : { ...node, ...waits, within };
   }
   switch (node.instruction) {
@@ -47,13 +53,15 @@ function emptied(node: ScriptNode): ScriptNode {
         ? node
         : { ...node, decide: () => exitBranch(node.branches) };
     case "WaitEpochs":
-      return { ...node, epochs: fixed(node.epochs, 5) };
+      return { ...node, epochs: constantOr(node.epochs, 5) };
     case "Loop":
-      return { ...node, atMost: fixed(node.atMost, 2) };
+      return { ...node, atMost: constantOr(node.atMost, 2) };
     case "RunSubProtocol": {
       const { inputs: _, atLeast, within = 10, ...call } = node;
       const quorum =
-        atLeast === undefined ? {} : { atLeast: fixed(atLeast, 2), within: fixed(within, 10) };
+        atLeast === undefined
+          ? {}
+          : { atLeast: constantOr(atLeast, 2), within: constantOr(within, 10) };
       return { ...call, ...quorum, script: withPlaceholders(node.script), params: () => ({}) };
     }
     default:
@@ -66,7 +74,7 @@ function withEmptyUndo(node: ScriptNode): ScriptNode {
 }
 
 /** Returns the amount if it is a constant, or `usual` if it depends on the params. */
-function fixed(amount: AnyAmount, usual: number): AnyAmount {
+function constantOr(amount: AnyAmount, usual: number): AnyAmount {
   return typeof amount === "number" || amount === "all" ? amount : (secondsOf(amount) ?? usual);
 }
 

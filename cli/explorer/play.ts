@@ -7,7 +7,7 @@ import { deciding } from "../../runtime/simulator/edit.ts";
 import { runScenario } from "../../runtime/simulator/index.ts";
 import type { Scenario, Trial } from "../../runtime/simulator/index.ts";
 import { durationText } from "../output/duration.ts";
-import { missingParams, openRoles, requirePassed } from "../loading/contract-actions.ts";
+import { missingParams, rolesNeedingActions, requirePassed } from "../loading/contract-actions.ts";
 import { Cast } from "./cast.ts";
 import { withPlaceholders } from "./placeholder-trial.ts";
 import type { ShownRun, PlayedWorld } from "./model.ts";
@@ -15,12 +15,12 @@ import { Recorder } from "./recorder.ts";
 import { withDurations } from "./reworded.ts";
 
 /**
- * Simulates the trial and records the run. Falls back to placeholder payloads if the protocol lacks
- * the actions, params or trial that it needs.
+ * Simulates a trial (the protocol's simulation fixture) and records the run. Falls back to
+ * placeholder payloads if the protocol lacks the actions, params or trial that it needs.
  */
 export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> {
   const { scenario, branches, usesPlaceholders } = world;
-  const lacksActions = openRoles(trial.scripts).length > 0;
+  const lacksActions = rolesNeedingActions(trial.scripts).length > 0;
   if (usesPlaceholders === undefined) {
     if (lacksActions || missingParams(trial) !== undefined)
       return play(trial, { ...world, usesPlaceholders: true });
@@ -32,11 +32,11 @@ export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> 
   const { streamIterations } = trial;
   const played = usesPlaceholders
     ? {
-        scripts: changed(trial, withPlaceholders),
+        scripts: mapScripts(trial, withPlaceholders),
         ...(streamIterations !== undefined && { streamIterations }),
       }
     : trial;
-  const scripts = changed(played, (script) => deciding(script, branches));
+  const scripts = mapScripts(played, (script) => deciding(script, branches));
   const recorder = new Recorder(new Cast(scripts, usesPlaceholders ? undefined : trial.server));
   const { broken } = await runScenario({ ...played, scripts }, scenario, recorder);
   const run = recorder.run(scenario.devices);
@@ -57,7 +57,7 @@ function quorumIn(waits: ShownRun["waits"]): readonly string[] {
   return wait === undefined ? [] : [`${wait.step} needs a quorum of ${wait.need}`];
 }
 
-function changed({ scripts }: Trial, change: (script: Script) => Script): Trial["scripts"] {
+function mapScripts({ scripts }: Trial, change: (script: Script) => Script): Trial["scripts"] {
   return Object.fromEntries(
     Object.entries(scripts).map(([role, script]) => [role, change(script)]),
   );

@@ -1,6 +1,7 @@
 /**
- * Records a simulation's notices as a run for the explorer. This code runs both in the CLI and in
- * the page's worker.
+ * Records a simulation's progress notices as a run for the explorer: a *lane* for each device and
+ * role, a *moment* for each action, and the arrows and waits between them. This code runs both in
+ * the CLI and in the page's worker.
  */
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
@@ -24,7 +25,7 @@ export class Recorder implements Onlooker {
   readonly #arrows: Arrow[] = [];
   readonly #waits: OpenWait[] = [];
   /** The current wait of each lane, by lane index. */
-  readonly #open = new Map<number, OpenWait>();
+  readonly #openWaits = new Map<number, OpenWait>();
   /**
    * The moment at which each event was sent, under three keys: its hash, "SESSION STEP AUTHOR", and
    * the latter with the iteration.
@@ -45,8 +46,8 @@ export class Recorder implements Onlooker {
     const part = this.#cast.partOf(given);
     if (part === undefined) return;
     const notice = { ...given, step: nameIn(part, given.step) };
-    if (notice.kind === "waiting") this.#wait(part, notice);
-    else this.#take(part, notice, written, iteration);
+    if (notice.kind === "waiting") this.#recordWait(part, notice);
+    else this.#recordMoment(part, notice, written, iteration);
   }
 
   error(epoch: number, device: string, error: ProtocolError): void {
@@ -55,7 +56,7 @@ export class Recorder implements Onlooker {
     const said = this.#cast.reportOf(error);
     if (part === undefined || said === undefined) return;
     const lane = this.#laneOf(device, part.role);
-    this.#end(lane);
+    this.#endWait(lane);
     this.#moments.push({ epoch, lane, step: nameIn(part, step), more: "", ...said });
   }
 
@@ -65,7 +66,7 @@ export class Recorder implements Onlooker {
     // Only a power loss stops all of a device's roles. A disconnected device keeps waiting.
     const isOff = text === "loses power";
     for (const lane of isOff ? hit : hit.slice(-1)) {
-      if (isOff) this.#end(lane);
+      if (isOff) this.#endWait(lane);
       this.#moments.push({ epoch, lane, kind: "fault", step: "", text, more: "" });
     }
   }
@@ -91,7 +92,11 @@ export class Recorder implements Onlooker {
     };
   }
 
-  #take(
+  /**
+   * Records a notice as a moment, which ends its lane's wait. A receive also gets an arrow from
+   * each send.
+   */
+  #recordMoment(
     part: PlayedRole,
     notice: Exclude<Notice, { kind: "waiting" }>,
     written: SignedEvent | undefined,
@@ -106,7 +111,7 @@ export class Recorder implements Onlooker {
     const isMore = before?.lane === lane && before.text === said.text && notice.kind === "wrote";
     // Show the messages to all members of a family as a single send.
     if (isMore && written === undefined) return;
-    this.#end(lane);
+    this.#endWait(lane);
     const at = this.#moments.length;
     const more = written === undefined ? (said.more ?? "") : contentOf(written);
     const moment = { epoch, lane, step, ...said, more };
@@ -132,30 +137,31 @@ export class Recorder implements Onlooker {
     }
   }
 
-  #wait(part: PlayedRole, notice: Extract<Notice, { kind: "waiting" }>): void {
+  /** Begins a lane's wait, unless it is already in the same one. */
+  #recordWait(part: PlayedRole, notice: Extract<Notice, { kind: "waiting" }>): void {
     const { device, have, need, deadline } = notice;
     const missing = this.#cast.sendersIn(notice);
     // A wait for the end of a stream has only a nominal deadline, which is not shown.
     const until = deadline < UNTIL_CANCELLED ? deadline : undefined;
     const lane = this.#laneOf(device, part.role);
     const step = this.#cast.awaitedIn(notice);
-    const before = this.#open.get(lane);
+    const before = this.#openWaits.get(lane);
     const isSame = before?.step === step && before.missing.join() === missing.join();
     // Keep showing a wait inside a race's block, which is more informative than the wait for the
     // winner.
     if (isSame || (before !== undefined && this.#cast.isRace(notice.step))) return;
-    this.#end(lane);
+    this.#endWait(lane);
     const from = Math.max(this.#moments.length - 1, 0);
     const at = notice.step;
     const wait: OpenWait = { lane, from, step, at, missing, have, need, until };
     this.#waits.push(wait);
-    this.#open.set(lane, wait);
+    this.#openWaits.set(lane, wait);
   }
 
-  #end(lane: number): void {
-    const wait = this.#open.get(lane);
+  #endWait(lane: number): void {
+    const wait = this.#openWaits.get(lane);
     if (wait !== undefined) wait.to = this.#moments.length;
-    this.#open.delete(lane);
+    this.#openWaits.delete(lane);
   }
 
   /**

@@ -1,6 +1,6 @@
 /**
- * Builds the explorer's lanes for a signed session, replacing generated party ids with user or role
- * names.
+ * Builds the explorer's lanes (its columns, one per party and role) for a signed session, replacing
+ * generated party ids with user or role names.
  */
 import type { Participants } from "../../dsl/model/role.ts";
 import { isServed, isServerParty } from "../output/served-parties.ts";

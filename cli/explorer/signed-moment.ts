@@ -1,4 +1,8 @@
-/** Converts a signed event to a moment in the lane of the role that wrote it. */
+/**
+ * Converts a signed event to a *moment*, a row of the explorer's diagram, in the *lane* (column) of
+ * the role that wrote it. An event is either a protocol message, the decision of a race, or one of
+ * the runtime's own records, such as an opening or an abort.
+ */
 import { addresseeOf } from "../../runtime/event/addressed.ts";
 import { clockedStep, isClockStep } from "../../runtime/event/commit.ts";
 import { callsStep, computedStep, isComputedStep } from "../../runtime/event/computed.ts";
@@ -16,6 +20,7 @@ import type { Lane, Moment, ShownCall, ShownStep } from "./model.ts";
 import { payloadText, withDurations } from "./reworded.ts";
 import { partyName, withNames } from "./signed-lanes.ts";
 
+/** The facts about a session that are needed to describe any of its events. */
 export interface SignedScene {
   readonly lanes: Lane[];
   /** All steps, including those inside calls. */
@@ -34,13 +39,13 @@ export function momentOf(event: ReceiptEvent, scene: SignedScene): Moment {
   const { lanes, start } = scene;
   const call = callOf(scene, event);
   const own = { ...event, step: ownStep(event, call) };
-  const place = placeOf(call, scene.steps);
+  const place = sessionOfCall(call, scene.steps);
   const lane = laneOf(event.author, lanes, writersOf(own.step, place) ?? place.players);
   const { more = "", ...deed } =
-    messageOf(own, place, scene) ??
-    rulingOf(own, place) ??
-    (call && callRecordOf(own, call, scene)) ??
-    recordOf(own, place, scene);
+    describeMessage(own, place, scene) ??
+    describeRaceDecision(own, place) ??
+    (call && describeCallRecord(own, call, scene)) ??
+    describeRuntimeRecord(own, place, scene);
   const epoch = event.epoch - start;
   const step = call?.step ?? "";
   return { epoch, lane, kind: "wrote", step, ...deed, more: withNames(more, lanes) };
@@ -60,7 +65,7 @@ interface EventSession {
   readonly players?: readonly string[] | undefined;
 }
 
-function placeOf(call: ReceiptCall | undefined, all: readonly ShownStep[]): EventSession {
+function sessionOfCall(call: ReceiptCall | undefined, all: readonly ShownStep[]): EventSession {
   const prefix = call === undefined ? "" : `${call.step}.`;
   const steps = all
     .filter(({ label }) => label.startsWith(prefix) && !label.includes(".", prefix.length))
@@ -79,7 +84,8 @@ export function laneOf(device: string, lanes: Lane[], roles: readonly string[] =
   return found === undefined ? lanes.push({ device, role: "" }) - 1 : lanes.indexOf(found);
 }
 
-function messageOf(
+/** Describes a protocol message, or returns `undefined` for another event. */
+function describeMessage(
   event: ReceiptEvent,
   { prefix, steps }: EventSession,
   scene: SignedScene,
@@ -99,7 +105,10 @@ function messageOf(
   return { ...sent, addressee, text: `sends ${label} to ${receiver}` };
 }
 
-function rulingOf(
+/**
+ * Describes a record that a race's block has won or lost, or returns `undefined` for another event.
+ */
+function describeRaceDecision(
   { step, says, turn }: ReceiptEvent,
   { prefix, steps }: EventSession,
 ): MomentParts | undefined {
@@ -124,7 +133,7 @@ function raceOf(record: string, steps: readonly ShownStep[]): ShownStep | undefi
  * Describes the record of a call's start or end. Neither finishes the role, which continues in the
  * caller.
  */
-function callRecordOf(
+function describeCallRecord(
   event: ReceiptEvent,
   call: ReceiptCall,
   scene: SignedScene,
@@ -154,7 +163,12 @@ function abortReason(
     : undefined;
 }
 
-function recordOf(event: ReceiptEvent, { prefix }: EventSession, scene: SignedScene): MomentParts {
+/** Describes one of the runtime's own records. An unknown event is shown as a plain send. */
+function describeRuntimeRecord(
+  event: ReceiptEvent,
+  { prefix }: EventSession,
+  scene: SignedScene,
+): MomentParts {
   const { step, says, author } = event;
   const { lanes } = scene;
   const voted = votedLabel(step);
@@ -178,6 +192,9 @@ function recordOf(event: ReceiptEvent, { prefix }: EventSession, scene: SignedSc
   return { text: `sends ${prefix}${step}`, more };
 }
 
+/**
+ * Returns the top-level roles that may have written an event with this step name, if that is known.
+ */
 function writersOf(step: string, place: EventSession): readonly string[] | undefined {
   const { steps, roles } = place;
   const message = clockedStep("past", step) ?? clockedStep("commit", step);
@@ -190,6 +207,10 @@ function writersOf(step: string, place: EventSession): readonly string[] | undef
     : [roles?.[role] ?? role];
 }
 
+/**
+ * Returns the role named in a record that counts its completed calls, or `undefined` for another
+ * step.
+ */
 function callsRole(step: string): string | undefined {
   const role = step.split(".")[1] ?? "";
   return /^[a-z]/.test(role) && step === callsStep(role) ? role : undefined;

@@ -7,7 +7,7 @@ import { fromHex } from "../../runtime/crypto/hash.ts";
 import { readRecord } from "../../runtime/event/record.ts";
 import type { Receipt, ReceiptEvent, ReceiptFault } from "../../runtime/index.ts";
 import { isServed, serverSignatures } from "../output/served-parties.ts";
-import { betweenDevices, betweenRoles } from "./conversation.ts";
+import { diagramOfDevices, diagramOfServedRoles } from "./conversation.ts";
 import { inferredWaits } from "./inferred-waits.ts";
 import { withCalledSteps } from "./model.ts";
 import type { Lane, Moment, ShownRun, ShownStep } from "./model.ts";
@@ -16,36 +16,45 @@ import type { UserNames } from "./signed-lanes.ts";
 import { laneOf } from "./signed-moment.ts";
 import type { SignedScene } from "./signed-moment.ts";
 
+/**
+ * Builds the diagram of a receipt's events, infers the waits between them, and appends a row for
+ * each device that is blamed.
+ * @param userOf gives the names to show instead of generated party ids
+ */
 export function runOfReceipt(
   receipt: Receipt,
   steps: readonly ShownStep[],
   userOf?: UserNames,
 ): ShownRun {
-  const { participants, events, faults, session, outcome } = byEpoch(receipt);
+  const { participants, events, faults, session, outcome } = sortedByEpoch(receipt);
   const scene = sceneOf(receipt, withCalledSteps(steps), userOf);
   const { lanes, epochMs } = scene;
-  const between = isServed(participants) ? betweenRoles : betweenDevices;
-  const { moments: said, arrows, places } = between(events, scene);
-  const inferred = inferredWaits({ lanes, moments: said }, steps);
+  const between = isServed(participants) ? diagramOfServedRoles : diagramOfDevices;
+  const { moments: eventMoments, arrows, places } = between(events, scene);
+  const inferred = inferredWaits({ lanes, moments: eventMoments }, steps);
   // The earliest step whose wait ended in an abort. A party with several roles that is blamed
   // without evidence is shown in this step's sending role.
-  const owed = scene.steps.find(({ label }) =>
-    inferred.some(({ at, to }) => at === label && said[to ?? -1]?.kind === "aborted"),
+  const abortedAtStep = scene.steps.find(({ label }) =>
+    inferred.some(({ at, to }) => at === label && eventMoments[to ?? -1]?.kind === "aborted"),
   );
-  const named = said.map((moment) =>
+  const named = eventMoments.map((moment) =>
     moment.kind === "aborted"
-      ? { ...moment, more: withLateNames(moment.more, lanes, owed?.from) }
+      ? { ...moment, more: withLateNames(moment.more, lanes, abortedAtStep?.from) }
       : moment,
   );
   const blamed = faults.map((fault): Moment => {
     const evidence = fault.events.flatMap((number) => places[number - 1] ?? []);
-    const proof = said[evidence.at(-1) ?? -1];
-    const roles = scene.steps.find(({ label }) => label === proof?.step)?.from ?? owed?.from;
-    const place = { epoch: said.at(-1)?.epoch ?? 0, lane: laneOf(fault.device, lanes, roles) };
+    const proof = eventMoments[evidence.at(-1) ?? -1];
+    const roles =
+      scene.steps.find(({ label }) => label === proof?.step)?.from ?? abortedAtStep?.from;
+    const place = {
+      epoch: eventMoments.at(-1)?.epoch ?? 0,
+      lane: laneOf(fault.device, lanes, roles),
+    };
     return { ...place, step: proof?.step ?? "", evidence, ...blameOf(fault, lanes) };
   });
   const waits = inferred.map((wait) =>
-    outcome.status === "open" ? wait : { to: said.length - 1, ...wait },
+    outcome.status === "open" ? wait : { to: eventMoments.length - 1, ...wait },
   );
   const [signers = "each participant signed its own events"] = serverSignatures(participants);
   const title = `session ${session.slice(0, 12)}; ${signers}`;
@@ -89,7 +98,7 @@ function blameOf(
  * Sorts a receipt's events by epoch, keeping each event after its causal parents, and renumbers the
  * references to them.
  */
-function byEpoch(receipt: Receipt): Receipt {
+function sortedByEpoch(receipt: Receipt): Receipt {
   const timed: { event: ReceiptEvent; number: number; epoch: number }[] = [];
   for (const event of receipt.events) {
     const seen = event.after.map((number) => timed[number - 1]?.epoch ?? 0);

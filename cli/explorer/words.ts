@@ -18,22 +18,22 @@ export function sentenceOf(step: GlobalStep<unknown>, kinds: Kinds): string {
 }
 
 function actionOf(step: GlobalStep<unknown>, kinds: Kinds): string {
-  const the = (role: string) => named(role, kinds);
+  const the = (role: string) => roleText(role, kinds);
   switch (step.verb) {
     case "broadcast":
       return `${writer(step, kinds)} broadcasts${step.failover ? `; a majority of ${step.by} decides whether it counts` : ""}`;
     case "send":
-      return `${writer(step, kinds)} sends to ${receiver(step, kinds)}${secretly(step)}`;
+      return `${writer(step, kinds)} sends to ${receiver(step, kinds)}${sealedText(step)}`;
     case "collect":
-      return `${the(step.by)} broadcasts; ${enough(step.atLeast)}`;
+      return `${the(step.by)} broadcasts; ${quorumText(step.atLeast)}`;
     case "distribute":
-      return `${the(step.by)} sends a separate message to ${the(step.to)}${secretly(step)}; ${enough(step.atLeast)}`;
+      return `${the(step.by)} sends a separate message to ${the(step.to)}${sealedText(step)}; ${quorumText(step.atLeast)}`;
     case "local":
       return step.at === everyone
         ? "everyone computes the same value"
         : `${the(step.at)} computes it`;
     case "wait":
-      return `${the(step.at)} sleeps ${step.until === undefined ? `for ${timeSpan(step.epochs)}` : untilText(step.until)}${vetoed(step)}`;
+      return `${the(step.at)} sleeps ${step.until === undefined ? `for ${timeSpan(step.epochs)}` : untilText(step.until)}${vetoText(step)}`;
     case "check":
       return `${the(step.at)} checks for ${step.of} without waiting`;
     case "choice":
@@ -52,35 +52,35 @@ function actionOf(step: GlobalStep<unknown>, kinds: Kinds): string {
         step.each === undefined
           ? ""
           : `, once for each ${step.each}; the quorum is ${amountText(step.atLeast)}`;
-      return `calls ${step.callee.name}, ${players(step.roles)}${each}`;
+      return `calls ${step.callee.name}, ${roleMappingText(step.roles)}${each}`;
     }
     case "acquire":
     case "release":
-      return `calls ${step.callee.name}, ${players(step.roles)}`;
+      return `calls ${step.callee.name}, ${roleMappingText(step.roles)}`;
     case "abort":
       return `${the(step.by)} aborts: ${step.reason}`;
   }
 }
 
 /** Returns a role's name for use in a sentence, with "each" before a family. */
-function named(role: string, kinds: Kinds): string {
+function roleText(role: string, kinds: Kinds): string {
   return kinds[role] === "many" ? `each ${role}` : role;
 }
 
 function writer({ by, only }: { readonly by: string; readonly only?: unknown }, kinds: Kinds) {
-  return only === undefined ? named(by, kinds) : `one selected ${by}`;
+  return only === undefined ? roleText(by, kinds) : `one selected ${by}`;
 }
 
 function receiver({ by, to, toOnly }: Send<unknown>, kinds: Kinds): string {
   if (toOnly !== undefined) return `one selected ${to}`;
-  return by === to ? `each other ${to}` : named(to, kinds);
+  return by === to ? `each other ${to}` : roleText(to, kinds);
 }
 
-function secretly({ sealed }: { readonly sealed?: true }): string {
+function sealedText({ sealed }: { readonly sealed?: true }): string {
   return sealed === true ? ", encrypted" : "";
 }
 
-function enough(atLeast: unknown): string {
+function quorumText(atLeast: unknown): string {
   return atLeast === "all" ? "receivers wait for all" : `the quorum is ${amountText(atLeast)}`;
 }
 
@@ -99,7 +99,7 @@ export function untilText(until: unknown): string {
   return `until ${amountText(until).replace(/^\([^()]*\) => (?!\{)/, "")}`;
 }
 
-function vetoed({
+function vetoText({
   vetoedBy,
   atLeast = 1,
 }: {
@@ -111,7 +111,7 @@ function vetoed({
     : `, during which ${amountText(atLeast)} of ${vetoedBy} can veto`;
 }
 
-function players(roles: Readonly<Record<string, string>>): string {
+function roleMappingText(roles: Readonly<Record<string, string>>): string {
   return Object.entries(roles)
     .map(([theirs, ours]) => (theirs === ours ? `with ${ours}` : `${ours} as ${theirs}`))
     .join(", ");

@@ -18,7 +18,8 @@ export function serverOption(): Option {
 }
 
 /**
- * Returns the trial with its first device acting as a server that plays exactly the given roles.
+ * Returns the trial (simulation fixture) with its first device acting as a server that plays
+ * exactly the given roles.
  */
 export function served(trial: Trial, roles: readonly string[]): Trial {
   const [server = ""] = deviceNames(1);

@@ -1,4 +1,7 @@
-/** The options `--actions` and `--params`, which let a contract run without a trial file. */
+/**
+ * The options `--actions` and `--params`. They let a contract (a choreography without its roles'
+ * code) run without a trial, the simulation fixture that would otherwise supply them.
+ */
 import { Option } from "commander";
 import type { Command } from "commander";
 

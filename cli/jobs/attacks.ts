@@ -3,7 +3,7 @@ import { prepareAttacks } from "../../runtime/simulator/attack/attack.ts";
 import type { AttackOptions, AttackReport } from "../../runtime/simulator/attack/attack.ts";
 import { loadTrial } from "../loading/load.ts";
 import type { TrialSource } from "../loading/load.ts";
-import { runnable } from "../loading/contract-actions.ts";
+import { requireRunnableTrial } from "../loading/contract-actions.ts";
 import type { ProgressLine } from "../terminal/progress.ts";
 import type { Batch } from "./batch.ts";
 import { runJobs } from "./jobs.ts";
@@ -15,7 +15,10 @@ interface AttackSetup {
 
 /** Prepares the batch of attacks. Worker threads import this function by name. @public */
 export async function batchOf({ trial, options }: AttackSetup): Promise<Batch<AttackReport>> {
-  return prepareAttacks(runnable(await loadTrial(trial.path, trial.cwd, trial)), options);
+  return prepareAttacks(
+    requireRunnableTrial(await loadTrial(trial.path, trial.cwd, trial)),
+    options,
+  );
 }
 
 export async function runAttacks(

@@ -6,7 +6,7 @@ import { SeriesTally, summaryOf } from "../../runtime/simulator/runs/series.ts";
 import type { RunSummary } from "../../runtime/simulator/runs/series.ts";
 import { loadTrial } from "../loading/load.ts";
 import type { TrialSource } from "../loading/load.ts";
-import { runnable } from "../loading/contract-actions.ts";
+import { requireRunnableTrial } from "../loading/contract-actions.ts";
 import type { ProgressLine } from "../terminal/progress.ts";
 import { expecting, scenarioAt } from "../loading/scenario-text.ts";
 import type { ScenarioFile } from "../loading/scenario-text.ts";
@@ -35,7 +35,9 @@ export interface ScenarioBatch extends Batch<RunSummary> {
 
 export async function batchOf(setup: SeriesSetup): Promise<ScenarioBatch> {
   const { check, file, replay, random } = setup;
-  const loaded = runnable(await loadTrial(setup.trial.path, setup.trial.cwd, setup.trial));
+  const loaded = requireRunnableTrial(
+    await loadTrial(setup.trial.path, setup.trial.cwd, setup.trial),
+  );
   const trial = setup.server === undefined ? loaded : served(loaded, setup.server);
   const plain: RunScenario = check ? runTwice(trial) : (scenario) => runScenario(trial, scenario);
   const runOne = file === undefined ? plain : expecting(file.expect, plain);

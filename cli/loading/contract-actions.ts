@@ -1,6 +1,7 @@
 /**
- * Binds the actions that modules export to a contract's roles. This code also runs in the explorer
- * page.
+ * Binds the actions that modules export to the roles of a *contract*, a choreography that leaves
+ * its roles' code out. A *trial* is a simulation fixture with scripts, actions and params. This
+ * code also runs in the explorer page.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { withActions } from "../../runtime/simulator/trial.ts";
@@ -65,7 +66,10 @@ export function withAdditions(trial: Trial, { modules, params }: Additions): Tri
 }
 
 /** Returns the roles that have a step whose action must still be passed. */
-export function openRoles(scripts: Trial["scripts"], roles = Object.keys(scripts)): string[] {
+export function rolesNeedingActions(
+  scripts: Trial["scripts"],
+  roles = Object.keys(scripts),
+): string[] {
   return roles.filter((role) => scripts[role] !== undefined && hasPassedSteps([scripts[role]]));
 }
 
@@ -78,7 +82,9 @@ export function requirePassed(
   roles: string[],
   actions: ActionsByRole = {},
 ): void {
-  const missing = openRoles(scripts, roles).filter((role) => !Object.hasOwn(actions, role));
+  const missing = rolesNeedingActions(scripts, roles).filter(
+    (role) => !Object.hasOwn(actions, role),
+  );
   if (missing.length === 0) return;
   const [script] = Object.values(scripts);
   throw new ProtocolError({
@@ -105,7 +111,7 @@ export function missingParams({ scripts, begin }: Trial): ProtocolError | undefi
  * Returns the trial after checking that it has the actions and params that it needs.
  * @throws ProtocolError `InvalidInput` if actions or params are missing
  */
-export function runnable(trial: Trial): Trial {
+export function requireRunnableTrial(trial: Trial): Trial {
   requirePassed(trial.scripts, Object.keys(trial.scripts));
   const error = missingParams(trial);
   if (error !== undefined) throw error;

@@ -1,5 +1,6 @@
 /**
- * Loads a user's protocol for the CLI: its trial if there is one, or else its generated scripts.
+ * Loads a user's protocol for the CLI: its trial (a simulation fixture with scripts, actions and
+ * params) if there is one, or else its generated scripts.
  */
 import { existsSync, readdirSync } from "node:fs";
 import loader from "node:module";
@@ -232,6 +233,7 @@ interface SyncHooks {
 
 let readsTypeScript = false;
 
+/** Imports a user's module, first installing the loader hooks that run TypeScript. */
 async function importFile(path: string, cwd: string): Promise<Exports> {
   // If the CLI itself is running from TypeScript source, a TypeScript loader is already installed.
   if (!readsTypeScript && import.meta.url.endsWith(".js")) {

@@ -1,6 +1,6 @@
 /**
- * Detects whether a protocol takes params or inputs. This needs the source, because scripts omit
- * declarations that are only types.
+ * Detects whether a protocol takes params or inputs, and so needs a trial (simulation fixture) to
+ * supply them. This reads the source, because scripts omit declarations that are only types.
  */
 import { ts } from "ts-morph";
 import { keyOf, nodesIn } from "../../codegen/reach/syntax.ts";

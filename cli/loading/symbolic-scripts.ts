@@ -77,6 +77,7 @@ export class SymbolicScripts {
     return body.map((node) => this.#node(node, folder));
   }
 
+  /** Converts one projected instruction, replacing each piece of source code with a placeholder. */
   #node(node: ProjectedNode<SourceCode>, folder: string): ScriptNode {
     const each = (parts: Readonly<Record<string, ProjectedBody<SourceCode>>>) =>
       Object.fromEntries(
@@ -89,7 +90,12 @@ export class SymbolicScripts {
       case "AwaitThreshold": {
         const { accept: _, only, toOnly, delay: _delay, ...more } = node;
         const within = amountIn(node.within);
-        const wait = { ...more, ...naming(only, toOnly), event: named(node.event), within };
+        const wait = {
+          ...more,
+          ...withPlaceholderSelectors(only, toOnly),
+          event: symbolicEvent(node.event),
+          within,
+        };
         return wait.instruction === "AwaitEvent"
           ? wait
           : { ...wait, atLeast: amountIn(wait.atLeast) };
@@ -101,10 +107,10 @@ export class SymbolicScripts {
       case "WaitEpochs":
         return symbolicWait(node);
       case "CheckForEvent":
-        return { ...node, event: named(node.event) };
+        return { ...node, event: symbolicEvent(node.event) };
       case "Branch": {
         const { only, retry: _, ...choice } = { retry: undefined, ...node };
-        const parts = { ...naming(only), branches: each(node.branches) };
+        const parts = { ...withPlaceholderSelectors(only), branches: each(node.branches) };
         return "from" in choice ? { ...choice, ...parts } : { ...choice, ...parts, decide: notRun };
       }
       case "Loop":
@@ -174,11 +180,11 @@ function notRun(): never {
  * Replaces the `only` and `toOnly` selectors with placeholders. The model checker lets any member
  * be selected.
  */
-function naming(only: SourceCode | undefined, toOnly?: SourceCode) {
+function withPlaceholderSelectors(only: SourceCode | undefined, toOnly?: SourceCode) {
   return { ...(only && { only: notRun }), ...(toOnly && { toOnly: notRun }) };
 }
 
-function named(code: SourceCode) {
+function symbolicEvent(code: SourceCode) {
   return event(eventName(code) ?? code.text, anything(), "device");
 }
 
@@ -189,10 +195,10 @@ function symbolicWrite(
   const wait = within === undefined ? {} : { within: amountIn(within) };
   return {
     ...write,
-    ...naming(only, toOnly),
+    ...withPlaceholderSelectors(only, toOnly),
     ...wait,
     ...(undo && { undo: notRun }),
-    event: named(node.event),
+    event: symbolicEvent(node.event),
     payload: notRun,
   };
 }

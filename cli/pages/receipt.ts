@@ -6,7 +6,7 @@ import { decodeText } from "../../codegen/files/decode-text.ts";
 import { ProtocolError } from "aura-choreography/dsl";
 import { upgradeReceipt } from "aura-choreography/runtime";
 import { element } from "./element.ts";
-import { shown } from "./shown-receipt.ts";
+import { renderReceipt } from "./shown-receipt.ts";
 
 const picker = element("input", "");
 picker.type = "file";
@@ -49,7 +49,7 @@ async function verifyFile(files: FileList | null | undefined): Promise<void> {
 
 function verdictOn(text: string): readonly Node[] {
   try {
-    return shown(upgradeReceipt(text));
+    return renderReceipt(upgradeReceipt(text));
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
     return [

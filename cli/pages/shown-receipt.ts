@@ -5,7 +5,7 @@ import { callInWords, callOf, ownStep } from "../output/receipt-calls.ts";
 import { serverSignatures } from "../output/served-parties.ts";
 import { element } from "./element.ts";
 
-export function shown(receipt: Receipt): readonly Node[] {
+export function renderReceipt(receipt: Receipt): readonly Node[] {
   const { protocol, params, participants, events, faults, members } = receipt;
   const colours = new Map(members.map(({ id }, at) => [id, `device-${at % 6}`]));
   const name = (id: string): Node => element("b", `device ${colours.get(id) ?? ""}`, id);

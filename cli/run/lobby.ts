@@ -1,6 +1,7 @@
 /**
- * The lobby in which the terminals of `aura run` exchange contact cards. It is a channel on a
- * temporary relay, which the first terminal hosts.
+ * The lobby in which the terminals of `aura run` find each other, by exchanging the contact cards
+ * that address their devices. It is an append-only channel on a temporary relay, which the first
+ * terminal hosts.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -71,6 +72,7 @@ export class Lobby {
     );
   }
 
+  /** Connects to the lobby at this port, first starting its relay if no other terminal has. */
   static async enter(port: number, folder: string, signal: AbortSignal): Promise<Lobby> {
     writeFileSync(join(folder, "token"), TOKEN);
     const relay = await startRelay({ port, folder }).catch((error: unknown) => {
@@ -81,11 +83,16 @@ export class Lobby {
     return new Lobby(port, relay, signal);
   }
 
+  /** Announces this terminal's card and roles. */
   sit(seat: Seat): void {
     this.#card = seat.card;
     this.#append(seat);
   }
 
+  /**
+   * Resolves with the first value that `look` returns as the lobby changes. Rejects if the lobby
+   * fails first.
+   */
   async until<Found>(look: () => Found | undefined): Promise<Found> {
     const isFound = (): boolean => {
       if (look() !== undefined) return true;
@@ -96,6 +103,10 @@ export class Lobby {
     return look() ?? this.until(look);
   }
 
+  /**
+   * Announces this terminal's departure, and disconnects. The hosting terminal first waits for the
+   * others to leave, since they need its relay.
+   */
   async leave(): Promise<void> {
     const { entries } = this;
     const epoch = this.#clock.epoch() + (this.#relay === undefined ? 0 : LINGER_MS);

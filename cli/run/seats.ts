@@ -7,6 +7,10 @@ import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts"
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Participants } from "../../dsl/model/role.ts";
 
+/**
+ * A terminal's announcement: its contact card, its protocol's digest, the roles that it plays, and
+ * the number of terminals to wait for.
+ */
 export interface Seat {
   readonly card: string;
   readonly digest: string;

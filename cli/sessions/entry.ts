@@ -56,6 +56,10 @@ export interface Entry extends Omit<OpenSession, "clients" | "waiting"> {
 const ID_FIELDS = ["id", "sub", "_id", "userId", "user_id", "uid"];
 const NAME_FIELDS = ["name", "username", "email"];
 
+/**
+ * Returns a session's state. It is `stalled` while it waits for a retry after a failure, even if it
+ * has ended.
+ */
 export function stateOf(manifest: Manifest): State {
   if (storedStall(manifest) !== undefined) return "stalled";
   return isOpen(manifest) ? "open" : "ended";
@@ -79,7 +83,7 @@ export function entryOf(id: string, manifest: Manifest, protocol: string | undef
     protocol,
     state: stateOf(manifest),
     users,
-    waiting: merged(waiting.map((wait) => waitingOf(wait, manifest, users))),
+    waiting: mergeWaits(waiting.map((wait) => waitingOf(wait, manifest, users))),
     ...(stalled && { stalled: { ...stalled, cause: withoutPasswords(stalled.cause) } }),
     ...(running && {
       running: running.map((each) =>
@@ -99,6 +103,7 @@ export function entryOf(id: string, manifest: Manifest, protocol: string | undef
   };
 }
 
+/** Lists each role's users: the connected clients, and those that `service.start` named. */
 export function playersOf({ start, seats }: Manifest): readonly Player[] {
   const seated = seats.flatMap(({ id, roles, user, owner }) =>
     roles.map((role) => ({ role, party: id, user, owner })),
@@ -145,7 +150,7 @@ function waitingOf(
  * Merges waits for the same step. Each member of a family has its own prompt, and several roles may
  * wait for one message.
  */
-function merged(waits: readonly Waiting[]): readonly Waiting[] {
+function mergeWaits(waits: readonly Waiting[]): readonly Waiting[] {
   const all = new Map<string, Waiting>();
   for (const wait of waits) {
     const key = `${wait.kind} ${wait.step}`;

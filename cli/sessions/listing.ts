@@ -46,6 +46,10 @@ interface Group {
   cutOff: number;
 }
 
+/**
+ * Counts the matching sessions, and returns the first `limit` of each state. It trims each state's
+ * candidates whenever they reach twice that number.
+ */
 export async function listingOf(
   services: readonly ServiceReader[],
   filter: Filter,

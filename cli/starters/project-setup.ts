@@ -97,6 +97,10 @@ function emitsBesideSources({ outDir, noEmit, emitDeclarationOnly }: ts.Compiler
   return outDir === undefined && noEmit !== true && emitDeclarationOnly !== true;
 }
 
+/**
+ * Returns the commands that build and run the new folder's test and program under the project's
+ * configuration.
+ */
 function nextStep(
   folder: string,
   compile: string,

@@ -21,7 +21,7 @@ export function Explorer({ shown }: { readonly shown: Explored }): JSX.Element {
   const runs = [...(isCompared && first && first !== run ? [first] : []), ...(run ? [run] : [])];
   const last = Math.max(...runs.map(({ moments }) => moments.length), 1) - 1;
   const { now, go } = useMoment(last, live.isLive || first?.status !== undefined);
-  const standing = useMemo(() => run && new StatusIndex(run), [run]);
+  const statusIndex = useMemo(() => run && new StatusIndex(run), [run]);
   const moment = run?.moments[Math.min(now, run.moments.length - 1)];
   const choices = useMemo(
     () => flatSteps(shown.steps).filter(({ kind }) => kind === "choice"),
@@ -44,7 +44,7 @@ export function Explorer({ shown }: { readonly shown: Explored }): JSX.Element {
       <Protocol
         shown={shown}
         lanes={run?.lanes ?? []}
-        status={standing?.at(now) ?? []}
+        status={statusIndex?.at(now) ?? []}
         now={moment}
       />
       {run === undefined && doubts}

@@ -21,14 +21,18 @@ interface ProtocolProps {
 interface StepContext {
   readonly roles: readonly ShownRole[];
   readonly role: string | undefined;
-  readonly here: ReadonlyMap<string, readonly Token[]>;
+  readonly here: ReadonlyMap<string, readonly DeviceMarker[]>;
   readonly now: string | undefined;
   readonly chosen: ShownStep | undefined;
   readonly choose: (step: ShownStep | undefined) => void;
   readonly point: (step: ShownStep | undefined) => void;
 }
 
-interface Token {
+/**
+ * A marker for one device at the step that it has reached. `role` is the index that selects its
+ * colour.
+ */
+interface DeviceMarker {
   readonly device: string;
   readonly role: number;
   readonly isWaiting: boolean;
@@ -40,7 +44,7 @@ export function Protocol({ shown, lanes, status, now }: ProtocolProps): JSX.Elem
   const [chosen, choose] = useState<ShownStep>();
   const [pointed, point] = useState<ShownStep>();
   const all = withCalledSteps(steps);
-  const here = tokensOf(lanes, status, roles, all);
+  const here = markersByStep(lanes, status, roles, all);
   const current = now && stepAt(all, now.step);
   const list = useRef<HTMLElement>(null);
   useLayoutEffect(() => {
@@ -200,13 +204,17 @@ function isPartOf(step: ShownStep, role: string): boolean {
   );
 }
 
-function tokensOf(
+/**
+ * Places a marker for each lane (a device in one role) at the step that it waits at or last took,
+ * keyed by the step's label.
+ */
+function markersByStep(
   lanes: readonly Lane[],
   status: readonly Status[],
   roles: readonly ShownRole[],
   steps: readonly ShownStep[],
-): ReadonlyMap<string, readonly Token[]> {
-  const tokens = new Map<string, Token[]>();
+): ReadonlyMap<string, readonly DeviceMarker[]> {
+  const tokens = new Map<string, DeviceMarker[]>();
   lanes.forEach(({ device, role, name: shown = device }, lane) => {
     const { last, wait } = status[lane] ?? {};
     const label = stepAt(steps, wait?.at ?? last?.step ?? "")?.label;

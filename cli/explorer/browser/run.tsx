@@ -1,6 +1,6 @@
 /**
- * The explorer's run pane: a time slider, and what each participant does or waits for at the
- * selected moment.
+ * The explorer's run pane: a time slider over the run's *moments* (single actions), and a *lane*
+ * for each participant that shows what it does or waits for at the selected one.
  */
 import { useMemo } from "preact/hooks";
 import type { ComponentChildren, JSX } from "preact";
@@ -179,9 +179,9 @@ interface PaneProps {
 }
 
 function Pane({ run, now: wanted, go, roles }: PaneProps): JSX.Element {
-  const standing = useMemo(() => new StatusIndex(run), [run]);
+  const statusIndex = useMemo(() => new StatusIndex(run), [run]);
   const now = Math.min(wanted, run.moments.length - 1);
-  const status = standing.at(now);
+  const status = statusIndex.at(now);
   const colours = run.lanes.map(({ role }) => roles.findIndex(({ name }) => name === role) % 6);
   return (
     <div class="pane">

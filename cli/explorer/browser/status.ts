@@ -1,4 +1,7 @@
-/** Computes and describes the status of each participant at a given moment of a run. */
+/**
+ * Computes and describes the status of each participant at a given point of a run. A *lane* is one
+ * device in one role, and a *moment* is one action in a lane.
+ */
 import { durationText } from "../../output/duration.ts";
 import { nameOf } from "../model.ts";
 import type { Moment, ShownRun, ShownWait } from "../model.ts";

@@ -1,6 +1,6 @@
 /**
- * The sequence diagram of a run, with one vertical line per lane and one row per moment. Only the
- * visible rows are rendered.
+ * The sequence diagram of a run, with one vertical line per lane (a device in one role) and one row
+ * per moment (an action). Only the visible rows are rendered.
  */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
@@ -8,7 +8,7 @@ import { timeText } from "../model.ts";
 import type { Moment, ShownRun } from "../model.ts";
 import { whyItWaits } from "./status.ts";
 
-const row = 26;
+const ROW_HEIGHT = 26;
 /** The number of extra rows rendered above and below the visible ones. */
 const overscan = 6;
 
@@ -25,7 +25,7 @@ export function Timeline({ run, now, go, colours }: TimelineProps): JSX.Element 
   const { lanes, moments } = run;
   const margin = 34;
   const x = (lane: number): number => margin + ((lane + 0.5) * (width - margin)) / lanes.length;
-  const y = (moment: number): number => (moment - first) * row + row / 2;
+  const y = (moment: number): number => (moment - first) * ROW_HEIGHT + ROW_HEIGHT / 2;
   const isSeen = (from: number, to: number): boolean => from <= last && to >= first;
   const waits = run.waits.filter(({ from, to = Infinity }) => isSeen(from, to));
   const arrows = run.arrows.filter(({ from, to }) => isSeen(from, from) || isSeen(to, to));
@@ -33,21 +33,28 @@ export function Timeline({ run, now, go, colours }: TimelineProps): JSX.Element 
   return (
     <div class="timeline" ref={frame} tabIndex={-1}>
       <div
-        style={{ height: `${(moments.length + 2) * row}px`, minHeight: "100%", overflow: "clip" }}
+        style={{
+          height: `${(moments.length + 2) * ROW_HEIGHT}px`,
+          minHeight: "100%",
+          overflow: "clip",
+        }}
       >
         <svg
           width={width}
-          height={(last - first + 1) * row}
-          style={{ transform: `translateY(${first * row}px)` }}
+          height={(last - first + 1) * ROW_HEIGHT}
+          style={{ transform: `translateY(${first * ROW_HEIGHT}px)` }}
           aria-hidden="true"
           onClick={({ clientY, currentTarget }) =>
-            go(first + Math.floor((clientY - currentTarget.getBoundingClientRect().top) / row))
+            go(
+              first +
+                Math.floor((clientY - currentTarget.getBoundingClientRect().top) / ROW_HEIGHT),
+            )
           }
         >
           {moments[now]?.evidence?.map((at) => (
-            <rect class="evidence" width={width} y={y(at) - row / 2} height={row} />
+            <rect class="evidence" width={width} y={y(at) - ROW_HEIGHT / 2} height={ROW_HEIGHT} />
           ))}
-          <rect class="now" x="0" width={width} y={y(now) - row / 2} height={row} />
+          <rect class="now" x="0" width={width} y={y(now) - ROW_HEIGHT / 2} height={ROW_HEIGHT} />
           {lanes.map((_, lane) => (
             <line class="life" x1={x(lane)} x2={x(lane)} y1="0" y2="100%" />
           ))}
@@ -103,7 +110,7 @@ function Row({ moment: { kind, text }, time, x, width }: RowProps): JSX.Element 
     <>
       {time !== undefined && (
         <>
-          <line class="tick" x2={width} y1={-row / 2} y2={-row / 2} />
+          <line class="tick" x2={width} y1={-ROW_HEIGHT / 2} y2={-ROW_HEIGHT / 2} />
           <text class="epoch" x="4" y="2">
             +{time}
           </text>
@@ -188,13 +195,13 @@ function useWindow(frame: { readonly current: HTMLDivElement | null }, now: numb
   useLayoutEffect(() => {
     const element = frame.current;
     if (element === null) return;
-    element.scrollTop = now * row - element.clientHeight * 0.4;
+    element.scrollTop = now * ROW_HEIGHT - element.clientHeight * 0.4;
     measure((before) => ({ ...before, top: element.scrollTop }));
     // If the lanes overflow horizontally, centre the lane that acts.
     const middle = ((run.moments[now]?.lane ?? 0) + 0.5) / run.lanes.length;
     const outer = element.parentElement;
     if (outer !== null) outer.scrollLeft = middle * outer.scrollWidth - outer.clientWidth / 2;
   }, [now, height, run]);
-  const first = Math.max(Math.floor(top / row) - overscan, 0);
-  return { first, last: Math.ceil((top + height) / row) + overscan, width };
+  const first = Math.max(Math.floor(top / ROW_HEIGHT) - overscan, 0);
+  return { first, last: Math.ceil((top + height) / ROW_HEIGHT) + overscan, width };
 }
