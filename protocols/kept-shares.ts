@@ -1,7 +1,8 @@
 /**
- * Stores a device's shares of its account's keys. A new share is stored beside the old one until
- * the constitution names the new package. The old share is then erased, so that discarded devices
- * cannot add up to a threshold.
+ * Stores a device's shares of its account's threshold keys. Each resharing makes a new *package*
+ * (the public description of one sharing), and the account's constitution names the package in use.
+ * A new share is stored beside the old one until the constitution names its package. The old share
+ * is then erased, so that old shares on discarded devices cannot add up to a threshold.
  */
 import { equalBytes, toHex } from "../runtime/crypto/hash.ts";
 import { ProtocolError } from "../dsl/index.ts";
@@ -52,7 +53,7 @@ export class KeptShares {
       const mark = this.#redealMarker(share);
       if (mark !== undefined) await this.#secrets.save(mark.name, mark.token);
       const kept = await this.#load();
-      if (!kept.some((one) => isOf(one, hash))) await this.#write([...kept, share]);
+      if (!kept.some((one) => isShareOf(one, hash))) await this.#write([...kept, share]);
     });
   }
 
@@ -61,7 +62,7 @@ export class KeptShares {
    * adopted that package.
    */
   async of(hash: Uint8Array): Promise<KeyShare | undefined> {
-    return (await this.#load()).find((share) => isOf(share, hash));
+    return (await this.#load()).find((share) => isShareOf(share, hash));
   }
 
   /**
@@ -81,7 +82,7 @@ export class KeptShares {
     const named = account.constitution.keys.find((key) => key.keyset === keyset);
     return named === undefined
       ? undefined
-      : (await this.erasePast(account)).find((share) => isOf(share, named.packageHash));
+      : (await this.erasePast(account)).find((share) => isShareOf(share, named.packageHash));
   }
 
   /**
@@ -122,7 +123,7 @@ export class KeptShares {
   eraseBefore(hash: Uint8Array): Promise<void> {
     return this.#serially(async () => {
       const kept = await this.#load();
-      const at = kept.findIndex((share) => isOf(share, hash));
+      const at = kept.findIndex((share) => isShareOf(share, hash));
       const keyset = kept[at]?.publicPackage.keyset;
       const left = kept.filter((one, age) => age >= at || one.publicPackage.keyset !== keyset);
       if (left.length < kept.length) await this.#write(left);
@@ -137,7 +138,7 @@ export class KeptShares {
   /** Erases this device's share of a package. */
   erase(hash: Uint8Array): Promise<void> {
     return this.#serially(async () =>
-      this.#write((await this.#load()).filter((share) => !isOf(share, hash))),
+      this.#write((await this.#load()).filter((share) => !isShareOf(share, hash))),
     );
   }
 
@@ -197,6 +198,6 @@ export function earlierKeys(account: KeyHistory): readonly GroupKey[] {
   return keys;
 }
 
-function isOf({ publicPackage }: KeyShare, hash: Uint8Array): boolean {
+function isShareOf({ publicPackage }: KeyShare, hash: Uint8Array): boolean {
   return equalBytes(packageHash(publicPackage), hash);
 }

@@ -70,10 +70,10 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
       : new CredentialJournal(database, folder, "serve", onError);
     await journal?.reconcile();
     const token = await defaultToken(database, folder, clock, onError);
-    await importOnce(join(folder, "documents"), context, onError);
+    await importOldDocumentsOnce(join(folder, "documents"), context, onError);
     const logs = new Logs(context);
     const topics = new Topics(database, context.metrics);
-    await followPeers(database, logs, topics);
+    await listenToOtherProcesses(database, logs, topics);
     const watch: DatabaseWatch = new DatabaseWatch(database, journal, {
       onChange: () => clients.disconnectRevoked(),
       onRestore: () => clients.reconnectAll(),
@@ -133,6 +133,10 @@ function watchedCredentials(
   });
 }
 
+/**
+ * Builds the context that the relay's components share. Its `report` counts every database failure,
+ * and passes at most one a minute to `onError`.
+ */
 function contextOf(
   database: Database,
   time: TimeSource,
@@ -149,7 +153,11 @@ function contextOf(
   return { database, metrics, time, report };
 }
 
-function followPeers(database: Database, { readers }: Logs, topics: Topics): Promise<void> {
+function listenToOtherProcesses(
+  database: Database,
+  { readers }: Logs,
+  topics: Topics,
+): Promise<void> {
   return database.listen({
     onAppend: (account, channel) => {
       for (const reader of readers.of(account, channel)) reader.wake();
@@ -166,7 +174,7 @@ function followPeers(database: Database, { readers }: Logs, topics: Topics): Pro
   });
 }
 
-async function importOnce(
+async function importOldDocumentsOnce(
   documents: string,
   context: RelayContext,
   onError: (error: Error) => void,

@@ -1,8 +1,10 @@
 /**
- * Bounds on the counter values and lock tokens that were given out, for devices that may not know the latest votes.
- *
- * Each counter and lock has a floor, and stays within one skip above it: a device raises the floor when half of that is
- * used. After a loss of history, a skip raises all floors of a kind, including those of names that nobody remembers.
+ * Keeps counter values and lock tokens from being issued twice after the devices that voted on them
+ * are lost or restored from a backup. Each counter and lock has a *floor*, and only values above it
+ * are issued. A device raises the floor (writes a *high mark*) once half of `SKIP_SIZE` above it is
+ * used, so no issued value is more than `SKIP_SIZE` above the floor.
+ * When votes may have been forgotten, a *skip* raises all floors of a kind by `SKIP_SIZE`,
+ * including those of names that nobody remembers.
  */
 import { keptNotes } from "../../runtime/ledger/kept-notes.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";

@@ -2,14 +2,18 @@
 import { labelled, toHex } from "../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
 import type { AccountKeeper } from "../../runtime/membership/keeper.ts";
-import type { Row } from "./places.ts";
+import type { VoteSequence } from "./vote-sequence.ts";
 
 /**
  * Returns a requester's tie-break hash. Voters support the lowest hash, which changes with each
  * decision. Every voter computes it locally, and the requester controls none of the inputs, so it
  * cannot search for a low one.
  */
-export function ticketOf(account: string, { step, decided }: Row, device: string): string {
+export function tieBreakHash(
+  account: string,
+  { step, decided }: VoteSequence,
+  device: string,
+): string {
   return toHex(labelled("aura/ticket/v1", account, step, String(decided), device));
 }
 
@@ -20,21 +24,23 @@ export function ticketOf(account: string, { step, decided }: Row, device: string
 export class Rivals<Claim> {
   readonly #requests = new WeakMap<AccountKeeper, Map<string, Map<string, Claim>>>();
 
-  hear(keeper: AccountKeeper, { step }: Row, device: string, claim: Claim): void {
-    const rows = this.#requests.get(keeper) ?? new Map<string, Map<string, Claim>>();
-    this.#requests.set(keeper, rows);
-    getOrMake(rows, step, () => new Map<string, Claim>()).set(device, claim);
+  /** Records a device's request, replacing its earlier one for the same lock or counter. */
+  hear(keeper: AccountKeeper, { step }: VoteSequence, device: string, claim: Claim): void {
+    const sequences = this.#requests.get(keeper) ?? new Map<string, Map<string, Claim>>();
+    this.#requests.set(keeper, sequences);
+    getOrMake(sequences, step, () => new Map<string, Claim>()).set(device, claim);
   }
 
   /**
    * Returns the competing requests in the order in which to vote for them, lowest tie-break hash
    * first.
    */
-  inOrder(keeper: AccountKeeper, row: Row): readonly Claim[] {
+  inOrder(keeper: AccountKeeper, sequence: VoteSequence): readonly Claim[] {
     const { account, state } = keeper.ledger;
-    const ticket = ([device]: readonly [string, Claim]): string => ticketOf(account, row, device);
+    const ticket = ([device]: readonly [string, Claim]): string =>
+      tieBreakHash(account, sequence, device);
     return (
-      [...(this.#requests.get(keeper)?.get(row.step) ?? [])]
+      [...(this.#requests.get(keeper)?.get(sequence.step) ?? [])]
         // Ignore requests from guardians, which could otherwise lock out the devices.
         .filter(([id]) => state.member(id)?.kind === "device")
         .toSorted((a, b) => (ticket(a) < ticket(b) ? -1 : 1))

@@ -1,6 +1,7 @@
 /**
- * Carries account votes on a lock or counter inside the session that requested them, and checks
- * them there.
+ * Votes on a lock or counter are events of the account, outside any session. This file copies
+ * (*shows*) them into the messages of the session that requested them, and checks them there, so
+ * that the session need not wait for the ledger to replicate.
  */
 import type { Authored } from "../../dsl/model/action.ts";
 import { accepted, rejected, uncounted } from "../../dsl/index.ts";
@@ -12,8 +13,8 @@ import { show } from "../../runtime/event/show.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import type { AccountKeeper } from "../../runtime/membership/keeper.ts";
 import { bytes, list, record } from "../../runtime/schema.ts";
-import { votesAt } from "./places.ts";
-import type { Row } from "./places.ts";
+import { votesAt } from "./vote-sequence.ts";
+import type { VoteSequence } from "./vote-sequence.ts";
 
 /** A device's inputs to a session that votes on a lock or counter. @tier everyday */
 export interface VotingDevice {
@@ -85,12 +86,12 @@ export const byMajority: VotesNeeded = ({ voters }) => Math.floor(voters.length 
  */
 export function showVotes(
   ledger: Ledger,
-  row: Row,
-  place: number,
+  sequence: VoteSequence,
+  number: number,
   wanted: object,
   needed: VotesNeeded = byQuorum,
 ): ShownVotes {
-  const votes = decidingVotes(ledger, votesAt(ledger, row, place), wanted, needed);
+  const votes = decidingVotes(ledger, votesAt(ledger, sequence, number), wanted, needed);
   return { votes: votes.map(({ bytes: vote }) => vote) };
 }
 

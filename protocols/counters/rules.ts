@@ -1,8 +1,8 @@
 /** The account events that advance a counter, and the ledger step that holds them. */
 import type { AccountPayload } from "../../runtime/account/events.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
-import { rowAt } from "../ballot/places.ts";
-import type { Row } from "../ballot/places.ts";
+import { voteSequenceAt } from "../ballot/vote-sequence.ts";
+import type { VoteSequence } from "../ballot/vote-sequence.ts";
 
 /** The type and payload of a vote that grants one counter value or a range. */
 export type Count =
@@ -12,6 +12,7 @@ export type Count =
       readonly payload: AccountPayload<"ReserveCounterRange">;
     };
 
-export function rowOf(ledger: Ledger, relationship: string): Row {
-  return rowAt(ledger, `Counter.${relationship}`);
+/** Identifies the votes on the counter whose id is `relationship`. */
+export function counterVotes(ledger: Ledger, relationship: string): VoteSequence {
+  return voteSequenceAt(ledger, `Counter.${relationship}`);
 }

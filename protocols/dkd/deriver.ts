@@ -73,7 +73,7 @@ export class Deriver {
   constructor(options: DeriverOptions) {
     this.#options = options;
     void answerInvitations(options.agent, dkd, {
-      answer: (invitation) => this.#help(invitation),
+      answer: (invitation) => this.#helpWithSession(invitation),
       // The device that opened the session reports its failure.
       onError: () => undefined,
       signal: options.signal,
@@ -92,15 +92,16 @@ export class Deriver {
     devices: readonly string[],
     options: SessionOptions = {},
   ): Promise<DerivedKey> {
-    const parts = new Set(this.#running);
-    this.#candidates.add(parts);
+    const candidates = new Set(this.#running);
+    this.#candidates.add(candidates);
     try {
       const key = await this.#options.key();
-      if (key === undefined) throw this.#withoutShare();
-      await this.#stagger(key);
+      if (key === undefined) throw this.#noShareError();
+      await this.#staggerDerivation(key);
       // The loop also visits sessions that are added to the set while it waits.
-      for (const { purpose, result } of parts) {
-        // Without turns, a stalled session whose purpose is still unknown does not delay this one.
+      for (const { purpose, result } of candidates) {
+        // Without the `turns` option, do not wait to learn a session's request, since a session
+        // that makes no progress would delay this derivation.
         const known =
           this.#options.turns === undefined
             ? Promise.race([purpose, Promise.resolve(undefined)])
@@ -109,16 +110,18 @@ export class Deriver {
         const derived = await unlessAborted(result.catch(ignoreProtocolError), options.signal);
         if (derived !== undefined) return derived;
       }
-      return await this.#open(request, devices, key, options);
+      return await this.#startSession(request, devices, key, options);
     } finally {
-      this.#candidates.delete(parts);
+      this.#candidates.delete(candidates);
     }
   }
 
   /**
-   * Delays this device's request by one epoch for each member before it in the key's member list.
+   * Delays this device's key derivation, so that devices that want the same key at once can share
+   * the first one's session. It waits one epoch of the `turns` clock for each holder before this
+   * device in the key's member list. Without the `turns` option it does not wait.
    */
-  async #stagger({ publicPackage }: KeyShare): Promise<void> {
+  async #staggerDerivation({ publicPackage }: KeyShare): Promise<void> {
     const { agent, turns } = this.#options;
     const before = memberNumber(publicPackage, agent.device.id) - 1;
     if (before <= 0 || turns === undefined) return;
@@ -126,7 +129,7 @@ export class Deriver {
     await new Promise<void>((resolve) => turns.at(turns.epoch() + 1 + before, resolve));
   }
 
-  #open(
+  #startSession(
     request: DkdRequest,
     devices: readonly string[],
     key: KeyShare,
@@ -141,45 +144,52 @@ export class Deriver {
       signal: anySignal([this.#options.signal ?? [], signal ?? []].flat()),
       ...present({ pace }),
     });
-    this.#add({ purpose: Promise.resolve(request), result });
+    this.#trackSession({ purpose: Promise.resolve(request), result });
     return result;
   }
 
-  #help(invitation: DkdInvitation): Promise<DerivedKey> {
-    let hear: (purpose?: DkdRequest) => void = () => undefined;
-    const purpose = new Promise<DkdRequest | undefined>((resolve) => (hear = resolve));
-    const result = this.#join(invitation, hear).finally(() => hear());
-    this.#add({ purpose, result });
+  /**
+   * Joins another device's derivation, and tracks it, since it may yield a key that this device
+   * wants too.
+   */
+  #helpWithSession(invitation: DkdInvitation): Promise<DerivedKey> {
+    let onRequestKnown: (purpose?: DkdRequest) => void = () => undefined;
+    const purpose = new Promise<DkdRequest | undefined>((resolve) => (onRequestKnown = resolve));
+    const result = this.#join(invitation, onRequestKnown).finally(() => onRequestKnown());
+    this.#trackSession({ purpose, result });
     return result;
   }
 
-  async #join(invitation: DkdInvitation, hear: (purpose: DkdRequest) => void): Promise<DerivedKey> {
+  async #join(
+    invitation: DkdInvitation,
+    onRequestKnown: (purpose: DkdRequest) => void,
+  ): Promise<DerivedKey> {
     const { agent, key, approve } = this.#options;
     const share = await key(invitation.session.params);
     if (share === undefined) {
       agent.decline(invitation, "this device has no share of the key");
-      throw this.#withoutShare();
+      throw this.#noShareError();
     }
     const asked: DkdDevice["approve"] = (derivation, asking) => {
-      hear(derivation);
+      onRequestKnown(derivation);
       return approve(derivation, asking);
     };
     const inputs = { key: share, approve: asked };
-    return agent.join(invitation, { inputs, ...this.#stopping() }).result;
+    return agent.join(invitation, { inputs, ...this.#signalOption() }).result;
   }
 
-  #stopping() {
+  #signalOption() {
     const { signal } = this.#options;
     return signal === undefined ? {} : { signal };
   }
 
-  #add(part: JoinedSession): void {
-    for (const parts of [this.#running, ...this.#candidates]) parts.add(part);
-    const forget = (): void => void this.#running.delete(part);
-    part.result.then(forget, forget);
+  #trackSession(joined: JoinedSession): void {
+    for (const candidates of [this.#running, ...this.#candidates]) candidates.add(joined);
+    const forget = (): void => void this.#running.delete(joined);
+    joined.result.then(forget, forget);
   }
 
-  #withoutShare(): ProtocolError {
+  #noShareError(): ProtocolError {
     return new ProtocolError({
       code: "InvalidState",
       what: "this device has no share of the key",

@@ -3,7 +3,11 @@ import type { GroupKey } from "../../runtime/account/constitution.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
 import type { KeyPlan, PlannedKey } from "./context.ts";
 
-/** Whether the key has changed so much since the plan was made that consent to it no longer applies. */
+/**
+ * Returns true if consent to a planned key change has lapsed: since the plan was made, the key was
+ * created or replaced, or its threshold was raised above both the old and the planned one. `named`
+ * is the constitution's current entry for the key.
+ */
 export function isOutdated(
   { operation }: KeyPlan,
   { before, threshold }: PlannedKey,

@@ -1,4 +1,7 @@
-/** The plan of a key change, and the inputs of the device that carries it out. */
+/**
+ * The *plan* of a key change, which a device publishes so that the others can consent before any
+ * share moves, and the inputs of the device that carries it out.
+ */
 import type { ActionContext } from "../../dsl/index.ts";
 import {
   boolean,
@@ -17,7 +20,7 @@ interface Holders {
   readonly threshold: number;
 }
 
-interface Replaced {
+interface KeyBefore {
   readonly groupKey: Uint8Array;
   /** For `entrust`, the id of the guardians' package if they have one. */
   readonly packageHash: Uint8Array;
@@ -27,7 +30,7 @@ interface Replaced {
 export interface PlannedKey extends Holders {
   readonly keyset: string;
   /** The key as it was when the plan was made. Absent for `make`. */
-  readonly before?: Replaced;
+  readonly before?: KeyBefore;
   /** The guardians who receive a newly generated key afterwards. */
   readonly guardians?: Holders;
 }
@@ -56,7 +59,7 @@ const plannedKey = record<PlannedKey>({
   keyset: text({ matches: /^[a-z][a-z0-9-]{0,31}$/ }),
   members,
   threshold,
-  before: optional(record<Replaced>({ groupKey: bytes(32), packageHash: bytes(32), threshold })),
+  before: optional(record<KeyBefore>({ groupKey: bytes(32), packageHash: bytes(32), threshold })),
   guardians: optional(record<Holders>({ members, threshold })),
 });
 

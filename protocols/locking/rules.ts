@@ -1,14 +1,17 @@
 /**
- * The voting rules that ensure mutual exclusion: an honest voter never supports two grants of a
- * lock whose leases overlap.
+ * The voting rules that make a leased lock mutually exclusive. A device requests a *grant* (a
+ * holder, a fencing token and a lease), and has the lock once a quorum, or optionally a majority,
+ * has voted for it on the ledger. An honest voter never supports two grants whose leases overlap,
+ * unless the earlier one was released. Any two quorums share an honest voter, so no two devices
+ * hold the lock at once.
  */
 import { isPayloadOf } from "../../runtime/account/events.ts";
 import type { AccountPayload } from "../../runtime/account/events.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { show } from "../../runtime/event/show.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
-import { isAhead, rowAt, votesAt, votesOf } from "../ballot/places.ts";
-import type { Row } from "../ballot/places.ts";
+import { mayVoteFor, voteSequenceAt, votesAt, votesOf } from "../ballot/vote-sequence.ts";
+import type { VoteSequence } from "../ballot/vote-sequence.ts";
 import { byMajority, byQuorum, decidingVotes } from "../ballot/shown-vote.ts";
 import type { VotesNeeded } from "../ballot/shown-vote.ts";
 import type { LockParams, Requested } from "./context.ts";
@@ -24,19 +27,21 @@ export function votesNeeded({ majority }: Pick<LockParams, "majority">): VotesNe
 }
 
 /** Returns the vote payload that would grant this session's request. */
-export function grantOf({ params, participants, session, Request }: Requested): Grant {
+export function requestedGrant({ params, participants, session, Request }: Requested): Grant {
   const { operation, lease } = params;
   return { operation, holder: participants.holder, session, lease, ...Request };
 }
 
-export function rowOf(ledger: Ledger, operation: string): Row {
-  return rowAt(ledger, `GrantOperationLock.${operation}`);
+/** Identifies the votes on the lock named `operation`. */
+export function lockVotes(ledger: Ledger, operation: string): VoteSequence {
+  return voteSequenceAt(ledger, `GrantOperationLock.${operation}`);
 }
 
 /**
- * Whether the device may vote for a grant. No other device may hold the lock at that time, or still
- * be able to win it with this device's earlier vote. Any two quorums share an honest device, so two
- * grants never overlap.
+ * Returns true if the device may vote for a grant. The lease must be current, and the token above
+ * the device's earlier votes. The latest decided grant must have expired or been released, and so
+ * must every grant that this device has voted for, since late votes could still decide one of
+ * those.
  */
 export function canGrant(
   ledger: Ledger,
@@ -46,22 +51,30 @@ export function canGrant(
   const { operation, token, from, lease } = grant;
   const isNow = from <= epoch + MAX_SKEW && epoch < from + lease;
   if (!isNow || isVoid(ledger, grant)) return false;
-  const isOver = (other: Grant, lag: number): boolean =>
+  const hasEnded = (other: Grant, lag: number): boolean =>
     other.from + other.lease <= Math.min(from, epoch - lag) || isVoid(ledger, other);
   const latest = latestGrant(ledger, operation);
-  if (latest !== undefined && show(latest) !== show(grant) && !isOver(latest, 0)) return false;
-  const row = rowOf(ledger, operation);
-  // A voter times a lease from its own vote, so the lease ends on the holder's clock first, even if that is behind.
+  if (latest !== undefined && show(latest) !== show(grant) && !hasEnded(latest, 0)) return false;
+  const sequence = lockVotes(ledger, operation);
+  // The holder's clock may be behind this voter's. So time an earlier lease from this voter's own
+  // vote (at most `MAX_SKEW` later), which makes it end on the holder's clock first.
   const hasExpired = (vote: SignedEvent): boolean =>
     grantsIn([vote]).every((other) =>
-      isOver(other, Math.min(Math.max(vote.epoch - other.from, 0), MAX_SKEW)),
+      hasEnded(other, Math.min(Math.max(vote.epoch - other.from, 0), MAX_SKEW)),
     );
-  return isAhead(ledger, row, device, token) && votesOf(ledger, row, device).every(hasExpired);
+  return (
+    mayVoteFor(ledger, sequence, device, token) &&
+    votesOf(ledger, sequence, device).every(hasExpired)
+  );
 }
 
 /** Returns the grants of a lock that the device has recently voted for. */
-export function grantsBy(ledger: Ledger, operation: string, device: string): readonly Grant[] {
-  return grantsIn(votesOf(ledger, rowOf(ledger, operation), device));
+export function grantsVotedForBy(
+  ledger: Ledger,
+  operation: string,
+  device: string,
+): readonly Grant[] {
+  return grantsIn(votesOf(ledger, lockVotes(ledger, operation), device));
 }
 
 function grantsIn(votes: readonly SignedEvent[]): readonly Grant[] {
@@ -70,19 +83,22 @@ function grantsIn(votes: readonly SignedEvent[]): readonly Grant[] {
   );
 }
 
-/** The grant of this token that at least a majority has voted for. */
+/** Returns the grant with this token that at least a majority has voted for, if there is one. */
 export function grantAt(ledger: Ledger, operation: string, token: number): Grant | undefined {
-  const votes = votesAt(ledger, rowOf(ledger, operation), token);
+  const votes = votesAt(ledger, lockVotes(ledger, operation), token);
   return grantsIn(votes).find(
     (grant) => decidingVotes(ledger, votes, grant, byMajority).length > 0,
   );
 }
 
-/** The last grant that at least a majority has voted for. `state.lock` shows only those of a quorum. */
+/**
+ * Returns the grant with the highest token that at least a majority has voted for. The ledger's
+ * `state.lock` would miss a majority lock, since it shows only grants by a full quorum.
+ */
 export function latestGrant(ledger: Ledger, operation: string): Grant | undefined {
   const votes = recentEvents(ledger, {
     session: ledger.account,
-    step: rowOf(ledger, operation).step,
+    step: lockVotes(ledger, operation).step,
   });
   for (const token of new Set(votes.map(({ iteration }) => iteration).toSorted((a, b) => b - a))) {
     const grant = grantAt(ledger, operation, token);
@@ -101,7 +117,10 @@ export function lastReleased(ledger: Ledger, operation: string, device: string):
   return returned.reduce((last, { iteration }) => Math.max(last, iteration), 0);
 }
 
-/** Whether the holder has released the token, granted or not, or was removed from the account. */
+/**
+ * Returns true if a request or grant has no effect any more: its holder has released the token,
+ * granted or not, or was removed from the account.
+ */
 export function isVoid(
   ledger: Ledger,
   { operation, token, holder }: Pick<Grant, "operation" | "token" | "holder">,

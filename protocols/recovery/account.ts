@@ -1,6 +1,8 @@
 /**
- * Reads the ledger for a recovery: the rosters during and after it, other recovery attempts, and
- * the veto terms that follow from them.
+ * Reads the ledger for an account recovery. A recovery changes the membership without a vote, so
+ * each participant computes the new *roster* (the membership that its ledger starts from) itself.
+ * This file computes the rosters during and after a recovery, lists the account's other recovery
+ * attempts, and derives from them the cooldown and the number of vetoes needed.
  */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { AccountRoster } from "../../runtime/account/authority.ts";
@@ -75,7 +77,7 @@ export function rosterError(what: string): ProtocolError {
 }
 
 /** Identifies a recovery session and its guardians. */
-export interface Recovering {
+export interface RecoveryIdentity {
   /** Id of the session. */
   readonly session: string;
   readonly guardians: readonly string[];
@@ -94,7 +96,7 @@ interface Attempt {
 
 export function otherAttempts(
   ledger: Ledger,
-  { session, guardians, threshold }: Recovering,
+  { session, guardians, threshold }: RecoveryIdentity,
 ): readonly Attempt[] {
   const others = recentSessions(ledger).filter(
     ({ id, protocol }) => protocol === "recovery" && id !== session,
@@ -157,9 +159,9 @@ function endedWithoutVeto(ledger: Ledger, session: Pick<Session, "id" | "partici
  * triples.
  * @param shortest the guardians' minimum cooldown, in epochs
  */
-export function termsOf(
+export function vetoTerms(
   ledger: Ledger,
-  recovering: Recovering,
+  recovering: RecoveryIdentity,
   shortest: number,
 ): { readonly cooldown: number; readonly vetoes: number } {
   const isFirst = !otherAttempts(ledger, recovering).some(({ isVetoed }) => isVetoed);

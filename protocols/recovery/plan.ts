@@ -7,7 +7,7 @@ import type { DeviceMember } from "../../runtime/event/device.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { aboutKey } from "../shared-key.ts";
 import type { PublicPackage } from "../shared-key.ts";
-import { rosterError, termsOf } from "./account.ts";
+import { rosterError, vetoTerms } from "./account.ts";
 import type { RecoveryParams } from "./context.ts";
 
 /** @tier advanced */
@@ -40,7 +40,7 @@ export function planRecovery(
     ledger.state.constitution.former.every((one) => one.id !== id),
   );
   const quorum = shared.threshold;
-  const terms = termsOf(ledger, { session: "", guardians, threshold: quorum }, cooldown);
+  const terms = vetoTerms(ledger, { session: "", guardians, threshold: quorum }, cooldown);
   const params: RecoveryParams = {
     ...aboutKey(shared),
     nextThreshold: threshold,

@@ -1,4 +1,8 @@
-/** Evidence, checkable without its session, that every member of a package received a share. */
+/**
+ * A *package certificate* proves that every holder in a key's public package received its share,
+ * and can be checked without the resharing session. Guardians' packages need one, because no
+ * constitution vouches for them.
+ */
 import { provesFactor } from "../../runtime/crypto/factor-proof.ts";
 import { isElement } from "../../runtime/crypto/ristretto.ts";
 import { membersOf } from "../../runtime/event/session.ts";

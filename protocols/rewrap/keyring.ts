@@ -11,7 +11,7 @@ import { loadValues } from "../../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../../runtime/event/erasable.ts";
 import { oneByOne } from "../../runtime/event/one-by-one.ts";
 import { bytes, list } from "../../runtime/schema.ts";
-import { keyNamed, memberKeys, merged, nameOfKey } from "./member-keys.ts";
+import { keyNamed, memberKeys, mergeKeys, nameOfKey } from "./member-keys.ts";
 import type { MemberKeys } from "./member-keys.ts";
 
 /**
@@ -56,7 +56,7 @@ export class Keyring {
   add(given: MemberKeys): Promise<void> {
     return this.#serially(async () => {
       const own = await this.keys();
-      const { earlier, ...keys } = merged(own, given);
+      const { earlier, ...keys } = mergeKeys(own, given);
       const remaining = new Set([keys.present, ...earlier].map((key) => toHex(key)));
       const displaced = own?.earlier.filter((key) => !remaining.has(toHex(key))) ?? [];
       if (displaced.length > 0)

@@ -37,7 +37,7 @@ export function nameOfKey(key: Uint8Array): Uint8Array {
  * Merges received keys into a device's own. If two devices generated a key for one constitution
  * concurrently, the key with the lower id becomes current everywhere.
  */
-export function merged(own: MemberKeys | undefined, given: MemberKeys): MemberKeys {
+export function mergeKeys(own: MemberKeys | undefined, given: MemberKeys): MemberKeys {
   const { constitution } = given;
   const rivals = [given, ...(own?.constitution === constitution ? [own] : [])];
   const [present = given.present] = rivals

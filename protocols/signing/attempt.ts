@@ -30,7 +30,10 @@ export interface Signing {
   readonly memo: FrostMemo;
 }
 
-/** @throws ProtocolError `InvalidInput` if the session names another key than this device holds */
+/**
+ * Returns the key, message and share numbers of a signing session.
+ * @throws ProtocolError `InvalidInput` if the session names another key than this device holds
+ */
 export function signingOf(context: SigningContext): Signing {
   const { publicPackage } = heldKey(context);
   const { account } = publicPackage;

@@ -1,7 +1,9 @@
 /**
  * Obtains the account's group signature for `"threshold"` events. The author asks the other devices
  * in a separate signing session. Each signs only an event that its own roles would accept, and only
- * one content per slot, so a single device can neither get an invalid event signed nor equivocate.
+ * one content per *slot* (author, session, step and iteration). So a single device can neither get
+ * an invalid event signed nor equivocate. If only one receiver can validate the event, that
+ * receiver is its *judge*, and the other signers wait for its verdict.
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { ProtocolError, accepted, rejected } from "../../dsl/index.ts";
@@ -33,7 +35,7 @@ import { attemptsOf, forgetNonces, signByOne } from "./sign-threshold.ts";
  * Epochs to wait for the verdict of an event's receiver. Equal to the coordinator's deadline for
  * commitments.
  */
-const JUDGE_PATIENCE = 30;
+const JUDGE_WAIT_EPOCHS = 30;
 
 /**
  * The number of approved slots to remember in memory, more than a device ever signs concurrently.
@@ -85,7 +87,7 @@ class Countersigner implements Group {
    */
   readonly #agreed = new Map<string, string>();
   /** Device id → the epoch until which that signer is avoided, because it failed in an attempt. */
-  readonly #silent = new Map<string, number>();
+  readonly #avoidedUntil = new Map<string, number>();
 
   constructor(agent: DeviceAgent, options: CountersigningOptions) {
     this.#agent = agent;
@@ -145,17 +147,17 @@ class Countersigner implements Group {
     // After a restart, repeat the content first requested for this slot, because the other signers
     // will sign no other.
     const [first = event] = askedBefore(ledger, event).values();
-    const heard = signers.filter((one) => (this.#silent.get(one) ?? 0) <= time.epoch());
+    const heard = signers.filter((one) => (this.#avoidedUntil.get(one) ?? 0) <= time.epoch());
     const asked = heard.length < shared.threshold ? signers : heard;
     try {
-      return await this.#ask(first, asked, key, signal, judge);
+      return await this.#runSigningSession(first, asked, key, signal, judge);
     } catch (error) {
       if (signal.aborted || asked.length === signers.length) throw error;
-      return this.#ask(first, signers, key, signal, judge);
+      return this.#runSigningSession(first, signers, key, signal, judge);
     }
   }
 
-  async #ask(
+  async #runSigningSession(
     { session, step, iteration, type, payload, author: coordinator }: GroupEvent,
     asked: readonly string[],
     key: KeyShare,
@@ -202,7 +204,7 @@ class Countersigner implements Group {
     const { ledger, time, device } = this.#agent;
     for (const { payload } of ledger.events({ session, step: "Retry", authors: [device.id] })) {
       if (!fits(retrySigning, payload)) continue;
-      for (const one of payload.without) this.#silent.set(one, time.epoch() + AVOID_EPOCHS);
+      for (const one of payload.without) this.#avoidedUntil.set(one, time.epoch() + AVOID_EPOCHS);
     }
   }
 
@@ -214,11 +216,16 @@ class Countersigner implements Group {
     const { params, account } = signing;
     const { signal = new AbortController().signal } = this.#options;
     if (!fits(eventSigning.params, params)) return "it cannot read the event";
-    const verdict = await this.#foresee({ ...params.event, account, author }, signing, signal);
+    const verdict = await this.#validateDraft(
+      { ...params.event, account, author },
+      signing,
+      signal,
+    );
     return verdict.accepted ? APPROVED_WITHOUT_SHARE : "it does not accept the event";
   }
 
   /**
+   * Returns this device's inputs to an event-signing session.
    * @param judge the receiver that must validate the event. Given only on the author; other signers
    * find it in their scripts
    */
@@ -237,17 +244,17 @@ class Countersigner implements Group {
     signal: AbortSignal,
     judge?: string,
   ): Promise<Verdict> {
-    const verdict = await this.#foresee(event, signing, signal, judge);
+    const verdict = await this.#validateDraft(event, signing, signal, judge);
     if (!verdict.accepted) return verdict;
     const own = (await this.#options.approve?.(event)) ?? accepted;
-    return own.accepted ? this.#agree(event) : own;
+    return own.accepted ? this.#agreeOncePerSlot(event) : own;
   }
 
   /**
    * Returns the verdict of this device's roles on a draft event. If they do not receive the event,
    * waits for its receiver's verdict.
    */
-  async #foresee(
+  async #validateDraft(
     event: GroupEvent,
     signing: Session,
     signal: AbortSignal,
@@ -265,12 +272,12 @@ class Countersigner implements Group {
     const { judge = ownJudge ?? device.id } = verdict;
     if (judge === device.id) return verdict;
     const silent = new AbortController();
-    const stop = time.at(time.epoch() + JUDGE_PATIENCE, () => silent.abort());
+    const stop = time.at(time.epoch() + JUDGE_WAIT_EPOCHS, () => silent.abort());
     return endorsementBy(judge, signing, ledger, anySignal([signal, silent.signal])).finally(stop);
   }
 
   /** Agrees to sign an event unless this device has agreed to other content for the same slot. */
-  #agree(event: GroupEvent): Verdict {
+  #agreeOncePerSlot(event: GroupEvent): Verdict {
     const { ledger, device } = this.#agent;
     const place = [event.author, event.session, event.step, event.iteration].join(" ");
     const content = toHex(groupEventBytes(event));

@@ -1,7 +1,9 @@
 /**
- * Queries on `aura_accounts`, the table of credentials. Each change of a credential also raises the
- * account's sequence number, to at least the change's timestamp. So of two copies of a row, the one
- * with the higher number is the later.
+ * Queries on `aura_accounts`, the table of credentials. An account's `last_seq` numbers its
+ * messages, and each change of its credential also raises that number, to at least the change's
+ * timestamp. So of two copies of a row, the one with the higher number is the later, which lets the
+ * relay redo the changes that a restore from a backup has undone. A *purge* deletes a revoked
+ * account's messages.
  */
 import * as v from "valibot";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -31,7 +33,7 @@ const rows = v.array(
 
 const purges = v.array(v.object({ name: v.string(), value: count }));
 
-const REPEAT = `
+const REAPPLY_ROW = `
   INSERT INTO aura_accounts (name, token_hash, quota, last_seq) VALUES ($1, $2, $3, $4)
   ON CONFLICT (name) DO UPDATE SET token_hash = $2, quota = $3, last_seq = $4 WHERE aura_accounts.last_seq < $4`;
 
@@ -91,7 +93,7 @@ export async function repeatChanges(
   for (const [name, row] of known.accounts) {
     const stored = copy.accounts.get(name);
     if (stored !== undefined && stored.last_seq >= row.last_seq) continue;
-    await database.query(REPEAT, [name, row.token_hash, row.quota, row.last_seq]);
+    await database.query(REAPPLY_ROW, [name, row.token_hash, row.quota, row.last_seq]);
     if (stored?.token_hash !== row.token_hash || stored.quota !== row.quota) changed.add(name);
   }
   for (const [name, below] of known.purges) {

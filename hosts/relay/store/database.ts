@@ -8,7 +8,11 @@ import type { Table } from "../../database/tables.ts";
 import type { Lifetime } from "../../wire/log-client.ts";
 
 export const SCHEMA_VERSION = 2;
-/** Permanent messages may exceed the headroom by this much, so that a full account can still rotate its key or move. */
+/**
+ * An account may use up to twice its quota (its *headroom*) for rewrites and permanent messages.
+ * Permanent messages may exceed even that by this many bytes, so that a full account can still
+ * rotate its key or move.
+ */
 export const RESERVE_BYTES = 1_000_000;
 
 export interface NewMessage {

@@ -8,12 +8,12 @@ import { RESERVE_BYTES } from "./database.ts";
 import type { Appended, NewMessage } from "./database.ts";
 
 /**
- * The append statement. The lock on an account's row lasts until the commit, so no reader sees a
- * sequence number before a lower one.
- *
- * The lock returns the row's latest state, while messages are read as of the statement's start. An
- * account is `raced` if another append came in between. `judged` goes through each account's
- * messages in order: `$7` holds the index of the next one, or null.
+ * The statement that appends a group. It locks the accounts' rows until the commit, so no reader
+ * sees a sequence number before a lower one. `judged` then goes through each account's messages in
+ * order, and marks each as stored, duplicate or over the quota; `$7` holds the index of the
+ * account's next message, or null.
+ * The lock returns a row's latest state, while messages are read as of the statement's start. An
+ * account is `raced` if another append came in between, and its `previous` is then unknown (-1).
  */
 const APPEND = `
   WITH RECURSIVE locked AS (
@@ -50,6 +50,10 @@ const APPEND = `
 const COLUMNS: readonly (keyof NewMessage)[] = ["account", "channel", "digest", "lifetime", "body"];
 const REVOKED: Appended = { status: "revoked", seq: 0, previous: 0 };
 
+/**
+ * Stores the messages, which must be sorted by account, and returns a result for each. Of equal
+ * messages in one group, the first is stored and the others are duplicates.
+ */
 export async function appendMessages(
   pool: PostgresPool,
   messages: readonly NewMessage[],
@@ -73,8 +77,8 @@ export async function appendMessages(
     for (const { digest, ...result } of rows) results.set(digest, result);
   };
   await append([...distinct.values()]);
-  // Retry quota refusals after a race, in which a message that the other process has just stored
-  // counts twice against the quota.
+  // Retry the quota refusals of raced accounts. If the other process has just stored the same
+  // message, the statement did not see it as a duplicate, and so counted its size twice.
   const doubtful = [...distinct.values()].filter(
     ({ digest }) => results.get(digest)?.status === "quota" && results.get(digest)?.previous === -1,
   );

@@ -15,6 +15,9 @@ import {
   tables,
 } from "./database.ts";
 
+/**
+ * The definition of `aura_append`, the SQL function with which an earlier release stores a message.
+ */
 const OLD_APPEND = `(
     _account TEXT, _channel TEXT, _digest TEXT, _lifetime TEXT, _body BYTEA, _now BIGINT, _process TEXT,
     OUT status TEXT, OUT seq BIGINT, OUT previous BIGINT) LANGUAGE plpgsql AS $$

@@ -31,6 +31,7 @@ const TRIGGERS = `
  * Stores a random id, which distinguishes this database and its backups from one that replaces it.
  */
 const NEW_ID = "INSERT INTO aura_settings VALUES ('id', hex(randomblob(16)));";
+/** The query that decides a message's status and sequence number before it is inserted. */
 const PLAN = `
   SELECT last_seq + 1 AS seq,
     (SELECT coalesce(max(seq), 0) FROM aura_messages WHERE account = $1 AND channel = $2) AS previous,

@@ -1,16 +1,16 @@
 /** Actions of the `counter` role, the device that requests counter values. */
-import { nextPlace } from "../../ballot/places.ts";
+import { nextOpenNumber } from "../../ballot/vote-sequence.ts";
 import { showVotes } from "../../ballot/shown-vote.ts";
 import type { ShownVotes } from "../../ballot/shown-vote.ts";
 import type { CountContext, Proposed } from "../context.ts";
 import type { ProposeCount } from "../events.ts";
-import { rowOf } from "../rules.ts";
+import { counterVotes } from "../rules.ts";
 import { countOf, valuesOf } from "./everyone.ts";
 
 /** Proposes the next value after those that this device knows to be issued. */
 export function propose({ device, params, epoch }: CountContext): ProposeCount {
   const { ledger } = device.keeper;
-  const first = nextPlace(ledger, rowOf(ledger, params.relationship));
+  const first = nextOpenNumber(ledger, counterVotes(ledger, params.relationship));
   return { first, expires: epoch + (params.range?.epochs ?? 0) };
 }
 
@@ -30,6 +30,6 @@ export function isTaken(context: Proposed): boolean {
 export function take(context: Proposed): ShownVotes {
   const { ledger } = context.device.keeper;
   const { first, size } = valuesOf(context);
-  const row = rowOf(ledger, context.params.relationship);
+  const row = counterVotes(ledger, context.params.relationship);
   return showVotes(ledger, row, first + size - 1, countOf(context).payload);
 }

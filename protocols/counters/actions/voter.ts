@@ -1,12 +1,12 @@
 /** Actions of the `voter` role in the counter protocol. */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { show } from "../../../runtime/event/show.ts";
-import { isAhead, votesOf } from "../../ballot/places.ts";
+import { mayVoteFor, votesOf } from "../../ballot/vote-sequence.ts";
 import { Rivals } from "../../ballot/rivals.ts";
 import { showVote } from "../../ballot/shown-vote.ts";
 import type { ShownVote } from "../../ballot/shown-vote.ts";
 import type { Proposed } from "../context.ts";
-import { rowOf } from "../rules.ts";
+import { counterVotes } from "../rules.ts";
 import type { Count } from "../rules.ts";
 import { countOf, valuesOf } from "./everyone.ts";
 
@@ -21,7 +21,7 @@ const rivals = new Rivals<Claim>();
 /** Records this session's proposal among the competing requests for the counter. */
 export function hear(context: Proposed): true {
   const { device, params, participants } = context;
-  const row = rowOf(device.keeper.ledger, params.relationship);
+  const row = counterVotes(device.keeper.ledger, params.relationship);
   rivals.hear(device.keeper, row, participants.counter, {
     ...valuesOf(context),
     count: countOf(context),
@@ -40,13 +40,14 @@ export async function vote(context: Proposed): Promise<ShownVote> {
   const own = countOf(context);
   const isOwn = ({ payload }: SignedEvent): boolean => show(payload) === show(own.payload);
   const cast = await keeper.vote(() => {
-    const row = rowOf(ledger, params.relationship);
+    const row = counterVotes(ledger, params.relationship);
     // Repeat an earlier vote for this proposal, which may have been cast before a restart.
     if (votesOf(ledger, row, self).some(isOwn)) return own;
     return rivals
       .inOrder(keeper, row)
-      .find(({ first, expires = Infinity }) => epoch < expires && isAhead(ledger, row, self, first))
-      ?.count;
+      .find(
+        ({ first, expires = Infinity }) => epoch < expires && mayVoteFor(ledger, row, self, first),
+      )?.count;
   });
   return showVote(cast);
 }

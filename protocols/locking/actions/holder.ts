@@ -1,17 +1,17 @@
 /** Actions of the `holder` role, the device that requests or releases a lock. */
 import { isHeld } from "../../../runtime/account/locks.ts";
-import { nextPlace, votesAt } from "../../ballot/places.ts";
+import { nextOpenNumber, votesAt } from "../../ballot/vote-sequence.ts";
 import { showVotes } from "../../ballot/shown-vote.ts";
 import type { ShownVotes } from "../../ballot/shown-vote.ts";
 import type { GiveContext, LockContext, Requested } from "../context.ts";
 import type { RequestOperationLock, ReturnOperationLock } from "../events.ts";
 import {
   grantAt,
-  grantOf,
+  requestedGrant,
   isVoid,
   lastReleased,
   latestGrant,
-  rowOf,
+  lockVotes,
   votesNeeded,
 } from "../rules.ts";
 
@@ -19,16 +19,17 @@ import {
 export function request({ device, params, self, epoch }: LockContext): RequestOperationLock {
   const { ledger } = device.keeper;
   const { operation } = params;
-  const next = nextPlace(ledger, rowOf(ledger, operation));
+  const next = nextOpenNumber(ledger, lockVotes(ledger, operation));
   const granted = latestGrant(ledger, operation)?.token ?? 0;
   const token = Math.max(next, granted + 1, lastReleased(ledger, operation, self) + 1);
   return { token, from: epoch };
 }
 
 /**
- * Whether the ledger shows the lock as granted to this request. If not, releases the token when it
- * has any votes or this is the last try. Late votes could still grant it, so the voters would
- * otherwise have to wait for the lease to end.
+ * Returns true if the ledger shows the lock as granted to this request. If not, it releases the
+ * requested token, provided that the token has any votes or this is the last try. A voter supports
+ * no other request while late votes could still grant this one, so without the release it would
+ * wait for the whole lease.
  */
 export function isGranted(context: Requested): boolean {
   const { device, params, self, session, epoch, Request, turn } = context;
@@ -47,7 +48,7 @@ export function isGranted(context: Requested): boolean {
     if (isDecided && grant.from === from) return true;
   }
   const isLast = turn + 1 === tries;
-  if (isLast || votesAt(ledger, rowOf(ledger, operation), token).length > 0)
+  if (isLast || votesAt(ledger, lockVotes(ledger, operation), token).length > 0)
     device.keeper.release(operation, token);
   return false;
 }
@@ -55,12 +56,12 @@ export function isGranted(context: Requested): boolean {
 /** Attaches the deciding votes, so that the other devices need not wait for replication. */
 export function hold(context: Requested): ShownVotes {
   const { ledger } = context.device.keeper;
-  const row = rowOf(ledger, context.params.operation);
+  const row = lockVotes(ledger, context.params.operation);
   return showVotes(
     ledger,
     row,
     context.Request.token,
-    grantOf(context),
+    requestedGrant(context),
     votesNeeded(context.params),
   );
 }

@@ -3,7 +3,7 @@ import { Rivals } from "../../ballot/rivals.ts";
 import { showVote } from "../../ballot/shown-vote.ts";
 import type { ShownVote } from "../../ballot/shown-vote.ts";
 import type { Requested } from "../context.ts";
-import { canGrant, grantOf, grantsBy, rowOf } from "../rules.ts";
+import { canGrant, requestedGrant, grantsVotedForBy, lockVotes } from "../rules.ts";
 import type { Grant } from "../rules.ts";
 
 const rivals = new Rivals<Grant>();
@@ -11,8 +11,8 @@ const rivals = new Rivals<Grant>();
 /** Records this session's request among the competing requests for the lock. */
 export function hear(context: Requested): true {
   const { device, params, participants } = context;
-  const row = rowOf(device.keeper.ledger, params.operation);
-  rivals.hear(device.keeper, row, participants.holder, grantOf(context));
+  const row = lockVotes(device.keeper.ledger, params.operation);
+  rivals.hear(device.keeper, row, participants.holder, requestedGrant(context));
   return true;
 }
 
@@ -25,8 +25,8 @@ export async function vote(context: Requested): Promise<ShownVote> {
   const { keeper } = context.device;
   const { ledger } = keeper;
   const cast = await keeper.vote(() => {
-    const said = grantsBy(ledger, params.operation, self);
-    const asked = rivals.inOrder(keeper, rowOf(ledger, params.operation));
+    const said = grantsVotedForBy(ledger, params.operation, self);
+    const asked = rivals.inOrder(keeper, lockVotes(ledger, params.operation));
     const payload =
       said.find(({ token }) => token === Request.token) ??
       asked.find((grant) => canGrant(ledger, { device: self, epoch }, grant));

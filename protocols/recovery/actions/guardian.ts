@@ -2,7 +2,7 @@
 import { ProtocolError } from "../../../dsl/index.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { heldKey } from "../../shared-key.ts";
-import { otherAttempts, hasApproved, termsOf } from "../account.ts";
+import { otherAttempts, hasApproved, vetoTerms } from "../account.ts";
 import type { Approved, RecoveryContext } from "../context.ts";
 import type { GuardianApproval } from "../events.ts";
 import { recoveryRequest } from "../request.ts";
@@ -30,7 +30,7 @@ function refusalReason({ self, session, device, params, participants }: Recovery
   const { ledger, cooldown } = device;
   const { constitution } = ledger.state;
   const recovering = { session, guardians: participants.guardian, threshold: params.threshold };
-  const terms = termsOf(ledger, recovering, cooldown);
+  const terms = vetoTerms(ledger, recovering, cooldown);
   const isElsewhere = otherAttempts(ledger, recovering).some(
     ({ isOver, approvedBy }) =>
       !isOver && (approvedBy.includes(self) || approvedBy.length >= params.threshold),

@@ -1,6 +1,7 @@
 /**
  * Computations that every role of a resharing performs identically, above all the new public
- * package.
+ * package. They use the *pinned* dealings, those that the proposer has chosen so that every member
+ * combines the same ones.
  */
 import {
   requireDegree,

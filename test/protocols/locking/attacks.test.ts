@@ -1,11 +1,11 @@
 /** Devices that cheat for a lock: they do not get it, nor do two have it at once. */
 import { describe, expect, it } from "vitest";
 import type { Script } from "../../../dsl/projection/script.ts";
-import { ticketOf } from "../../../protocols/ballot/rivals.ts";
+import { tieBreakHash } from "../../../protocols/ballot/rivals.ts";
 import { takeLockScripts } from "../../../protocols/index.ts";
 import type { RequestOperationLock } from "../../../protocols/index.ts";
 import type { Requested } from "../../../protocols/locking/context.ts";
-import { grantOf } from "../../../protocols/locking/rules.ts";
+import { requestedGrant } from "../../../protocols/locking/rules.ts";
 import { voteEvent } from "../../../runtime/index.ts";
 import { votesOf } from "../../../runtime/simulator/world/keys.ts";
 import { lying, taking } from "../lying.ts";
@@ -23,7 +23,7 @@ const asking = (
 /** Of alice and bob, the one whose ticket is lower, and the other. */
 function byLuck({ world }: RivalDevices): readonly [winner: string, loser: string] {
   const row = { step: `GrantOperationLock.${operation}`, decided: 0 };
-  const ticket = (device: string) => ticketOf(world.roster.account, row, device);
+  const ticket = (device: string) => tieBreakHash(world.roster.account, row, device);
   return ticket("alice") < ticket("bob") ? ["alice", "bob"] : ["bob", "alice"];
 }
 
@@ -116,7 +116,13 @@ describe("a voter", () => {
       if (context.self !== "carol") return honest;
       const { ledger } = context.device.keeper;
       const carol = { id: "carol", voting: votesOf("carol") };
-      const vote = voteEvent(ledger, carol, "GrantOperationLock", grantOf(context), context.epoch);
+      const vote = voteEvent(
+        ledger,
+        carol,
+        "GrantOperationLock",
+        requestedGrant(context),
+        context.epoch,
+      );
       return { vote: vote.bytes };
     });
     const at = new RivalDevices(1, 4);

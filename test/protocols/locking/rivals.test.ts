@@ -1,7 +1,7 @@
 /** Rivals for one lock, in worlds that go wrong: never two have it at once, and each gets it in the end. */
 import { expect, it } from "vitest";
 import type { HeldLock, LockParams } from "../../../protocols/index.ts";
-import { ticketOf } from "../../../protocols/ballot/rivals.ts";
+import { tieBreakHash } from "../../../protocols/ballot/rivals.ts";
 import { strategies } from "../../../runtime/simulator/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { seedOfRun, sized } from "../../seed.ts";
@@ -61,7 +61,7 @@ it("favours nobody: over 1,000 locks, five rivals win as often as chance has it"
   for (let decided = 0; decided < 1000; decided += 1) {
     const row = { step: `GrantOperationLock.${operation}`, decided };
     const [winner = ""] = names.toSorted((a, b) =>
-      ticketOf("ab", row, a) < ticketOf("ab", row, b) ? -1 : 1,
+      tieBreakHash("ab", row, a) < tieBreakHash("ab", row, b) ? -1 : 1,
     );
     wins.set(winner, (wins.get(winner) ?? 0) + 1);
   }

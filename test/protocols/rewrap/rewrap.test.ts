@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { Keyring, rewrapProtocol } from "../../../protocols/index.ts";
 import type { MemberKeys } from "../../../protocols/index.ts";
-import { merged } from "../../../protocols/rewrap/member-keys.ts";
+import { mergeKeys } from "../../../protocols/rewrap/member-keys.ts";
 import type { ConstitutionChange } from "../../../runtime/account/constitution.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
@@ -119,10 +119,12 @@ describe("the secrets of an account", () => {
       [found(one), found(other)],
       [found(other), found(one)],
     ];
-    const [first, second] = orders.map((each) => each.reduce((own, given) => merged(own, given)));
+    const [first, second] = orders.map((each) =>
+      each.reduce((own, given) => mergeKeys(own, given)),
+    );
     expect(found(first).present).toEqual(found(second).present);
     for (const { earlier } of [found(first), found(second)]) expect(earlier).toHaveLength(3);
-    const next = merged(first, { ...found(other), constitution: "next", earlier: [] });
+    const next = mergeKeys(first, { ...found(other), constitution: "next", earlier: [] });
     expect(next.present).toEqual(found(other).present);
   });
 

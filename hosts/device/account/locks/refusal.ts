@@ -2,7 +2,7 @@
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { ShowGrant, lockParams, takeLockProtocol } from "../../../../protocols/index.ts";
 import type { LockParams } from "../../../../protocols/index.ts";
-import { grantsBy, isVoid, latestGrant } from "../../../../protocols/locking/rules.ts";
+import { grantsVotedForBy, isVoid, latestGrant } from "../../../../protocols/locking/rules.ts";
 import type { Grant } from "../../../../protocols/locking/rules.ts";
 import type { Call } from "../calls.ts";
 import { voterIds } from "../calls.ts";
@@ -48,13 +48,13 @@ export function lockRefusal(
   const voters = [ledger.state.session(session)?.participants["voter"] ?? []].flat();
   const absent = silentVoters(context, session, ShowGrant.name);
   const rival = voterIds(context)
-    .flatMap((id) => grantsBy(ledger, operation, id))
+    .flatMap((id) => grantsVotedForBy(ledger, operation, id))
     .find(isLive);
   if (rival !== undefined) return busy(rival, "is reserved by an unfinished request of");
   const refusing = voters.filter(
     (id) =>
       !absent.includes(id) &&
-      !grantsBy(ledger, operation, id).some((grant) => grant.session === session),
+      !grantsVotedForBy(ledger, operation, id).some((grant) => grant.session === session),
   );
   const skew = skewIn(context, { session, operation, holder: device.id });
   if (skew !== undefined) return call.aborted("ClockSkew", `was refused: ${skew}`, CORRECT_CLOCKS);
@@ -131,7 +131,8 @@ function skewIn(
   for (const { author, iteration, epoch } of answers) {
     const ahead = iteration === own?.iteration ? own.epoch - epoch : 0;
     if (Math.abs(ahead) <= NOTABLE_SKEW) continue;
-    if (grantsBy(ledger, operation, author).some((grant) => grant.session === session)) continue;
+    if (grantsVotedForBy(ledger, operation, author).some((grant) => grant.session === session))
+      continue;
     const clock = holder === device.id ? "this device's clock" : `the clock of ${holder}`;
     return `${clock} is ${Math.abs(ahead)} epochs ${ahead > 0 ? "ahead of" : "behind"} the clock of ${author}`;
   }

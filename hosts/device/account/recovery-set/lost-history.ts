@@ -18,7 +18,11 @@ import {
   skipsIn,
 } from "../../../../protocols/ballot/high-marks.ts";
 import type { HighMark, SkipKind } from "../../../../protocols/ballot/high-marks.ts";
-import { nextPlace, rowAt, votesOf } from "../../../../protocols/ballot/places.ts";
+import {
+  nextOpenNumber,
+  voteSequenceAt,
+  votesOf,
+} from "../../../../protocols/ballot/vote-sequence.ts";
 import { byMajority, byQuorum } from "../../../../protocols/ballot/shown-vote.ts";
 import type { VotesNeeded } from "../../../../protocols/ballot/shown-vote.ts";
 import type { Constitution, Ledger, SignedEvent } from "../../../../runtime/index.ts";
@@ -120,7 +124,7 @@ export function beforeAdopting(author: Author, next: Constitution): void {
   );
   for (const kind of kindsToSkip(ledger, next)) if (!done.has(kind)) skip(author, kind, next);
   const hasMissedLast = (step: string): boolean =>
-    votesOf(ledger, rowAt(ledger, step), device.id).every(
+    votesOf(ledger, voteSequenceAt(ledger, step), device.id).every(
       ({ iteration }) => iteration < lastValue(ledger, step),
     );
   raiseMarks(author, counterAndLockSteps(ledger).filter(hasMissedLast));
@@ -249,7 +253,7 @@ function counterAndLockSteps(ledger: Ledger): readonly string[] {
 }
 
 function lastValue(ledger: Ledger, step: string): number {
-  return nextPlace(ledger, rowAt(ledger, step)) - 1;
+  return nextOpenNumber(ledger, voteSequenceAt(ledger, step)) - 1;
 }
 
 /**
