@@ -108,6 +108,7 @@ async function sentMessages(
   return entries;
 }
 
+/** Returns the error for a `history` call to which the store has not responded in time. */
 export function unreadHistory(when: string): ProtocolError {
   return new ProtocolError({
     code: "Storage",

@@ -22,6 +22,7 @@ import { isDecided, outcomeOf } from "../state/outcome.ts";
 
 const RETRY_SECONDS = 2;
 
+/** Waits for the session's outcome, and resolves with its result or rejects with its error. */
 export async function resultOf(
   context: ServiceContext,
   sessions: ServedSessions,

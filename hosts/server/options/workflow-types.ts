@@ -1,4 +1,7 @@
-/** The types of a service whose sessions the application starts, answers and lists. */
+/**
+ * The types of a service whose sessions the application starts, answers and lists. A *prompt* is a
+ * step of a server's role that waits for a person's answer.
+ */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Ignored, Prompt, PromptsIn } from "../../../dsl/application/prompt.ts";
 

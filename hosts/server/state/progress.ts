@@ -1,6 +1,7 @@
 /**
- * The manifest changes that record the progress of a session's events and roles. `phase.ts` says
- * which of them begin a phase.
+ * The changes to a session's manifest (its stored state) that record the progress of its events and
+ * roles: it opens, `save` begins and returns, the roles stop, and the last callback returns.
+ * `phase.ts` says which of them begin a phase.
  */
 import { isOpen, NEVER, withEnding } from "./manifest.ts";
 import type { Change, Manifest } from "./manifest.ts";

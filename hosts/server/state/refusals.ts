@@ -1,6 +1,7 @@
 /**
- * The refusals that a server sends to clients. None of them quotes text from the application or the
- * client.
+ * The refusals that a server sends to clients when it does not admit them or ends their session.
+ * None of them quotes text from the application or the client. A *room* is a session of several
+ * clients, each of which has a *seat* in it.
  */
 import type { WebSocket } from "ws";
 import type { ProtocolErrorReason } from "../../../dsl/errors/errors.ts";

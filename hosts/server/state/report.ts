@@ -1,6 +1,7 @@
 /**
- * The input of `transition`: plain data in which a process describes its in-memory copy of a
- * session.
+ * The input of the state machine's `transition`: plain data in which a process describes its
+ * in-memory copy of a session, that is, its running roles, its unwritten changes and its
+ * connections.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { StepFailure } from "../../../runtime/session/journal/stalls.ts";

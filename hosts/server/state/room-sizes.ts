@@ -1,4 +1,7 @@
-/** Validates the number of clients that each role of a room takes. */
+/**
+ * Validates the number of clients that each role takes in a room, which is a session that several
+ * clients share.
+ */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AnyProtocol } from "../../../runtime/session/parties/requirements.ts";

@@ -16,6 +16,10 @@ export interface StoreTraits {
   readonly opening: string;
 }
 
+/**
+ * The settings of one process's copy of a session, which the pure functions in this folder take
+ * beside the manifest.
+ */
 export interface Terms extends Venue {
   readonly store: StoreTraits;
   readonly seconds: Readonly<Record<"lease" | "retention", number>>;

@@ -1,6 +1,8 @@
 /**
  * The interface of a service's session store, which is implemented in memory and on SQLite or
- * PostgreSQL tables.
+ * PostgreSQL tables. A session is stored as a *manifest*, which each write replaces, and a log of
+ * events and secrets. A *seat* is a client's place in it, and a *room* is a named session of
+ * several clients.
  */
 import type { Manifest } from "../state/manifest.ts";
 import type { Refusal } from "../state/refusals.ts";

@@ -1,6 +1,7 @@
 /**
  * The low-level interface to a server's session tables. Each session has a manifest, which every
- * write replaces, and a log, to which a write may append.
+ * write replaces, and a log, to which a write may append. Its *seat* rows index it by its clients'
+ * tokens and by its keys in lists.
  */
 
 /** The version that listeners get for a session that has been deleted. */

@@ -31,6 +31,10 @@ const DELETE_EXPIRED = `
 /** The approximate number of rows that a session has in all tables. */
 const SESSION_ROWS = 10;
 
+/**
+ * Locks and opens a folder's database. After secrets or sessions have been erased, `shrink` also
+ * truncates the write-ahead log, which still holds copies of them.
+ */
 export async function openSqliteSessions(
   folder: string,
   clock: TimeSource,
