@@ -30,8 +30,12 @@ export interface LedgerAccess {
   readonly roster?: AccountRoster | undefined;
 }
 
+/**
+ * Summarises the ledger in a folder: its sessions, evidence of misbehaviour, refused events and
+ * damaged files.
+ */
 export function inspectWith(folder: string, files: Files, access: LedgerAccess): LedgerInspection {
-  const old = readable(folder, () => format0LedgerIn(folder, files));
+  const old = withStorageError(folder, () => format0LedgerIn(folder, files));
   if (old !== undefined) return withFormat0Events(inspectionOf(replayFormat0(old)), old);
   return inspectionOf(replay(folder, files, access));
 }
@@ -66,15 +70,16 @@ function inspectionOf({
 
 /** Loads an in-memory copy of the ledger in a folder. */
 export function readWith(folder: string, files: Files, access: LedgerAccess) {
-  const old = readable(folder, () => format0LedgerIn(folder, files));
+  const old = withStorageError(folder, () => format0LedgerIn(folder, files));
   return old === undefined ? replay(folder, files, access) : replayFormat0(old);
 }
 
+/** Reads a folder of format 1 or later, and admits its events to a new in-memory ledger. */
 function replay(folder: string, files: Files, { keys, roster: saved }: LedgerAccess) {
-  return readable(folder, () => {
+  return withStorageError(folder, () => {
     const codec = new RecordCodec(keys);
     const read = readFolder(files, folder, codec);
-    const { roster: recorded, device } = identity(folder, read);
+    const { roster: recorded, device } = readIdentity(folder, read);
     const roster = saved?.account === recorded.account ? saved : recorded;
     const archive = new ArchiveFiles(files, folder, codec);
     // Read the checkpoint only to notice missing segments. An inspection verifies every event
@@ -110,7 +115,7 @@ function inspectSession(ledger: MemoryLedger, session: string): SessionInspectio
   };
 }
 
-function readable<Value>(folder: string, read: () => Value): Value {
+function withStorageError<Value>(folder: string, read: () => Value): Value {
   try {
     return read();
   } catch (error) {
@@ -122,7 +127,7 @@ function readable<Value>(folder: string, read: () => Value): Value {
  * Returns the device id and roster of a ledger folder. The device comes from the state file, or
  * else the first event file, and the roster from the newest event file.
  */
-function identity(folder: string, { state, events }: FolderContents) {
+function readIdentity(folder: string, { state, events }: FolderContents) {
   const origins = events.flatMap(({ origin }) => origin ?? []);
   const own = origins.filter(({ account }) => account === (state?.account ?? account));
   const valid = own.flatMap((origin) => {

@@ -2,7 +2,12 @@
 import { toHex } from "../crypto/hash.ts";
 import { show } from "../event/show.ts";
 import { MAX_ENDS } from "./constitution-schema.ts";
-import { byId, checkedConstitution, constitutionOf, faultOf } from "./constitution.ts";
+import {
+  sortedById,
+  checkedConstitution,
+  constitutionOf,
+  constitutionFault,
+} from "./constitution.ts";
 import type {
   Constitution,
   ConstitutionChange,
@@ -16,7 +21,7 @@ import type {
  * @param endsOf returns the hashes of a removed member's last valid events
  * @throws ProtocolError `InvalidInput` if the result is not a valid successor
  */
-export function amended(
+export function amendConstitution(
   before: Constitution,
   { add = [], remove = [], keys = [] }: ConstitutionChange,
   endsOf: (id: string) => readonly string[],
@@ -33,8 +38,8 @@ export function amended(
   const document: ConstitutionDocument = {
     height: before.height + 1,
     previous: before.hash,
-    members: byId([...before.members.filter((member) => !changed.has(member.id)), ...add]),
-    former: byId([...before.former, ...left]),
+    members: sortedById([...before.members.filter((member) => !changed.has(member.id)), ...add]),
+    former: sortedById([...before.former, ...left]),
     keys: [...before.keys.filter(({ keyset }) => !renewed.has(keyset)), ...keys].toSorted((a, b) =>
       a.keyset < b.keyset ? -1 : 1,
     ),
@@ -58,7 +63,7 @@ export function successionFault(
   for (const one of before.members) {
     const same = members.get(one.id) ?? former.get(one.id);
     if (same === undefined) return `${one.id} is listed neither as a member nor as removed`;
-    if (!isSame(one, same)) return `${one.id} has another signing key in it`;
+    if (!hasSameIdentity(one, same)) return `${one.id} has another signing key in it`;
     // An existing voting key must not change, or a proposal that adds a device could also take over
     // everyone's votes. A member without one may get one, as a new member may, because the
     // approving users see that.
@@ -68,31 +73,31 @@ export function successionFault(
   }
   for (const one of before.former) {
     const same = former.get(one.id);
-    if (same === undefined || !isSame(one, same) || same.last.join() !== one.last.join())
+    if (same === undefined || !hasSameIdentity(one, same) || same.last.join() !== one.last.join())
       return `it changes the removal record of ${one.id}`;
   }
-  const old = before.keys.find((key) => !canFollow(key, next.keys));
+  const old = before.keys.find((key) => !isKeptOrRenewed(key, next.keys));
   if (old !== undefined) return `its ${old.keyset} key does not have a higher fencing token`;
   const hasVoter = constitutionOf(next).voters.length > 0;
   if (before.voters.length > 0 && !hasVoter) return "it has no voting device";
   const known = new Set([...before.members, ...before.former].map((member) => member.id));
   if (next.former.some((member) => !known.has(member.id)))
     return "it removes a device that was never a member";
-  return faultOf(next);
+  return constitutionFault(next);
 }
 
 /**
  * Whether a group key is unchanged in the successor, or replaced under a higher fencing token. Keys
  * cannot be deleted, because an old package could then return.
  */
-function canFollow(key: GroupKey, next: readonly GroupKey[]): boolean {
+function isKeptOrRenewed(key: GroupKey, next: readonly GroupKey[]): boolean {
   const other = next.find(({ keyset }) => keyset === key.keyset);
   return other !== undefined && (other.token > key.token || show(other) === show(key));
 }
 
 type Known = Pick<Member, "kind" | "signingKey">;
 
-function isSame(a: Known, b: Known): boolean {
+function hasSameIdentity(a: Known, b: Known): boolean {
   return a.kind === b.kind && toHex(a.signingKey) === toHex(b.signingKey);
 }
 

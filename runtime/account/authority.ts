@@ -1,7 +1,8 @@
 /**
- * Determines the account's current constitution. It starts from the roster that the replica trusts,
- * and follows each successor that a quorum voted for. The order of the votes matters only in a
- * fork, where a replica keeps the successor that it adopted first.
+ * Determines the account's current constitution, its membership configuration. It starts from the
+ * roster, the constitution that the replica trusts, and follows each successor that a quorum voted
+ * for. The order of the votes matters only in a fork, where a replica keeps the successor that it
+ * adopted first.
  */
 import { toHex } from "../crypto/hash.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -51,13 +52,17 @@ interface Candidacy {
   readonly votes: Map<string, number>;
 }
 
+/**
+ * Counts the votes for successors, and derives the current constitution and its ancestors from
+ * them.
+ */
 export class Authority {
   #roster: AccountRoster;
   /** Constitution → successor → votes. */
   readonly #candidacies = new Map<string, Map<string, Candidacy>>();
   #known: ReadonlyMap<string, Constitution>;
   #lineage: ReadonlyMap<string, Constitution>;
-  #standing: ReadonlyMap<string, string>;
+  #memberStatuses: ReadonlyMap<string, string>;
   #constitution: Constitution;
 
   constructor(roster: AccountRoster) {
@@ -65,7 +70,7 @@ export class Authority {
     this.#constitution = roster.constitution;
     this.#known = this.#allKnown();
     this.#lineage = this.#ancestors();
-    this.#standing = standingOf(roster.constitution);
+    this.#memberStatuses = memberStatuses(roster.constitution);
   }
 
   /** The current constitution. */
@@ -109,13 +114,13 @@ export class Authority {
     else votes.delete(by);
     if (votes.size === 0) candidates.delete(successor.hash);
     if (isAdded && votes.size < (this.#known.get(on)?.quorum ?? 0)) return undefined;
-    return this.#fold();
+    return this.#recompute();
   }
 
   /** Restarts from another roster. Returns the same as {@link change}. */
   adopt(roster: AccountRoster): readonly string[] {
     this.#roster = roster;
-    return this.#fold();
+    return this.#recompute();
   }
 
   /** The elected constitutions that compete with one that this replica has adopted. */
@@ -126,22 +131,27 @@ export class Authority {
       .filter(({ hash }) => !this.#lineage.has(hash));
   }
 
-  #fold(): readonly string[] {
+  /**
+   * Recomputes the current constitution from the roster and the votes. Returns the ids of members
+   * whose status changed, and the hashes of constitutions that became known or unknown.
+   */
+  #recompute(): readonly string[] {
     const known = this.#known;
-    const standing = this.#standing;
+    const standing = this.#memberStatuses;
     this.#known = this.#allKnown();
     let next: Constitution | undefined = this.#roster.constitution;
     for (; next !== undefined; next = this.#successor(next)) this.#constitution = next;
     this.#lineage = this.#ancestors();
-    this.#standing = standingOf(this.#constitution);
-    const others = new Set([...standing.keys(), ...this.#standing.keys()]);
+    this.#memberStatuses = memberStatuses(this.#constitution);
+    const others = new Set([...standing.keys(), ...this.#memberStatuses.keys()]);
     return [
       ...[...this.#known.keys()].filter((hash) => !known.has(hash)),
       ...[...known.keys()].filter((hash) => !this.#known.has(hash)),
-      ...[...others].filter((id) => standing.get(id) !== this.#standing.get(id)).sort(),
+      ...[...others].filter((id) => standing.get(id) !== this.#memberStatuses.get(id)).sort(),
     ];
   }
 
+  /** Picks the elected successor of `at`, preferring one that this replica has already adopted. */
   #successor(at: Constitution): Constitution | undefined {
     const elected = this.#elected(at);
     return elected.find(({ hash }) => this.#lineage.has(hash)) ?? elected[0];
@@ -191,7 +201,7 @@ function byHash(a: Constitution, b: Constitution): number {
  * Summarises, per current or former member, everything that decides whether its events are
  * admitted. Comparing two summaries finds the members that a change affects.
  */
-function standingOf({ members, former }: Constitution): ReadonlyMap<string, string> {
+function memberStatuses({ members, former }: Constitution): ReadonlyMap<string, string> {
   const text = ({ kind, signingKey }: Member | FormerMember): string =>
     `${kind} ${toHex(signingKey)}`;
   return new Map([

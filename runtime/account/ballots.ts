@@ -1,6 +1,7 @@
 /**
- * Tallies account votes other than those on constitutions. A proposal is decided once a quorum has
- * voted for identical content under one current or past constitution.
+ * Tallies the votes on locks, counters, snapshots and session epochs. A proposal is decided once a
+ * quorum has voted for identical content under one constitution (membership configuration), which
+ * must be the current one or an ancestor of it.
  */
 import { labelled, toHex } from "../crypto/hash.ts";
 import { encode } from "../value/cbor.ts";
@@ -48,7 +49,7 @@ export class Ballots {
     const left = (ballot.votes.get(author) ?? 0) + (isAdded ? 1 : -1);
     if (left > 0) ballot.votes.set(author, left);
     else ballot.votes.delete(author);
-    const changed = this.#count([ballot]);
+    const changed = this.#updateDecided([ballot]);
     if (ballot.votes.size === 0) this.#tallies.delete(hash);
     return changed;
   }
@@ -58,10 +59,11 @@ export class Ballots {
    * {@link change}.
    */
   countAgain(): readonly Ballot[] {
-    return this.#count([...this.#tallies.values()]);
+    return this.#updateDecided([...this.#tallies.values()]);
   }
 
-  #count(ballots: readonly Tally[]): readonly Ballot[] {
+  /** Updates `isDecided` of each ballot, and returns the ballots for which it changed. */
+  #updateDecided(ballots: readonly Tally[]): readonly Ballot[] {
     return ballots.filter((ballot) => {
       const constitution = this.#authority.past(ballot.constitution);
       const isDecided = constitution !== undefined && ballot.votes.size >= constitution.quorum;

@@ -1,4 +1,7 @@
-/** The schema of a constitution as ledger events carry it, and the limits on its size. */
+/**
+ * The schema of a constitution (an account's membership configuration) as ledger events carry it,
+ * and the limits on its size.
+ */
 import * as v from "valibot";
 import { isBytes } from "../../dsl/support/built-ins.ts";
 import { DEVICE_ID, EVENT_HASH, MAX_COUNT } from "../event/envelope.ts";
@@ -21,7 +24,9 @@ export const bytes32 = v.custom<Uint8Array>(
 );
 const votingKey = v.strictObject({ root: bytes32, from: count });
 
-/** The schema of {@link ConstitutionDocument}. {@link faultOf} checks the order of the lists. */
+/**
+ * The schema of {@link ConstitutionDocument}. `constitutionFault` checks the order of the lists.
+ */
 export const constitutionDocument: v.GenericSchema<unknown, ConstitutionDocument> = v.strictObject({
   height: count,
   previous: v.exactOptional(hexHash),

@@ -126,7 +126,7 @@ export function quorumOf(devices: number): number {
 }
 
 /** Returns the reason why a constitution is invalid, or `undefined` if it is valid. */
-export function faultOf(document: ConstitutionDocument): string | undefined {
+export function constitutionFault(document: ConstitutionDocument): string | undefined {
   const { height, members, former, keys } = document;
   const devices = members.filter((member) => member.kind === "device");
   if (devices.length === 0) return "it has no device";
@@ -185,11 +185,16 @@ export interface ConstitutionChange {
  * @param members in any order
  */
 export function firstConstitution(members: readonly Member[]): Constitution {
-  const document = { height: 0, members: byId(members), former: [], keys: [] };
-  return checkedConstitution(document, faultOf(document));
+  const document = { height: 0, members: sortedById(members), former: [], keys: [] };
+  return checkedConstitution(document, constitutionFault(document));
 }
 
-/** @throws ProtocolError `InvalidInput` for a `fault`, or a malformed document */
+/**
+ * Validates a document, and returns it as an immutable constitution.
+ * @param fault a violation that the caller has found, which is reported unless the schema is
+ * violated too
+ * @throws ProtocolError `InvalidInput` for a `fault`, or a malformed document
+ */
 export function checkedConstitution(
   document: ConstitutionDocument,
   fault: string | undefined,
@@ -205,6 +210,8 @@ export function checkedConstitution(
   });
 }
 
-export function byId<One extends { readonly id: string }>(members: readonly One[]): readonly One[] {
+export function sortedById<One extends { readonly id: string }>(
+  members: readonly One[],
+): readonly One[] {
   return members.toSorted((a, b) => (a.id < b.id ? -1 : 1));
 }

@@ -1,6 +1,6 @@
 /**
- * Folds the decided votes on one counter into its state. Each value is issued at most once, and a
- * value whose vote was split is skipped.
+ * Computes the state of one of the account's shared counters from the reservations that a quorum
+ * voted for. Each value is issued at most once, and a value whose vote was split is skipped.
  */
 import type { AccountFact } from "./events.ts";
 import { OrderedFold } from "./ordered-fold.ts";
@@ -36,9 +36,10 @@ export type CounterFact = Extract<
   { readonly type: "IncrementCounter" | "ReserveCounterRange" }
 >;
 
-export const REMEMBERED = 64;
+export const RESERVATIONS_KEPT = 64;
 const START: Counter = Object.freeze({ value: 0, latest: Object.freeze([]) });
 
+/** One counter's decided reservations, applied in the order of their first values. */
 export class CounterBook {
   readonly #claims = new OrderedFold<Claim, Counter>(START, applyReservation);
 
@@ -51,6 +52,7 @@ export class CounterBook {
     return this.#claims.size;
   }
 
+  /** Adds the reservation of a decided ballot, or retracts it. */
   change(by: { readonly hash: string }, fact: CounterFact, isAdded: boolean): void {
     const claim = claimOf(by.hash, fact);
     if (isAdded) this.#claims.add(claim);
@@ -66,7 +68,7 @@ function applyReservation(counter: Counter, { reservation }: Claim): Counter {
   if (reservation.first <= counter.value) return counter;
   return Object.freeze({
     value: reservation.first + reservation.size - 1,
-    latest: Object.freeze([...counter.latest, reservation].slice(-REMEMBERED)),
+    latest: Object.freeze([...counter.latest, reservation].slice(-RESERVATIONS_KEPT)),
   });
 }
 

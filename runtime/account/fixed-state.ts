@@ -1,4 +1,7 @@
-/** The state of a ledger without account events: its roster never changes, and it has only sessions. */
+/**
+ * The account state of a ledger whose members never change. It tracks only sessions and the epoch,
+ * and reports no locks, counters or tickets.
+ */
 import type { SignedEvent } from "../event/envelope.ts";
 import { getOrMake } from "../get-or-make.ts";
 import type { AccountRoster } from "./authority.ts";

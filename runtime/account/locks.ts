@@ -48,6 +48,7 @@ interface LockState {
   readonly content?: string;
 }
 
+/** One lock's grants and releases, applied in the order of their tokens. */
 export class LockBook {
   readonly #steps = new OrderedFold<LockStep, LockState>({ token: 0 }, applyStep);
 
@@ -66,6 +67,7 @@ export class LockBook {
     return this.#steps.size;
   }
 
+  /** Adds a decided grant or a release, or retracts it. */
   change(
     by: { readonly author: string; readonly hash: string; readonly removed?: readonly string[] },
     fact: LockFact,
@@ -87,11 +89,11 @@ export function isHeld(lock: OperationLock | undefined, epoch: number): boolean 
 function applyStep(state: LockState, step: LockStep): LockState {
   const { author, fact } = step;
   return fact.type === "GrantOperationLock"
-    ? grant(state, step, fact.payload)
-    : release(state, author, fact.payload.token);
+    ? applyGrant(state, step, fact.payload)
+    : applyRelease(state, author, fact.payload.token);
 }
 
-function grant(
+function applyGrant(
   state: LockState,
   { hash: event, removed }: LockStep,
   payload: AccountPayload<"GrantOperationLock">,
@@ -113,7 +115,7 @@ function grant(
   return withLock({ token, content }, Object.freeze(next), lock);
 }
 
-function release(state: LockState, author: string, token: number): LockState {
+function applyRelease(state: LockState, author: string, token: number): LockState {
   const { lock } = state;
   if (lock?.token !== token || lock.holder !== author) return state;
   return { ...state, lock: Object.freeze({ ...lock, isReleased: true }) };

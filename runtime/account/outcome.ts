@@ -58,25 +58,26 @@ export function sessionOutcome(
       (device) => records.find((event) => event.author === device && event.step === step) ?? [],
     );
   const completed = deciding.map((role) => endsOf(role, completedStep(role)));
-  const isDone = completed.every(
+  const isCompleted = completed.every(
     (ends, at) => 2 * ends.length > membersOf(participants, deciding[at] ?? "").length,
   );
-  if (deciding.length > 0 && isDone) {
-    return Object.freeze({ status: "completed", ...saidBy(completed.flat()) });
+  if (deciding.length > 0 && isCompleted) {
+    return Object.freeze({ status: "completed", ...authorsAndBlames(completed.flat()) });
   }
   const aborted = deciding.map((role) => endsOf(role, abortedStep(role)));
-  const isOver = aborted.some(
+  const isAborted = aborted.some(
     (ends, at) => 2 * ends.length >= membersOf(participants, deciding[at] ?? "").length,
   );
-  if (!isOver) return Object.freeze({ status: "open" });
+  if (!isAborted) return Object.freeze({ status: "open" });
   const said = aborted.flat().sort(byEpoch);
   const [first] = said.flatMap(({ payload }) =>
     v.is(withReason, payload) ? [payload.reason] : [],
   );
-  return Object.freeze({ status: "aborted", reason: first ?? "", ...saidBy(said) });
+  return Object.freeze({ status: "aborted", reason: first ?? "", ...authorsAndBlames(said) });
 }
 
-function saidBy(records: readonly SignedEvent[]) {
+/** Returns the authors of the records, and the accusations in them. */
+function authorsAndBlames(records: readonly SignedEvent[]) {
   const by = [...new Set(records.map(({ author }) => author))].sort();
   const blamed = plainBlames(records.flatMap(({ payload }) => blamesOf(payload)));
   return { by, blamed: blamed.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)) };

@@ -1,11 +1,14 @@
-/** Encodes and decodes an account's roster, for transfer to another device. */
+/**
+ * Encodes and decodes an account's roster, the membership from which a new replica starts, for
+ * transfer to another device.
+ */
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { encode, readCbor } from "../value/cbor.ts";
 import { refuseNewerMessage } from "../value/newer-message.ts";
 import type { AccountRoster } from "./authority.ts";
 import { constitutionDocument } from "./constitution-schema.ts";
-import { constitutionOf, faultOf, plainConstitution } from "./constitution.ts";
+import { constitutionOf, constitutionFault, plainConstitution } from "./constitution.ts";
 
 const plain = v.strictObject({
   constitution: constitutionDocument,
@@ -37,7 +40,7 @@ export function readRoster(bytes: Uint8Array): AccountRoster {
     const earlier = parsed.output.earlier.map(constitutionOf);
     const all = [...earlier, constitution];
     const first = all.find(({ height }) => height === 0);
-    if (first !== undefined && all.every((one) => faultOf(one) === undefined)) {
+    if (first !== undefined && all.every((one) => constitutionFault(one) === undefined)) {
       return Object.freeze({ account: first.hash, constitution, earlier });
     }
   }

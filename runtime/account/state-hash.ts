@@ -3,7 +3,11 @@ import { labelled, toHex } from "../crypto/hash.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { encode } from "../value/cbor.ts";
 
-/** @param known the hex hashes of unchanged parts, to which the others are added */
+/**
+ * Hashes each part of the state, and then the sorted list of those hashes.
+ * @param known a cache of hex hashes by part name. A cached part is not evaluated, and new hashes
+ * are added
+ */
 export function stateHash(
   parts: readonly (readonly [name: string, value: () => unknown])[],
   known: Map<string, string> = new Map(),

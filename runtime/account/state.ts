@@ -89,6 +89,10 @@ interface ArchivedSessions {
   readonly events: (session: string) => readonly SignedEvent[] | undefined;
 }
 
+/**
+ * The mutable state behind {@link AccountView}. The ledger passes it every event that is admitted
+ * or retracted.
+ */
 export class AccountState implements AccountView {
   readonly authority: Authority;
   readonly #ballots: Ballots;
@@ -184,6 +188,7 @@ export class AccountState implements AccountView {
     return [...this.#sessions.keys(), ...(this.#archived?.ids() ?? [])];
   }
 
+  /** Returns a session's records, reading them from the archive if the session is not in memory. */
   #bookOf(id: string): SessionBook | undefined {
     const events = this.#sessions.has(id) ? undefined : this.#archived?.events(id);
     if (events === undefined) return this.#sessions.get(id);
@@ -210,17 +215,17 @@ export class AccountState implements AccountView {
     const book = getOrMake(this.#sessions, session, () => new SessionBook(session));
     if (book.change(event, isAdded)) this.#hashes.delete(`session ${session}`);
     dropIfEmpty(this.#sessions, session);
-    this.#count(event, isAdded);
+    this.#updateClock(event, isAdded);
   }
 
   /** Adds an account event, or retracts it. */
   change(event: SignedEvent, fact: AccountFact, isAdded: boolean): AccountChange {
     if (event.authorization.kind !== "vote") {
-      this.#count(event, isAdded);
-      return this.#record([{ fact, by: event, isAdded }]);
+      this.#updateClock(event, isAdded);
+      return this.#applyFacts([{ fact, by: event, isAdded }]);
     }
     if (fact.type !== "AdoptConstitution") {
-      return this.#record(this.#ballots.change(event, fact, isAdded).map(this.#decided));
+      return this.#applyFacts(this.#ballots.change(event, fact, isAdded).map(this.#toFactChange));
     }
     const { author: by, authorization } = event;
     const vote = {
@@ -239,10 +244,14 @@ export class AccountState implements AccountView {
     return this.#recount(this.authority.adopt(roster));
   }
 
+  /**
+   * Recounts all ballots after the constitution may have changed, and applies those whose result
+   * differs.
+   */
   #recount(changedDependencies: readonly string[]): AccountChange {
     this.#hashes.delete("constitution");
     return {
-      ...this.#record(this.#ballots.countAgain().map(this.#decided)),
+      ...this.#applyFacts(this.#ballots.countAgain().map(this.#toFactChange)),
       changedDependencies,
       isRecounted: true,
     };
@@ -267,6 +276,7 @@ export class AccountState implements AccountView {
     return stateHash(parts, this.#hashes);
   }
 
+  /** Records or retracts the Merkle root of each session that a snapshot closes. */
   #close(hash: string, { closed }: AccountPayload<"CommitSnapshot">, isAdded: boolean): void {
     for (const { session, events } of closed) {
       const roots = getOrMake(this.#closed, session, () => new Map<string, Uint8Array>());
@@ -275,14 +285,15 @@ export class AccountState implements AccountView {
     }
   }
 
-  readonly #decided = ({ fact, hash, constitution, isDecided }: Ballot): FactChange => {
+  /** Converts a ballot whose result changed into the fact to add or retract. */
+  readonly #toFactChange = ({ fact, hash, constitution, isDecided }: Ballot): FactChange => {
     const removed = this.past(constitution)?.former.map(({ id }) => id) ?? [];
     return { fact, by: { author: "", hash, removed }, isAdded: isDecided };
   };
 
   /** Applies each added or retracted fact to its part of the state. */
-  #record(changes: readonly FactChange[]): AccountChange {
-    for (const { fact, by, isAdded } of changes) this.#recordOne(fact, by, isAdded);
+  #applyFacts(changes: readonly FactChange[]): AccountChange {
+    for (const { fact, by, isAdded } of changes) this.#applyFact(fact, by, isAdded);
     const facts = changes.map(({ fact }) => fact);
     const closed = facts.flatMap((fact) =>
       fact.type === "CommitSnapshot" ? fact.payload.closed.map(({ session }) => session) : [],
@@ -290,7 +301,7 @@ export class AccountState implements AccountView {
     return { changedDependencies: [], closed };
   }
 
-  #recordOne(fact: AccountFact, by: FactOrigin, isAdded: boolean): void {
+  #applyFact(fact: AccountFact, by: FactOrigin, isAdded: boolean): void {
     const { hash } = by;
     switch (fact.type) {
       case "BumpSessionEpoch": {
@@ -337,7 +348,7 @@ export class AccountState implements AccountView {
     }
   }
 
-  #count(event: SignedEvent, isAdded: boolean): void {
+  #updateClock(event: SignedEvent, isAdded: boolean): void {
     if (isAdded) this.#clock.add(event);
     else this.#clock.remove(event);
   }

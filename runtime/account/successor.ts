@@ -1,6 +1,7 @@
 /**
- * Encodes a constitution in a proposal or vote. A constitution that is too large for an event lists
- * only its newly removed members.
+ * A proposed constitution (membership configuration), as a proposal or vote carries it. One that is
+ * too large for an event lists only its newly removed members, and inherits the other former
+ * members from its predecessor.
  */
 import { encode } from "../value/cbor.ts";
 import { constitutionOf, plainConstitution } from "./constitution.ts";
@@ -14,11 +15,15 @@ export interface SuccessorPayload {
 
 /** The most former members that an event lists. */
 export const MAX_LISTED_FORMER = 256;
-/** Leaves space for the longest voting-key path. */
+/**
+ * The largest constitution that is sent in full. It leaves space in the event for the longest
+ * voting-key path.
+ */
 const MAX_BYTES = 48 * 1024;
 
 const successors = new WeakMap<SuccessorPayload, Constitution>();
 
+/** Encodes `next`, the proposed successor of `on`, for an event. */
 export function successorPayload(on: Constitution, next: Constitution): SuccessorPayload {
   const constitution = plainConstitution(next);
   if (next.former.length <= MAX_LISTED_FORMER && encode(constitution).length <= MAX_BYTES)
@@ -27,7 +32,11 @@ export function successorPayload(on: Constitution, next: Constitution): Successo
   return { constitution: { ...constitution, former }, inherits: true };
 }
 
-/** @param find looks up the predecessor. Without it, a payload that inherits yields no valid successor */
+/**
+ * Rebuilds the full constitution from a payload, adding any inherited former members.
+ * @param find looks up the predecessor. If it finds none, a payload that inherits yields no valid
+ * successor
+ */
 export function successorIn(
   payload: SuccessorPayload,
   find: (hash: string) => Constitution | undefined,

@@ -1,6 +1,7 @@
 /**
- * The sentences that released devices (formats 1 and 2) write in abort records and refusals, which have no field for a
- * reason. These patterns describe data that exists: never reword them.
+ * Recovers a machine-readable reason from the English sentence in an abort record or a server's
+ * refusal. Released devices (formats 1 and 2) write only that sentence. The patterns describe data
+ * that already exists: never reword them.
  */
 import type { ProtocolErrorReason } from "../../dsl/errors/errors.ts";
 
@@ -10,7 +11,7 @@ type Sentences = readonly (readonly [RegExp, ProtocolErrorReason])[];
  * Maps the sentence of an abort record to its reason. The first match wins, and a pattern's capture
  * group is text that a user supplied.
  */
-const RECORDS: Sentences = [
+const ABORT_PATTERNS: Sentences = [
   [/^Aborted: this device cancelled its part: it declined the invitation$/, "Declined"],
   [/^Aborted: this device cancelled its part: (its handler failed)$/, "Declined"],
   [/^Aborted: this device cancelled its part(?:: (.*))?$/s, "Cancelled"],
@@ -28,7 +29,7 @@ const RECORDS: Sentences = [
 ];
 
 /** A record that passes on another device's abort quotes it as JSON, and may be cut off inside the quotation. */
-const PASSED_ON =
+const QUOTED_ABORT =
   /^Aborted: the session was (?:aborted|given up) by [^"]*"((?:[^"\\\p{Cc}]|\\["\\bfnrt]|\\u[\da-f]{4})*)/u;
 
 /**
@@ -38,7 +39,7 @@ const PASSED_ON =
 const OPENING =
   /^\w+:(?: this device cancelled its part| the session was aborted by| it does not have this version of the protocol)?/;
 
-const REFUSALS: Sentences = [
+const REFUSAL_PATTERNS: Sentences = [
   [/too many open sessions$/, "ServerFull"],
   [/^the server no longer has/, "ServerRestarted"],
   [/shutting down$/, "ServerClosing"],
@@ -63,7 +64,7 @@ function translate(sentence: string, sentences: Sentences): Translation {
  * error code.
  */
 export function translateRecord(sentence: string): Translation {
-  return translate(sentence, RECORDS);
+  return translate(sentence, ABORT_PATTERNS);
 }
 
 /** The start of a record's sentence that released devices depend on. */
@@ -73,13 +74,13 @@ export function openingOf(sentence: string): string {
 
 /** Returns the sentence of another device's abort that this record quotes, if there is one. */
 export function quotedRecord(sentence: string): string | undefined {
-  const quoted = PASSED_ON.exec(sentence)?.[1];
+  const quoted = QUOTED_ABORT.exec(sentence)?.[1];
   return quoted === undefined ? undefined : String(JSON.parse(`"${quoted}"`));
 }
 
 /** The reason for which a released server refused a client. */
 export function translateRefusal(sentence: string): ProtocolErrorReason {
-  return translate(sentence, REFUSALS).reason ?? "Declined";
+  return translate(sentence, REFUSAL_PATTERNS).reason ?? "Declined";
 }
 
 /**

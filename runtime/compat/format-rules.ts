@@ -1,4 +1,7 @@
-/** The behaviour that differs between session formats. */
+/**
+ * The behaviour of a session that depends on its format, the version of the library's wire format.
+ * `rules.ts` picks the implementation.
+ */
 import type { Contribution } from "../../dsl/model/action.ts";
 import type { ErrorPlace } from "../../dsl/errors/errors.ts";
 import type { AnyEvent, PayloadSchema } from "../../dsl/model/event.ts";
@@ -9,7 +12,11 @@ import type { Task } from "../task.ts";
 import type { Outgoing, Sending } from "../value/outgoing.ts";
 import type { SessionWait } from "../wait/aborts.ts";
 
-/** The two sessions that a call with sealed params can run in. */
+/**
+ * The two possible nested sessions of a call whose params derive from an encrypted message. Format
+ * 1 publishes such params on the ledger, and later formats withhold them, so the session ids
+ * differ.
+ */
 export interface CalleeForms {
   readonly withheld: Session;
   readonly published: Session;
@@ -21,13 +28,20 @@ export interface FormatRules {
   readonly encodeParams: (params: unknown, sending: Sending, protocol: string) => Outgoing;
   /** Whether actions get the output of the params schema, and not the decoded value. */
   readonly parsesParams: boolean;
-  /** @throws ProtocolError `Outdated` if a participant could not decode the payload */
+  /**
+   * Encodes a message's payload for the ledger.
+   * @throws ProtocolError `Outdated` if a participant could not decode the payload
+   */
   readonly encodePayload: (
     payload: unknown,
     sending: Sending,
     sender: { readonly ledger: Ledger; readonly session: Session; readonly place: ErrorPlace },
   ) => Task<Outgoing>;
-  /** @throws ProtocolError `Outdated` if this device would continue with a different value than an event's author */
+  /**
+   * Checks received events for a value that their author's format encodes incorrectly.
+   * @throws ProtocolError `Outdated` if this device would continue with a different value than an
+   * event's author
+   */
   readonly checkReceived: (
     events: readonly Contribution<unknown>[],
     type: AnyEvent,

@@ -1,6 +1,7 @@
 /**
- * Picks the form of a script that fits a session: format 0 scripts are converted, and regenerated ones can run under
- * their format 1 digest.
+ * Adapts generated scripts to a session of an older format. Format 0 scripts are converted. A
+ * regenerated script can run under its legacy digest, the version hash that format 1 computed for
+ * the same choreography.
  */
 import { changedBody } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
@@ -43,6 +44,7 @@ export function scriptsUnder<Scripts extends ScriptsByRole>(
   return changed.length === 0 ? scripts : { ...scripts, ...Object.fromEntries(changed) };
 }
 
+/** Like {@link scriptsUnder}, for one script. */
 export function scriptUnder<S extends Script>(script: S, digest: string): S {
   return script.legacyDigest === digest ? legacyScript(script) : fromFormat0(script);
 }

@@ -2,7 +2,7 @@
  * Fixtures of the ledger conformance suite: five devices with fixed keys, two of them voters, and
  * helpers that sign their events.
  */
-import { amended } from "../account/amendment.ts";
+import { amendConstitution } from "../account/amendment.ts";
 import { plainConstitution } from "../account/constitution.ts";
 import type { Constitution, ConstitutionChange, Member } from "../account/constitution.ts";
 import { authorizationOf, readFact, slotOf } from "../account/events.ts";
@@ -151,7 +151,7 @@ export function adopted(
   on: Constitution = ROSTER.constitution,
   last: Readonly<Record<string, string | readonly string[]>> = {},
 ): Adoption {
-  const next = amended(on, change, (id) => [last[id] ?? []].flat());
+  const next = amendConstitution(on, change, (id) => [last[id] ?? []].flat());
   return {
     next,
     votes: decision("AdoptConstitution", { constitution: plainConstitution(next) }, { on }),

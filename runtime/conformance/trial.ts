@@ -79,6 +79,7 @@ export class LawTrial {
     }
   }
 
+  /** Creates the error for a failed test, with the seed that reproduces it. */
   broken(what: string, cause?: unknown): ProtocolError {
     return new NonConformance({
       code: "InvalidInput",

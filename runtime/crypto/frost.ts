@@ -98,12 +98,13 @@ export function frostShare(
     requireSigners(shared, commitments);
     const share = memo.frost.signShare(
       { identifier: Identifier.fromNumber(identifier), signingShare: secret },
-      publicOf(shared),
+      toLibraryPublic(shared),
       { hiding, binding },
-      listOf(commitments),
+      toLibraryCommitments(commitments),
       message,
     );
-    // This device's own share holds unless its stored key is damaged, and that is the cheaper check.
+    // A share that this device computed is valid unless its stored key is damaged. Checking the key
+    // is cheaper than verifying the share, so cache that result as the share's verdict.
     memo.verdicts.getOrMake(shareKey(shared, commitments, message, { identifier, share }), () =>
       isKeyShare(shared, { identifier, secret }),
     );
@@ -133,8 +134,8 @@ export function verifyFrostShare(
     try {
       requireSigners(shared, commitments);
       return memo.frost.verifyShare(
-        publicOf(shared),
-        listOf(commitments),
+        toLibraryPublic(shared),
+        toLibraryCommitments(commitments),
         message,
         Identifier.fromNumber(identifier),
         Uint8Array.from(share),
@@ -163,8 +164,8 @@ export function frostAggregate(
   );
   try {
     return memo.frost.aggregate(
-      publicOf(shared),
-      listOf(commitments),
+      toLibraryPublic(shared),
+      toLibraryCommitments(commitments),
       message,
       Object.fromEntries(byId),
     );
@@ -245,14 +246,19 @@ function requireSigners(shared: FrostPublic, commitments: readonly FrostCommitme
   );
 }
 
-function listOf(commitments: readonly FrostCommitment[]): NonceCommitments[] {
+function toLibraryCommitments(commitments: readonly FrostCommitment[]): NonceCommitments[] {
   return commitments.map(({ identifier, commitment }) => {
     const [hiding, binding] = halves(commitment);
     return { identifier: Identifier.fromNumber(identifier), hiding, binding };
   });
 }
 
-function publicOf({ threshold, size, groupKey, verifyingShares }: FrostPublic): LibraryPublic {
+function toLibraryPublic({
+  threshold,
+  size,
+  groupKey,
+  verifyingShares,
+}: FrostPublic): LibraryPublic {
   const byId = verifyingShares.map(
     (share, i) => [Identifier.fromNumber(i + 1), Uint8Array.from(share)] as const,
   );

@@ -65,7 +65,7 @@ export interface Sealing {
   readonly info: string;
   /** Associated data that binds the message to its context, such as the session and the parties. */
   readonly aad: Uint8Array;
-  /** At most 1 MiB. */
+  /** The message to encrypt, at most 1 MiB. */
   readonly plaintext: Uint8Array;
   /**
    * 64 fresh secret bytes. The same bytes give the same key and nonce, so never reuse them for

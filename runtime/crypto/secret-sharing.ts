@@ -17,13 +17,16 @@ import {
   times,
 } from "./ristretto.ts";
 
-/** Coefficients, the secret first. */
+/** A polynomial's coefficients, lowest degree first. The constant term is the secret. */
 export type Polynomial = readonly bigint[];
 
 /** A share or a dealer's commitments, with its weight in a sum. */
 export interface Weighted<T> {
   readonly part: T;
-  /** Defaults to 1. */
+  /**
+   * The scalar by which `part` is multiplied in the sum: a Lagrange coefficient in resharing.
+   * Defaults to 1.
+   */
   readonly weight?: bigint;
 }
 

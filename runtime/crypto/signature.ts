@@ -18,14 +18,14 @@ const { Point } = ed25519;
  * The library's own verification is not used: it multiplies by the cofactor, and native ones do
  * not.
  */
-export const portableSignatures: SignatureScheme = checked({
+export const portableSignatures: SignatureScheme = withInputChecks({
   keyPair: (seed) => ({ publicKey: ed25519.getPublicKey(seed), secretKey: Uint8Array.from(seed) }),
   sign: (secretKey, message) => ed25519.sign(message, secretKey),
   verify: verifyCofactorless,
 });
 
 /** Wraps an Ed25519 implementation with the input checks that all implementations share. */
-function checked({ keyPair, sign, verify }: SignatureScheme): SignatureScheme {
+function withInputChecks({ keyPair, sign, verify }: SignatureScheme): SignatureScheme {
   return Object.freeze<SignatureScheme>({
     keyPair: (seed) => {
       requireSeed(seed);
@@ -67,7 +67,7 @@ function verifyCofactorless(
 export function nativeSignatures(): SignatureScheme | undefined {
   const native = opensslEd25519();
   if (native === undefined) return undefined;
-  return checked({
+  return withInputChecks({
     ...native,
     // Node 20 applies the equation to an R of small order; Node 26 refuses it. Stored ledgers
     // may hold such a signature, so the equation decides on every runtime.
@@ -80,7 +80,7 @@ export function nativeSignatures(): SignatureScheme | undefined {
 
 /** @tier advanced */
 export interface SignatureKeyPair {
-  /** 32 bytes: an encoded point (RFC 8032, section 5.1.5). */
+  /** The public key: an encoded point of 32 bytes (RFC 8032, section 5.1.5). */
   readonly publicKey: Uint8Array;
   /** The 32-byte seed. */
   readonly secretKey: Uint8Array;

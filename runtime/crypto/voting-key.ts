@@ -1,11 +1,11 @@
 /**
- * The forward-secure voting key: one Ed25519 key per constitution height, with all public keys
- * under one Merkle root. The only secret is a seed that is hashed forward, so stealing it does not
- * allow signing for earlier heights.
+ * The forward-secure voting key: one Ed25519 key per height (the sequence number of the account's
+ * membership configuration), with all public keys under one Merkle root. The only secret is a seed
+ * that is hashed forward, so stealing it does not allow signing for earlier heights.
  *
  * A tree covers 1,024 heights. Before its last key is erased, that key certifies the root of the
  * next tree, which continues the same seed. The certificates travel at the start of a key's path,
- * so the root in the constitution never changes.
+ * so the published root never changes.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { joinBytes, labelled } from "./hash.ts";
@@ -66,7 +66,7 @@ export function makeVotingSecret(seed: Uint8Array, from: number, heights = HEIGH
 
 /** Returns the public voting key of a secret, for the constitution. */
 export function votingKeyOf(secret: VotingSecret): VotingKey {
-  const root = secret.renewals?.slice(0, KEY_BYTES) ?? merkleRoot(wordsOf(secret.keys));
+  const root = secret.renewals?.slice(0, KEY_BYTES) ?? merkleRoot(splitInto32Bytes(secret.keys));
   return Object.freeze({ root, from: secret.from });
 }
 
@@ -80,36 +80,36 @@ export function forgetBelow(secret: VotingSecret, height: number): VotingSecret 
     secret.keys.length === HEIGHTS * KEY_BYTES &&
     secret.height <= last &&
     last - secret.from < MAX_RENEWALS * HEIGHTS;
-  if (height > last && isRenewable) return forgetBelow(renewed(secret, last), height);
+  if (height > last && isRenewable) return forgetBelow(renewTree(secret, last), height);
   let { seed } = secret;
   for (let at = secret.height; at < height; at += 1) seed = nextSeed(seed);
   return Object.freeze({ ...secret, seed, height: Math.max(height, secret.height) });
 }
 
 /** Generates and certifies the next tree of keys, and returns the secret for its first height. */
-function renewed(secret: VotingSecret, last: number): VotingSecret {
+function renewTree(secret: VotingSecret, last: number): VotingSecret {
   const { seed } = forgetBelow(secret, last);
   const next = makeVotingSecret(nextSeed(seed), last + 1);
   const { root } = votingKeyOf(next);
   const renewals = joinBytes([
     secret.renewals ?? votingKeyOf(secret).root,
     root,
-    signatures.sign(signingSeed(seed), renewalOf(root)),
+    signatures.sign(signingSeed(seed), renewalMessage(root)),
     secret.keys.slice(-KEY_BYTES),
-    ...inclusionProof(wordsOf(secret.keys), HEIGHTS - 1).path,
+    ...inclusionProof(splitInto32Bytes(secret.keys), HEIGHTS - 1).path,
   ]);
   return Object.freeze({ ...next, from: secret.from, renewals });
 }
 
 function certificatesOf({ renewals }: VotingSecret): readonly Uint8Array[] {
-  return renewals === undefined ? [] : wordsOf(renewals).slice(1);
+  return renewals === undefined ? [] : splitInto32Bytes(renewals).slice(1);
 }
 
 function firstHeightOf(secret: VotingSecret): number {
   return secret.from + (certificatesOf(secret).length / CERTIFICATE) * HEIGHTS;
 }
 
-function renewalOf(root: Uint8Array): Uint8Array {
+function renewalMessage(root: Uint8Array): Uint8Array {
   return labelled("aura/vote/renew/v1", root);
 }
 
@@ -120,7 +120,7 @@ function renewalOf(root: Uint8Array): Uint8Array {
 export function heightKey(secret: VotingSecret, height: number) {
   const current = forgetBelow(secret, height);
   const index = height - firstHeightOf(current);
-  const keys = wordsOf(current.keys);
+  const keys = splitInto32Bytes(current.keys);
   const key = keys[index];
   if (height < secret.height || key === undefined) {
     throw new ProtocolError({
@@ -150,7 +150,7 @@ export function isHeightKey({ root, from }: VotingKey, height: number, one: Heig
   const proof = { index: HEIGHTS - 1, size: HEIGHTS, path: path.slice(4, CERTIFICATE) };
   return (
     isIncluded(signer, proof, root) &&
-    signatures.verify(signer, renewalOf(next), joinBytes(path.slice(1, 3))) &&
+    signatures.verify(signer, renewalMessage(next), joinBytes(path.slice(1, 3))) &&
     isHeightKey({ root: next, from: from + HEIGHTS }, height, {
       key,
       path: path.slice(CERTIFICATE),
@@ -166,7 +166,7 @@ function signingSeed(seed: Uint8Array): Uint8Array {
   return labelled("aura/vote/key/v1", seed);
 }
 
-function wordsOf(keys: Uint8Array): readonly Uint8Array[] {
+function splitInto32Bytes(keys: Uint8Array): readonly Uint8Array[] {
   return Array.from({ length: keys.length / KEY_BYTES }, (_, at) =>
     keys.slice(at * KEY_BYTES, (at + 1) * KEY_BYTES),
   );

@@ -1,4 +1,8 @@
-/** Size limits on the Merkle path of a voting key, which every reader of events checks. */
+/**
+ * Size limits on the Merkle path of a forward-secure voting key (see `voting-key.ts`), which every
+ * reader of events checks. A tree of this depth has keys for 1,024 heights, and a renewal
+ * certificate links it to the next tree.
+ */
 
 export const DEPTH = 10;
 /** The maximum length of a path that has no renewal certificate. */

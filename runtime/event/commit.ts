@@ -1,7 +1,7 @@
 /**
- * Step names of the records that implement commit points, after which side effects are no longer
- * undone. All are `SessionComputed` records, which the monitor allows at any point. A protocol
- * without a commit point has none.
+ * Step names of the records that implement commit points. A commit point is a message after which
+ * earlier side effects are never undone. The records carry vector clocks that identify those side
+ * effects. All are `SessionComputed` records, which the monitor allows at any point.
  */
 
 /**
@@ -17,11 +17,15 @@ type Kind = "past" | "commit" | "seen";
  */
 export const FINAL_STEP = "computed.#final";
 
+/** Returns the step of the clock record that accompanies the message of `step`. */
 export function clockStep(kind: Kind, step: string): string {
   return `computed.#${kind}.${step}`;
 }
 
-/** The step of the message that a record of this kind belongs to. */
+/**
+ * The inverse of {@link clockStep}: returns the message's step, or `undefined` if `step` is not a
+ * record of this kind.
+ */
 export function clockedStep(kind: Kind, step: string): string | undefined {
   const prefix = clockStep(kind, "");
   return step.startsWith(prefix) ? step.slice(prefix.length) : undefined;

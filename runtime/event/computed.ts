@@ -1,7 +1,8 @@
 /**
- * The record in which a device commits to the hashes of values that it computed, just before an
- * event that depends on them. It is not a step of the protocol, so the monitor allows it at any
- * point of a role.
+ * The record in which a device publishes the hashes of values that it computed locally, just before
+ * an event that depends on them. Receivers that compute the same values compare hashes to detect a
+ * disagreement. The record is not a step of the protocol, so the monitor allows it at any point of
+ * a role.
  */
 import * as v from "valibot";
 import { event } from "../../dsl/model/event.ts";

@@ -1,4 +1,8 @@
-/** The record by which a role leaves a segment of a stream for the next one. It has no payload. */
+/**
+ * The record by which a role moves on to the next segment of a stream. A stream is an unbounded
+ * loop, and each segment is a nested session that runs 64 of its iterations. The record has no
+ * payload.
+ */
 import { event } from "../../dsl/model/event.ts";
 import { anything } from "../schema.ts";
 

@@ -119,8 +119,8 @@ export function signEvent(
   secretKey: Uint8Array,
   keys?: SignatureKeyPair,
 ): SignedEvent {
-  const unsigned = encode(canonical(body));
-  const message = messageOf(unsigned);
+  const unsigned = encode(withSortedParents(body));
+  const message = hashToSign(unsigned);
   const event = withSignature(
     body,
     unsigned,
@@ -135,7 +135,7 @@ export function signEvent(
  * validates the result.
  */
 function withSignature(body: EventBody, unsigned: Uint8Array, signature: Uint8Array): SignedEvent {
-  const at = unsigned.length - lengthOf(body.authorization);
+  const at = unsigned.length - authorizationLength(body.authorization);
   const bytes = new Uint8Array(unsigned.length + SIGNATURE_ENTRY_BYTES);
   bytes.set(unsigned);
   bytes.copyWithin(at + SIGNATURE_ENTRY_BYTES, at, unsigned.length);
@@ -143,7 +143,7 @@ function withSignature(body: EventBody, unsigned: Uint8Array, signature: Uint8Ar
   bytes.set(signature, at + SIGNATURE_HEADER.length);
   bytes[0] = (bytes[0] ?? 0) + 1;
   const decoded = readCbor(bytes, EVENT_LIMITS);
-  const reading = decoded.ok ? eventOf(decoded.value, eventHash(bytes), bytes) : decoded;
+  const reading = decoded.ok ? validateEvent(decoded.value, eventHash(bytes), bytes) : decoded;
   if (reading.ok) return reading.event;
   throw new ProtocolError({
     code: "InvalidInput",
@@ -166,7 +166,7 @@ export function readEvent(
   const own = createdHere.get(bytes)?.event;
   if (own?.hash === hash) return { ok: true, event: own };
   const reading = readCbor(bytes, limits);
-  return reading.ok ? eventOf(reading.value, hash, new Uint8Array(bytes)) : reading;
+  return reading.ok ? validateEvent(reading.value, hash, new Uint8Array(bytes)) : reading;
 }
 
 /** Hex hash that identifies an event: SHA-256 of its bytes. */
@@ -201,7 +201,7 @@ export function assumeSigned(event: SignedEvent, signer: Uint8Array | undefined)
 }
 
 function verdictOn(event: SignedEvent, publicKey: Uint8Array): Verdict {
-  const message = messageOf(unsignedBytes(event));
+  const message = hashToSign(unsignedBytes(event));
   return {
     publicKey: new Uint8Array(publicKey),
     isValid: signatures.verify(publicKey, message, signatureOf(event)),
@@ -212,11 +212,11 @@ function verdictOn(event: SignedEvent, publicKey: Uint8Array): Verdict {
  * Returns the hash that the author signs. It covers every field, so a signature is bound to its
  * account and session.
  */
-function messageOf(unsigned: Uint8Array): Uint8Array {
+function hashToSign(unsigned: Uint8Array): Uint8Array {
   return labelled(SIGNATURE_LABEL, unsigned);
 }
 
-function canonical(body: EventBody): EventBody {
+function withSortedParents(body: EventBody): EventBody {
   return body.parents.length < 2 ? body : { ...body, parents: [...new Set(body.parents)].sort() };
 }
 
@@ -231,7 +231,7 @@ export function signatureOf(event: SignedEvent): Uint8Array {
  * `authorization` follows it.
  */
 function signatureEnd({ bytes, authorization }: SignedEvent): number {
-  return bytes.length - lengthOf(authorization);
+  return bytes.length - authorizationLength(authorization);
 }
 
 /**
@@ -250,7 +250,7 @@ export function unsignedBytes(event: SignedEvent): Uint8Array {
 }
 
 /** Returns the encoded length of an event's `authorization` entry. */
-function lengthOf(authorization: EventAuthorization): number {
+function authorizationLength(authorization: EventAuthorization): number {
   const { kind } = authorization;
   return kind === "vote" ? entryBytes(authorization) : MEMBER_BYTES[kind];
 }
@@ -294,11 +294,11 @@ const GUARDIAN: EventAuthorization = Object.freeze({ kind: "guardian" });
  * @param value the decoded `bytes`
  * @param hash the hash of `bytes`
  */
-function eventOf(value: CborValue, hash: string, bytes: Uint8Array): EventReading {
+function validateEvent(value: CborValue, hash: string, bytes: Uint8Array): EventReading {
   if (!isRecord(value)) return refused("event", "not a map");
   const { version, iteration, nonce, previous, parents, epoch } = value;
   const { payload, authorization, signature } = value;
-  if (version !== 1) return refused("version", "not 1", faultOf(version));
+  if (version !== 1) return refused("version", "not 1", versionFault(version));
   const account = interned(value["account"], SESSION_ID);
   if (account === undefined) return refused("account", NO_ID);
   const session = interned(value["session"], SESSION_ID);
@@ -355,7 +355,7 @@ function interned(value: CborValue | undefined, pattern: RegExp): string | undef
  * Classifies an unsupported `version` field: an integer is an unknown version, and anything else is
  * malformed.
  */
-function faultOf(version: CborValue | undefined): EnvelopeFault {
+function versionFault(version: CborValue | undefined): EnvelopeFault {
   return Number.isSafeInteger(version) ? "UnknownVersion" : "Malformed";
 }
 

@@ -1,6 +1,7 @@
 /**
- * Storage for secrets that a device keeps only while it needs them, so that a device stolen later
- * does not reveal them.
+ * Storage for secrets that a device keeps only while it needs them, such as a session's decryption
+ * key or journal, so that a device stolen later does not reveal them. A store may also support
+ * appending ({@link TextLogs}), so that a growing journal is not rewritten for each entry.
  */
 import type { Awaitable } from "../../dsl/model/action.ts";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -18,22 +19,29 @@ export interface ErasableSecrets {
   save(name: string, secret: Uint8Array): Awaitable<void>;
   /** Erases a secret. Does nothing if there is none of this name. */
   erase(name: string): Awaitable<void>;
-  /** @internal For a store that defers `erase`: erases a secret that no later run can need. */
+  /**
+   * @internal Erases a secret at once, in a store that defers `erase`. Only for a secret that no
+   * later run of the session can need.
+   */
   discard?(name: string): Awaitable<void>;
 }
 
 /**
- * Optional operations of a secret store on append-only text. The store's `load` and `erase` apply
- * to such text too.
+ * The optional append operations of a secret store, for a secret that is a growing text. The
+ * store's own `load` and `erase` read and delete that text.
  */
 export interface TextLogs {
   /**
-   * Appends text, with the same effect as saving `before + added`. `before` is the stored text, or
-   * the start of a new one.
-   * @param isSynced if false, a power cut can lose `added` until the next call, which must pass true
+   * Appends `added` to the text stored under `name`, with the same effect as saving
+   * `before + added`.
+   * @param before the text stored so far or, if there is none, the text with which to begin
+   * @param isSynced if false, a power cut can lose `added` until the next call, which must pass
+   * true
    */
   append(name: string, before: string, added: string, isSynced: boolean): void;
-  /** If present, an append is durable only once this resolves. */
+  /**
+   * Resolves once earlier appends are durable. Present only in a store that writes asynchronously.
+   */
   readonly written?: (() => Promise<void>) | undefined;
   has(name: string): boolean;
   /** Flushes a text to disk. A process that was killed may have appended to it without a sync. */
@@ -41,11 +49,13 @@ export interface TextLogs {
 }
 
 /**
- * Maps a store's `save` function to its append operations. A wrapper that replaces `save` has no
- * entry, and so still sees every write.
+ * The registry of append operations, keyed by each store's `save` function. They are not methods of
+ * the store, because a wrapper such as `{ ...store, save }` would copy them, and appends would
+ * bypass its `save`. Such a wrapper has no entry here, so all its writes go through `save`.
  */
 export const textLogs: WeakMap<object, TextLogs> = new WeakMap();
 
+/** Returns a secret store's append operations, or `undefined` if it supports only `save`. */
 export function textLogsOf({ save }: { readonly save: object }): TextLogs | undefined {
   return textLogs.get(save);
 }

@@ -41,7 +41,7 @@ const wire: v.GenericSchema<unknown, GroupSigned> = v.strictObject({
 });
 
 /** Returns the author's payload in wire form, without the group signature if it has one. */
-export function saidIn(payload: unknown): unknown {
+export function authorPayload(payload: unknown): unknown {
   const parsed = v.safeParse(wire, payload);
   return parsed.success ? parsed.output.says : payload;
 }

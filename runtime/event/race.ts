@@ -1,4 +1,8 @@
-/** The records of a race's arbiter. Their iteration counts the runs of the race. */
+/**
+ * The records that decide a race, in which several blocks of steps run concurrently and the first
+ * to end wins. One role, the arbiter, writes them, so that all devices agree on the winner. A
+ * record's iteration counts the runs of the race.
+ */
 import * as v from "valibot";
 import { event } from "../../dsl/model/event.ts";
 import { labelOf } from "./addressed.ts";
@@ -17,7 +21,10 @@ export const RaceWon = event("RaceWon", rulingShape, "device");
  */
 export const RaceLost = event("RaceLost", rulingShape, "device");
 
-/** @param race its label, such as `"Arrived || Cancel"` */
+/**
+ * Splits a race's label, such as `"Arrived || Cancel"`, into the labels of its blocks.
+ * @param race its label, such as `"Arrived || Cancel"`
+ */
 export function blocksOf(race: string): readonly string[] {
   return race.split(" || ");
 }
@@ -30,6 +37,7 @@ export function wonStep(race: string): string {
   return `first.${blocksOf(race)[1]}`;
 }
 
+/** Returns the step of the `RaceLost` record for one block. */
 export function lostStep(race: string, block: string): string {
   return `lost.${blocksOf(race)[1]}.${blocksOf(race).indexOf(block)}`;
 }
@@ -48,7 +56,10 @@ export function blockIn(payload: unknown): string | undefined {
   return v.is(rulingShape, payload) ? payload.block : undefined;
 }
 
-/** Like `labelOf`, for code that counts a winner's record among the arbiter's messages. */
+/**
+ * Returns the label of a step as `labelOf` does, but keeps the whole `first.<block>` of a `RaceWon`
+ * record. For code that counts that record among the arbiter's messages.
+ */
 export function messageLabel(step: string): string {
   return step.startsWith("first.") ? step.split(".", 2).join(".") : labelOf(step);
 }

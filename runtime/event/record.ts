@@ -117,7 +117,7 @@ const MAX_REASON_LENGTH = 200;
 const MAX_BLAMED = 64;
 
 /** Cuts a text to the length that a record allows. Cutting may split a surrogate pair, which has no encoding. */
-export function shortened(reason: string): string {
+export function truncateReason(reason: string): string {
   return reason.slice(0, MAX_REASON_LENGTH).replaceAll(/\p{Surrogate}/gu, "\uFFFD");
 }
 
@@ -126,7 +126,7 @@ export function plainBlames(blamed: readonly Blame[]): Blame[] {
   const byKey = new Map(blamed.map((entry) => [`${entry.device} ${entry.reason}`, entry]));
   return [...byKey.values()].slice(0, MAX_BLAMED).map(({ device, reason, evidence }) => ({
     device,
-    reason: shortened(reason),
+    reason: truncateReason(reason),
     evidence: [...evidence],
   }));
 }
@@ -146,6 +146,10 @@ const completedShape = v.strictObject({ role: text, blamed: v.array(blame) });
 const abortedShape = v.strictObject({ reason: text, blamed: v.array(blame) });
 const cooldownShape = v.strictObject({ until: v.number() });
 
+/**
+ * Classifies an event as one of the runtime's records or a protocol step. An opening record is
+ * valid only if its payload hashes to the session id.
+ */
 export function readRecord({ session, step, type, payload }: SignedEvent): SessionRecord {
   if (type === StartCooldown.name) {
     return v.is(cooldownShape, payload) ? { kind: "cooldown", until: payload.until } : MALFORMED;

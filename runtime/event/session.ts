@@ -62,7 +62,10 @@ export interface Session {
   readonly segment?: Segment;
 }
 
-/** Marks a session as a segment of a stream. @internal */
+/**
+ * Marks a session as a segment: a nested session that runs 64 iterations of a stream, an unbounded
+ * loop. @internal
+ */
 interface Segment {
   /** The session in which the stream begins. */
   readonly of: string;
@@ -177,7 +180,7 @@ export function readOrigin(origin: SessionOrigin): OpenedSession | undefined {
   if (!parsed.success) return undefined;
   const { protocol, digest } = parsed.output;
   const params = detached(fromWire(parsed.output.params));
-  const participants = frozen(parsed.output.cast);
+  const participants = freezeParticipants(parsed.output.cast);
   const { expires, pace, epochMs, sealingKeys, groupKey } = {
     expires: undefined,
     pace: undefined,
@@ -214,7 +217,7 @@ export function callerOf({ kind, bytes }: SessionOrigin): string | undefined {
   return parsed.success ? parsed.output.parent : undefined;
 }
 
-function frozen(participants: Participants): Participants {
+function freezeParticipants(participants: Participants): Participants {
   for (const players of Object.values(participants)) Object.freeze(players);
   return Object.freeze(participants);
 }

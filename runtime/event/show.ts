@@ -30,6 +30,7 @@ export function printable(text: string): string {
   return text.replaceAll(/[^\P{C}]/gu, "\u{fffd}");
 }
 
+/** Formats a count with its noun, such as "1 event" or "2 events". */
 export function counted(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? "" : "s"}`;
 }

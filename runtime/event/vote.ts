@@ -1,4 +1,7 @@
-/** The record in which a family member votes on whether a broadcast with `failover` counts. Its payload is a boolean. */
+/**
+ * The record in which one of a role's devices votes on whether to continue with a broadcast that
+ * has `failover`, or without it because its sender may have failed. Its payload is a boolean.
+ */
 
 export const VOTE = "SessionVoted";
 

@@ -46,7 +46,7 @@ interface AuthorRefusal extends Refusal {
  * Applies the admission rules that do not depend on the author. Returns the refusal, or else the
  * parsed fact of an account event.
  */
-export function objectionTo(
+export function checkForm(
   event: SignedEvent,
   account: string,
 ): Refusal | { readonly fact?: AccountFact } {
@@ -141,7 +141,7 @@ const MAX_BYTES = 16 * 1024 * 1024;
  * The buffer of pending events: well formed, and possibly admissible later. It is bounded, because
  * anyone can invent an author.
  */
-export class Waiting {
+export class PendingEvents {
   readonly #candidates = new Map<string, Candidate>();
   readonly #evicted: (candidate: Candidate) => void;
   #bytes = 0;
@@ -210,6 +210,7 @@ export class DependentEvents {
       this.#candidates.get(dependency)?.delete(event.hash);
   }
 
+  /** Returns the events whose admission depends on this member id or constitution hash. */
   on(dependency: string): readonly Candidate[] {
     return [...(this.#candidates.get(dependency)?.values() ?? [])];
   }

@@ -12,10 +12,13 @@ import type { SignedEvent } from "../event/envelope.ts";
  * Returns the hash of an event's predecessor: `undefined` for the author's first event, and
  * `unknown` if the event is not on this replica.
  */
-export type Before = (hash: string, author: string) => string | undefined | Unknown;
+export type PredecessorLookup = (hash: string, author: string) => string | undefined | Unknown;
 type Unknown = typeof unknown;
 export const unknown = Symbol("unknown");
 
+/**
+ * The events of a removed member that still count, found by walking back from its last valid ones.
+ */
 interface ValidChain {
   readonly last: readonly string[];
   readonly hashes: Set<string>;
@@ -28,13 +31,14 @@ interface ValidChain {
  * running from two copies of its state.
  */
 interface Ends {
+  /** Hashes of the events that have no known successor. */
   readonly open: Set<string>;
   /** Hashes that a known event names as `previous`, but that have not arrived yet. */
   readonly followed: Set<string>;
 }
 
 export class AuthorChains {
-  readonly #before: Before;
+  readonly #predecessorOf: PredecessorLookup;
   readonly #wasAdmitted: (hash: string) => boolean;
   readonly #eventsOf: (author: string) => readonly SignedEvent[];
   readonly #ends = new Map<string, Ends>();
@@ -44,7 +48,7 @@ export class AuthorChains {
    */
   readonly #stale = new Set<string>();
   readonly #former = new Map<string, ValidChain>();
-  readonly #undropped: (hash: string | undefined) => string | undefined;
+  readonly #nearestKept: (hash: string | undefined) => string | undefined;
   /** Events whose successor is archived or expired, so they are not chain ends. */
   readonly succeeded = new Set<string>();
   /**
@@ -61,13 +65,13 @@ export class AuthorChains {
    * dropped
    */
   constructor(
-    before: Before,
+    before: PredecessorLookup,
     wasAdmitted: (hash: string) => boolean,
     eventsOf: (author: string) => readonly SignedEvent[],
     undropped: (hash: string | undefined) => string | undefined = (hash) => hash,
   ) {
-    this.#undropped = undropped;
-    this.#before = before;
+    this.#nearestKept = undropped;
+    this.#predecessorOf = before;
     this.#wasAdmitted = wasAdmitted;
     this.#eventsOf = eventsOf;
   }
@@ -95,7 +99,11 @@ export class AuthorChains {
     for (const end of ends) {
       const path: string[] = [];
       let hash: string | undefined | Unknown = end;
-      for (; typeof hash === "string" && !lengths.has(hash); hash = this.#before(hash, author)) {
+      for (
+        ;
+        typeof hash === "string" && !lengths.has(hash);
+        hash = this.#predecessorOf(hash, author)
+      ) {
         path.push(hash);
       }
       let length = typeof hash === "string" ? (lengths.get(hash) ?? 0) : 0;
@@ -104,6 +112,10 @@ export class AuthorChains {
     return lengths;
   }
 
+  /**
+   * Updates the author's chain ends for a newly admitted event, which may arrive before or after
+   * its neighbours.
+   */
   add(event: SignedEvent): void {
     const { author, hash, previous } = event;
     if (isOutsideChain(event)) return;
@@ -112,7 +124,7 @@ export class AuthorChains {
     if (!followed.delete(hash) && !this.succeeded.has(hash)) open.add(hash);
     // The event fills a gap, so the cached lengths of the chains through it are too short.
     else for (const end of open) this.lengths.delete(end);
-    const before = this.#undropped(previous);
+    const before = this.#nearestKept(previous);
     if (before === undefined) return;
     if (open.delete(before)) {
       const length = this.lengths.get(before);
@@ -140,7 +152,7 @@ export class AuthorChains {
   #recomputeStale(): void {
     for (const author of this.#stale) {
       const own = this.#eventsOf(author).filter((event) => !isOutsideChain(event));
-      const followed = new Set(own.flatMap(({ previous }) => this.#undropped(previous) ?? []));
+      const followed = new Set(own.flatMap(({ previous }) => this.#nearestKept(previous) ?? []));
       const hashes = own.map(({ hash }) => hash);
       const open = new Set(
         hashes.filter((hash) => !followed.has(hash) && !this.succeeded.has(hash)),
@@ -162,11 +174,11 @@ export class AuthorChains {
     }
     const { hashes, next } = trail;
     for (let at = next.length - 1; at >= 0; at -= 1) {
-      let before = this.#before(next[at] ?? "", id);
+      let before = this.#predecessorOf(next[at] ?? "", id);
       while (typeof before === "string" && !hashes.has(before)) {
         hashes.add(before);
         next[at] = before;
-        before = this.#before(before, id);
+        before = this.#predecessorOf(before, id);
       }
       // Stop this walk: it has reached the start of the chain, or a hash that was already visited.
       if (before !== unknown) next.splice(at, 1);

@@ -27,11 +27,11 @@ export class CausalGraph {
   readonly #heads = new SortedSet();
   /** The nodes whose depth must be recomputed, along with that of their descendants. */
   readonly #stale = new Set<Node>();
-  readonly #floors: ReadonlyMap<string, number> | undefined;
+  readonly #minimumDepths: ReadonlyMap<string, number> | undefined;
 
   /** @param floors the depths that events had before their ancestors were archived */
   constructor(floors?: ReadonlyMap<string, number>) {
-    this.#floors = floors;
+    this.#minimumDepths = floors;
   }
 
   depthOf(hash: string): number {
@@ -49,7 +49,7 @@ export class CausalGraph {
       else parent.children.push(node);
       this.#heads.delete(hash);
     }
-    node.depth = this.#depthBelow(event);
+    node.depth = this.#depthFromParents(event);
     if (node.children.length > 0) this.#stale.add(node);
     else this.#heads.add(event.hash);
     this.#updateFollowers(event, true);
@@ -128,8 +128,8 @@ export class CausalGraph {
     }
   }
 
-  #depthBelow({ parents, hash: own }: SignedEvent): number {
-    let depth = this.#floors?.get(own) ?? 0;
+  #depthFromParents({ parents, hash: own }: SignedEvent): number {
+    let depth = this.#minimumDepths?.get(own) ?? 0;
     for (const hash of parents) {
       depth = Math.max(depth, 1 + (this.#nodes.get(hash)?.depth ?? ABSENT));
     }
@@ -153,7 +153,7 @@ export class CausalGraph {
     }
     const ready = [...before].flatMap(([node, count]) => (count === 0 ? [node] : []));
     for (let node = ready.pop(); node !== undefined; node = ready.pop()) {
-      if (node.event !== undefined) node.depth = this.#depthBelow(node.event);
+      if (node.event !== undefined) node.depth = this.#depthFromParents(node.event);
       for (const child of node.children) {
         const left = (before.get(child) ?? 0) - 1;
         before.set(child, left);

@@ -12,9 +12,9 @@ import {
   type Admission,
   type Candidate,
   DependentEvents,
-  Waiting,
+  PendingEvents,
   authorRefusal,
-  objectionTo,
+  checkForm,
   dependenciesOf,
 } from "./admission.ts";
 import { Closing, type UnclosedSession } from "./closing.ts";
@@ -24,7 +24,7 @@ import { SessionIndex } from "./session-index.ts";
 import { SharedSet } from "./shared-set.ts";
 import { type ClosedSession, eventOfLeaf, keptOf, leafOf } from "./snapshot.ts";
 import type { Change } from "./topics.ts";
-import { type Before, AuthorChains, rankedEnds, unknown } from "./author-chains.ts";
+import { type PredecessorLookup, AuthorChains, rankedEnds, unknown } from "./author-chains.ts";
 import { History, type Link } from "./archive/history.ts";
 import { grouped } from "./grouped.ts";
 import type { Checkpoint } from "./archive/checkpoint.ts";
@@ -52,7 +52,7 @@ export class EventIndex {
   readonly #late = new Set<string>();
   readonly #dependents = new DependentEvents();
   /** The pending events, which may be admitted later. */
-  readonly #waiting = new Waiting((candidate) => this.#dependents.delete(candidate));
+  readonly #waiting = new PendingEvents((candidate) => this.#dependents.delete(candidate));
   readonly #chains: AuthorChains;
   readonly #sessions = new Map<string, SessionIndex>();
   readonly #closing: Closing;
@@ -163,7 +163,7 @@ export class EventIndex {
   }
 
   /** The buffer of pending events. The caller of `drain` trims it once the changes are stored. */
-  get waiting(): Waiting {
+  get waiting(): PendingEvents {
     return this.#waiting;
   }
 
@@ -241,7 +241,7 @@ export class EventIndex {
   }
 
   #candidateOf(event: SignedEvent): Candidate {
-    const objection = objectionTo(event, this.#account);
+    const objection = checkForm(event, this.#account);
     return "reason" in objection ? { event } : { event, ...objection };
   }
 
@@ -438,7 +438,7 @@ export class EventIndex {
 
   #admitDecoded(event: SignedEvent): Admission {
     const { bytes } = event;
-    const objection = objectionTo(event, this.#account);
+    const objection = checkForm(event, this.#account);
     if ("reason" in objection) return this.#refuse(bytes, objection.reason, objection.detail);
     const candidate: Candidate = { event, ...objection };
     const refusal = this.#refusalOf(candidate);
@@ -461,7 +461,7 @@ export class EventIndex {
   }
 
   /** Looks up an event's `previous` hash, in the event itself or in its leaf. */
-  readonly #before: Before = (hash, author) => {
+  readonly #before: PredecessorLookup = (hash, author) => {
     const event = this.find(hash) ?? this.#waiting.get(hash)?.event;
     if (event === undefined)
       return this.history.expired.has(hash)

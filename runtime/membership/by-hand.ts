@@ -4,7 +4,7 @@
  * automatically.
  */
 import type { AccountRoster } from "../account/authority.ts";
-import { amended } from "../account/amendment.ts";
+import { amendConstitution } from "../account/amendment.ts";
 import type { ConstitutionChange, Member } from "../account/constitution.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
 import type { Ledger } from "../ledger/ledger.ts";
@@ -21,7 +21,7 @@ export function changedByHand(
   change: ConstitutionChange,
 ): AccountRoster {
   const { roster } = ledger.state;
-  const constitution = amended(roster.constitution, change, (id) => ledger.ends(id));
+  const constitution = amendConstitution(roster.constitution, change, (id) => ledger.ends(id));
   return withEarlier(roster, constitution);
 }
 

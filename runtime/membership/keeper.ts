@@ -8,7 +8,7 @@ import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { Awaitable, Verdict } from "../../dsl/model/action.ts";
 import { isObject } from "../../dsl/support/built-ins.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
-import { amended } from "../account/amendment.ts";
+import { amendConstitution } from "../account/amendment.ts";
 import type { Constitution, ConstitutionChange } from "../account/constitution.ts";
 import type { Device } from "../event/device.ts";
 import type { VotingSecret } from "../crypto/voting-key.ts";
@@ -126,7 +126,7 @@ export class AccountKeeper {
     const expires = deadlineOf("expires", options.expires, time);
     const before = ledger.state.constitution;
     if (before.voters.length === 0) throw noVotersError();
-    const next = amended(before, change, (id) => ledger.ends(id));
+    const next = amendConstitution(before, change, (id) => ledger.ends(id));
     if (options.signal?.aborted === true) throw withdrawn([], options);
     const proposal = successorPayload(before, next);
     requireSuccessorSupport(ledger, proposal);

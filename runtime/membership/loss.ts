@@ -10,7 +10,7 @@
  */
 import type { AccountRoster } from "../account/authority.ts";
 import { MAX_ENDS } from "../account/constitution-schema.ts";
-import { amended } from "../account/amendment.ts";
+import { amendConstitution } from "../account/amendment.ts";
 import type { Constitution } from "../account/constitution.ts";
 import { labelled } from "../crypto/hash.ts";
 import { signatures } from "../crypto/signature.ts";
@@ -138,7 +138,7 @@ function signedBy(
   const { constitution: on } = ledger.state;
   return lossSignatures.read(ledger).flatMap(({ author, payload }) => {
     if (author !== signer || payload.report !== report) return [];
-    const next = amended(on, { remove: [lost] }, () => payload.last);
+    const next = amendConstitution(on, { remove: [lost] }, () => payload.last);
     return isValid(payload, author, on, next) ? [next] : [];
   });
 }
@@ -187,7 +187,7 @@ export function lossProof(
             fits(signatureSchema, payload) &&
             payload.report === report.hash &&
             isValid(payload, id, on, next) &&
-            amended(on, { remove: [lost] }, () => payload.last).hash === next.hash,
+            amendConstitution(on, { remove: [lost] }, () => payload.last).hash === next.hash,
         ) ?? [],
     );
     if (signed.length === 2) return [report, ...signed];

@@ -9,7 +9,7 @@ import type { AccountRoster } from "../account/authority.ts";
 import { endorsements, endorsingQuorum } from "../membership/endorsement.ts";
 import { toHex } from "../crypto/hash.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import { objectionTo, voteFault } from "../ledger/admission.ts";
+import { checkForm, voteFault } from "../ledger/admission.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { lossProof, lossReports } from "../membership/loss.ts";
 import { successorIn } from "../account/successor.ts";
@@ -143,7 +143,7 @@ function recoveryAt(
 }
 
 function isVoteFor(vote: SignedEvent, before: Constitution, next: Constitution): boolean {
-  const objection = objectionTo(vote, vote.account);
+  const objection = checkForm(vote, vote.account);
   const { authorization } = vote;
   if (!("fact" in objection) || objection.fact.type !== "AdoptConstitution") return false;
   return (

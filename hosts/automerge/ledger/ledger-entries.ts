@@ -4,7 +4,7 @@
  */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { CLOSED, type Entry, valueAt } from "../../../runtime/ledger/automerge/entries.ts";
+import { CLOSED_PREFIX, type Entry, valueAt } from "../../../runtime/ledger/automerge/entries.ts";
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { FORMAT_SESSION } from "../../../runtime/format.ts";
@@ -51,7 +51,7 @@ export class LedgerEntries {
    * admission, was compacted or has expired.
    */
   lacks(key: string): boolean {
-    if (key.startsWith(CLOSED)) return !this.#lists.has(key);
+    if (key.startsWith(CLOSED_PREFIX)) return !this.#lists.has(key);
     return this.#ledger.lacks?.(key) ?? this.#ledger.get(key) === undefined;
   }
 
@@ -113,10 +113,14 @@ export class LedgerEntries {
    * @throws ProtocolError `Storage` if the ledger cannot store the events
    */
   take(entries: readonly Entry[]): readonly string[] {
-    const events = entries.flatMap(({ key, bytes }) => (key.startsWith(CLOSED) ? [] : [bytes]));
+    const events = entries.flatMap(({ key, bytes }) =>
+      key.startsWith(CLOSED_PREFIX) ? [] : [bytes],
+    );
     if (this.#memory !== undefined) this.#memory.receive(events, []);
     else for (const bytes of events) this.#ledger.append(bytes);
-    return entries.flatMap(({ key, bytes }) => (key.startsWith(CLOSED) ? this.#learn(bytes) : []));
+    return entries.flatMap(({ key, bytes }) =>
+      key.startsWith(CLOSED_PREFIX) ? this.#learn(bytes) : [],
+    );
   }
 
   noteUnstored(detail: string): void {
@@ -141,6 +145,6 @@ export class LedgerEntries {
       this.#memory?.leavesWhenClosed(session) ?? this.#ledger.closed(session);
     if (closed === undefined || closed.leaves.length > MAX_CLOSED_EVENTS) return undefined;
     const bytes = encodeFrame({ kind: "closed", session, leaves: packHashes(closed.leaves) });
-    return { key: CLOSED + sha256Hex(bytes), bytes };
+    return { key: CLOSED_PREFIX + sha256Hex(bytes), bytes };
   }
 }

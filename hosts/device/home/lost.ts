@@ -4,7 +4,7 @@
  * *witness*) confirms it, and both sign the new constitution. `runtime/membership/loss.ts` has the
  * rules.
  */
-import { amended } from "../../../runtime/account/amendment.ts";
+import { amendConstitution } from "../../../runtime/account/amendment.ts";
 import type { Constitution } from "../../../runtime/account/constitution.ts";
 import {
   FORMAT_SESSION,
@@ -173,7 +173,7 @@ export class Losses {
     // proceeds.
     if (hasReported && device.id < reporter) return;
     const on = ledger.state.constitution;
-    const next = amended(on, { remove: [lost] }, (id) => ledger.ends(id));
+    const next = amendConstitution(on, { remove: [lost] }, (id) => ledger.ends(id));
     if (hasReported || this.#approved.has(report) || [...this.#calls].some(({ id }) => id === lost))
       return this.#sign(loss, next);
     if (this.#questions.has(report)) return;

@@ -1,4 +1,8 @@
-/** Lifetime limits of format 1. Its devices reject events beyond them, so nobody writes one until all have upgraded. */
+/**
+ * Enforces format 1's limits on an account's lifetime, such as this number of account events per
+ * device. Format 1 devices reject events beyond the limits, so no device writes one until all have
+ * upgraded.
+ */
 import type { SuccessorPayload } from "../../account/successor.ts";
 import { MAX_TREE_PATH } from "../../crypto/voting-path.ts";
 import { requireFormat } from "../../ledger/format-support.ts";
@@ -10,6 +14,7 @@ const ACCOUNT_EVENTS = 65_536;
  * upgrade can still be removed.
  */
 const RESERVED = 1024;
+/** The event types that may not use the reserved nonces. */
 const ROUTINE: ReadonlySet<string> = new Set([
   "CachePresenceTicket",
   "IncrementCounter",

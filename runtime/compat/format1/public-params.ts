@@ -1,6 +1,7 @@
 /**
- * Lets a call with sealed params interoperate with format 1 devices, which publish every call's
- * params and hash them into the nested session's id.
+ * Lets a sub-protocol call whose params derive from an encrypted message work with format 1
+ * devices. Those publish every call's params and hash them into the nested session's id. Later
+ * formats withhold such params, and so compute a different id.
  */
 import { openedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
@@ -17,7 +18,7 @@ import type { CalleeForms } from "../format-rules.ts";
  *
  * @param patience epochs to wait for a player whose format is unknown
  */
-export function* sessionOfPeers(
+export function* pickCalleeSession(
   { withheld, published }: CalleeForms,
   self: string,
   wait: SessionWait,

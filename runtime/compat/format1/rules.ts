@@ -5,7 +5,7 @@ import { outgoing, outgoingTask } from "../../value/outgoing.ts";
 import { fromWire } from "../../value/wire.ts";
 import type { FormatRules } from "../format-rules.ts";
 import { refuseDoubleTransform } from "./double-transform.ts";
-import { sessionOfPeers } from "./public-params.ts";
+import { pickCalleeSession } from "./public-params.ts";
 
 export const format1Rules: FormatRules = {
   // Format 1 validates params without parsing them, so the opener fills in the defaults.
@@ -38,7 +38,7 @@ export const format1Rules: FormatRules = {
   },
 
   checkReceived: refuseDoubleTransform,
-  pickCallee: sessionOfPeers,
+  pickCallee: pickCalleeSession,
   comparesResults: false,
   joinsCompleted: false,
 };

@@ -20,7 +20,7 @@ import { viewOf } from "../view.ts";
 const withGran = adopted({ add: [guardianMember("gran")] });
 /** The account after the guardian `gran` has joined and `dave` has been removed. */
 const withoutDave = adopted({ remove: ["dave"] }, withGran.next);
-const setting: readonly SignedEvent[] = [...withGran.votes, ...withoutDave.votes];
+const membershipVotes: readonly SignedEvent[] = [...withGran.votes, ...withoutDave.votes];
 const bump = (fields: Parameters<typeof accountEvent>[2]) =>
   accountEvent("BumpSessionEpoch", { to: 1 }, fields);
 
@@ -40,11 +40,11 @@ function nonCanonical({ bytes }: SignedEvent): Uint8Array {
 type Refusal = readonly [what: string, reason: string, bytes: Uint8Array];
 
 function refusals(): readonly Refusal[] {
-  return [...misshapen(), ...unauthenticated()];
+  return [...malformedEvents(), ...unauthenticatedEvents()];
 }
 
 /** Returns events that are refused for their form, type or slot. */
-function misshapen(): readonly Refusal[] {
+function malformedEvents(): readonly Refusal[] {
   return [
     ["an oversized event", "TooLarge", new Uint8Array(64 * 1024 + 1)],
     ["no bytes", "Malformed", new Uint8Array()],
@@ -96,7 +96,7 @@ function misshapen(): readonly Refusal[] {
 }
 
 /** Returns events that are refused for their author, constitution or signature. */
-function unauthenticated(): readonly Refusal[] {
+function unauthenticatedEvents(): readonly Refusal[] {
   const later = adopted({ add: [guardianMember("heidi")] }, withoutDave.next);
   return [
     ["a step by an unknown author", "UnknownAuthor", stepBy("mallory").bytes],
@@ -125,7 +125,7 @@ export const admissionLaws: readonly Law[] = [
   {
     name: "an invalid event is quarantined with its reason, reaches no subscriber, and leaves the state unchanged",
     run: async (trial) => {
-      const ledger = await trial.ledger(setting);
+      const ledger = await trial.ledger(membershipVotes);
       const before = viewOf(ledger);
       const heard: string[] = [];
       ledger.subscribe(({ hash }) => heard.push(hash));
@@ -153,12 +153,12 @@ export const admissionLaws: readonly Law[] = [
         accountEvent("ReleaseOperationLock", { operation: OPERATION, token: 1 }),
         stepBy("alice", { nonce: (1 << 16) - 1 }),
       ];
-      const ledger = await trial.ledger(setting);
+      const ledger = await trial.ledger(membershipVotes);
       for (const event of good) {
         const got = ledger.append(event.bytes).status;
         trial.same(`append(${event.type} of ${event.author} at ${event.epoch})`, got, "admitted");
       }
-      const backwards = await trial.ledger([...setting, ...good].toReversed());
+      const backwards = await trial.ledger([...membershipVotes, ...good].toReversed());
       trial.sameView("the same events in reverse order", viewOf(backwards), viewOf(ledger));
     },
   },

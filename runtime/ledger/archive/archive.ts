@@ -1,5 +1,7 @@
 /**
- * The archive: admitted events in immutable segment files on disk. Only their index is in memory.
+ * The archive: finished events that were moved out of memory into segments, which are immutable
+ * files of about 1,024 events. Only their index stays in memory. `SegmentStore` reads and writes
+ * the files.
  */
 import { boundedCache } from "../../bounded-cache.ts";
 import { fromHex } from "../../crypto/hash.ts";
@@ -7,7 +9,7 @@ import { EVENT_LIMITS, type SignedEvent, readEvent } from "../../event/envelope.
 import { getOrMake } from "../../get-or-make.ts";
 import type { EventFilter } from "../filter.ts";
 import { SessionIndex } from "../session-index.ts";
-import type { Unit } from "./finished.ts";
+import type { EventUnit } from "./finished.ts";
 import { KEY_BYTES, SortedTable } from "./table.ts";
 
 export interface SegmentStore {
@@ -23,7 +25,10 @@ export interface SegmentStore {
   read(id: number, from: number, to: number): readonly Uint8Array[];
 }
 
-/** The range of iterations that a segment holds for one account step. */
+/**
+ * The range of iterations that a segment holds for one step of account events, such as the grants
+ * of one lock. It lets a query skip the other segments.
+ */
 interface StepRange {
   readonly step: string;
   readonly type: string;
@@ -46,6 +51,10 @@ const ROW_BYTES = KEY_BYTES + 12;
 const SEGMENT_EVENTS = 1024;
 const CACHED_SESSIONS = 32;
 
+/**
+ * Finds archived events by hash, by session or by step, and reads them from their segments on
+ * demand.
+ */
 export class Archive {
   readonly events = new SortedTable(ROW_BYTES);
   readonly sessions = new SortedTable(ROW_BYTES);
@@ -55,12 +64,12 @@ export class Archive {
   #loaded = boundedCache<SessionIndex>(CACHED_SESSIONS);
 
   event(hash: string): SignedEvent | undefined {
-    return this.#at(this.events.get(hash)).find((event) => event.hash === hash);
+    return this.#readAt(this.events.get(hash)).find((event) => event.hash === hash);
   }
 
   session(id: string): SessionIndex | undefined {
     const place = this.sessions.get(id);
-    return place && this.#loaded.getOrMake(id, () => new SessionIndex(this.#at(place)));
+    return place && this.#loaded.getOrMake(id, () => new SessionIndex(this.#readAt(place)));
   }
 
   /** The segment that holds an event or a session. */
@@ -88,8 +97,8 @@ export class Archive {
   }
 
   /** Writes events to new segments and indexes them. If a write fails, the index is unchanged. */
-  add(units: readonly Unit[]): void {
-    const written = inSegments(units).map((batch) => this.#write(batch));
+  add(units: readonly EventUnit[]): void {
+    const written = packIntoSegments(units).map((batch) => this.#write(batch));
     this.events.insert(written.flatMap(({ events }) => events));
     this.sessions.insert(written.flatMap(({ sessions }) => sessions));
     for (const { segment } of written) this.segments.set(segment.id, segment);
@@ -108,7 +117,7 @@ export class Archive {
     return events;
   }
 
-  #write(units: readonly Unit[]) {
+  #write(units: readonly EventUnit[]) {
     if (this.store === undefined) throw new TypeError("this ledger has no archive storage");
     const all = units.flatMap(({ events }) => events);
     const { id, offsets } = this.store.write(all.map(({ bytes }) => bytes));
@@ -129,7 +138,7 @@ export class Archive {
     return { segment, sessions, events: all.map(({ hash }, at) => row(hash, at, at + 1)) };
   }
 
-  #at(place: Uint8Array | undefined): readonly SignedEvent[] {
+  #readAt(place: Uint8Array | undefined): readonly SignedEvent[] {
     if (place === undefined) return [];
     const view = viewOf(place);
     return this.#read(view.getUint32(0), view.getUint32(4), view.getUint32(8));
@@ -143,8 +152,9 @@ export class Archive {
   }
 }
 
-function inSegments(units: readonly Unit[]): readonly Unit[][] {
-  const batches: Unit[][] = [];
+/** Packs groups of events into batches of about `SEGMENT_EVENTS`, without splitting a group. */
+function packIntoSegments(units: readonly EventUnit[]): readonly EventUnit[][] {
+  const batches: EventUnit[][] = [];
   let size = Infinity;
   for (const unit of units) {
     if (size >= SEGMENT_EVENTS) {
@@ -157,7 +167,7 @@ function inSegments(units: readonly Unit[]): readonly Unit[][] {
   return batches;
 }
 
-function rangesOf(units: readonly Unit[]): readonly StepRange[] {
+function rangesOf(units: readonly EventUnit[]): readonly StepRange[] {
   const ranges = new Map<string, StepRange>();
   for (const { events, hasQuorum } of units.filter(({ session }) => session === undefined)) {
     for (const { step, type, iteration } of events) {

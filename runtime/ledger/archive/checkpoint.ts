@@ -11,6 +11,7 @@ export interface Checkpoint {
   readonly constitution: string;
   /** Hashes of the events in memory, in order of admission. */
   readonly admitted: readonly string[];
+  /** Hashes of the pending events, which may be admitted later. */
   readonly waiting: readonly string[];
   /** Hashes of the events whose author's next event is archived or expired. */
   readonly succeeded: readonly string[];

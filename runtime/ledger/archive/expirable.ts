@@ -1,19 +1,23 @@
 /**
- * Chooses the old events to delete, and builds the manifest that lists them and the vote for it.
- * `expiry.ts` has the rules.
+ * Chooses the old events to delete, and builds the expiry list that names them and the vote for
+ * that list. Each event is named by its leaf: its hash and its predecessor's hash. `expiry.ts`
+ * describes the scheme.
  */
 import type { AccountPayload } from "../../account/events.ts";
 import { fromHex, joinBytes } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { leafOf } from "../snapshot.ts";
-import { MARK, MAX_LEAVES, readManifest } from "./expiry.ts";
-import type { ManifestPayload } from "./expiry.ts";
-import type { KeepPolicy, Unit } from "./finished.ts";
+import { EXPIRY_ROOT, MAX_LEAVES, readExpiryList } from "./expiry.ts";
+import type { ExpiryListPayload } from "./expiry.ts";
+import type { KeepPolicy, EventUnit } from "./finished.ts";
 import type { History } from "./history.ts";
-import { finished } from "./retire.ts";
+import { finishedInMemory } from "./retire.ts";
 
-/** The oldest finished events from before the epoch, as many as fit a manifest. */
-export function expirable(
+/**
+ * Returns the oldest finished events from before the epoch `before`, as many as fit an expiry list.
+ * Moves archive segments back into memory to examine them.
+ */
+export function chooseEventsToExpire(
   history: History,
   before: number,
   policy: KeepPolicy,
@@ -21,8 +25,8 @@ export function expirable(
   const segments = [...history.archive.segments.values()]
     .filter(({ oldest }) => oldest < before)
     .sort((a, b) => b.oldest - a.oldest);
-  const old = (): readonly Unit[] =>
-    finished(history, policy).filter(({ epoch }) => epoch < before);
+  const old = (): readonly EventUnit[] =>
+    finishedInMemory(history, policy).filter(({ epoch }) => epoch < before);
   let units = old();
   for (
     ;
@@ -33,27 +37,27 @@ export function expirable(
   const chosen: SignedEvent[] = [];
   for (const { session, events } of units) {
     if (chosen.length + events.length <= MAX_LEAVES) chosen.push(...events);
-    // A long session takes several manifests.
+    // A session that is too long for one list is deleted over several.
     else if (chosen.length === 0 && session !== undefined) return events.slice(0, MAX_LEAVES);
   }
   return chosen;
 }
 
 /**
- * Whether this replica may vote for a manifest: it holds every listed event, and all were finished
- * before the epoch.
+ * Whether this replica may vote for an expiry list: it holds every listed event, and all were
+ * finished before the epoch `before`.
  */
 export function canExpire(
   history: History,
-  manifest: SignedEvent,
+  expiryList: SignedEvent,
   before: number,
   policy: KeepPolicy,
 ): boolean {
-  const { leaves, sessions } = readManifest(manifest);
+  const { leaves, sessions } = readExpiryList(expiryList);
   const listed = new Set(leaves);
   const isListed = (event: SignedEvent): boolean => listed.has(leafOf(event));
   history.unarchiveLeaves(leaves);
-  const units = finished(history, policy).filter(
+  const units = finishedInMemory(history, policy).filter(
     ({ epoch, events }) => epoch < before && events.some(isListed),
   );
   const ids = units.flatMap(({ session }) => session ?? []);
@@ -65,7 +69,7 @@ export function canExpire(
   );
 }
 
-export function manifestFor(events: readonly SignedEvent[]): ManifestPayload {
+export function expiryListFor(events: readonly SignedEvent[]): ExpiryListPayload {
   const sessions = events.flatMap(({ session, account }) => (session === account ? [] : [session]));
   return {
     leaves: joinBytes(events.map(leafOf).map(fromHex)),
@@ -74,9 +78,13 @@ export function manifestFor(events: readonly SignedEvent[]): ManifestPayload {
 }
 
 /**
- * Returns the vote for a manifest, encoded as a snapshot that "closes" the manifest's hash under a
+ * Returns the vote for an expiry list, encoded as a snapshot that "closes" the list's hash under a
  * fixed root.
  */
 export function expiryVote({ hash, iteration }: SignedEvent): AccountPayload<"CommitSnapshot"> {
-  return { before: iteration, stateHash: MARK, closed: [{ session: hash, events: MARK }] };
+  return {
+    before: iteration,
+    stateHash: EXPIRY_ROOT,
+    closed: [{ session: hash, events: EXPIRY_ROOT }],
+  };
 }

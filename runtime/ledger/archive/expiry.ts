@@ -1,7 +1,9 @@
 /**
- * Deletion by agreement. A manifest is an event that lists old events by their leaves. Once a quorum has voted for it,
- * every replica deletes those events and keeps the leaves, which stand in for them in set comparison and in each
- * author's hash chain. Manifests and their votes never expire, so new devices learn the leaves too.
+ * Deletion of old events by agreement. An expiry list is an event that names them by their leaves,
+ * where a leaf is an event's hash and its predecessor's hash. Once a quorum has voted for the list,
+ * every replica deletes those events and keeps the leaves, which stand in for them in set
+ * comparison and in each author's hash chain. Expiry lists and their votes never expire, so new
+ * devices learn the leaves too.
  */
 import { isPayloadOf } from "../../account/events.ts";
 import { equalBytes, labelled, toHex } from "../../crypto/hash.ts";
@@ -9,23 +11,30 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import { bytes, fits, record } from "../../schema.ts";
 import { KEY_BYTES } from "./table.ts";
 
-export const MANIFEST = "ExpireEvents";
+export const EXPIRY_LIST = "ExpireEvents";
 export const LEAF_BYTES = 2 * KEY_BYTES;
-/** The number of leaves that fit in one manifest event, with a session id for each. */
+/** The number of leaves that fit in one expiry list, with a session id for each. */
 export const MAX_LEAVES = 640;
 
-export const MARK = labelled("aura/expiry/v1");
+/**
+ * A vote for an expiry list is a `CommitSnapshot` vote with this constant in place of a Merkle
+ * root.
+ */
+export const EXPIRY_ROOT = labelled("aura/expiry/v1");
 
-export interface ManifestPayload {
+export interface ExpiryListPayload {
   readonly leaves: Uint8Array;
   readonly sessions: Uint8Array;
 }
 
-const payload = record<ManifestPayload>({ leaves: bytes(), sessions: bytes() });
+const payload = record<ExpiryListPayload>({ leaves: bytes(), sessions: bytes() });
 
-/** The hex leaves and session ids of a manifest; empty for any other event. */
-export function readManifest(event: SignedEvent): Record<keyof ManifestPayload, readonly string[]> {
-  if (event.type !== MANIFEST || !fits(payload, event.payload)) return { leaves: [], sessions: [] };
+/** Returns the hex leaves and session ids of an expiry list, or empty lists for any other event. */
+export function readExpiryList(
+  event: SignedEvent,
+): Record<keyof ExpiryListPayload, readonly string[]> {
+  if (event.type !== EXPIRY_LIST || !fits(payload, event.payload))
+    return { leaves: [], sessions: [] };
   return {
     leaves: split(event.payload.leaves, LEAF_BYTES),
     sessions: split(event.payload.sessions, KEY_BYTES),
@@ -33,11 +42,14 @@ export function readManifest(event: SignedEvent): Record<keyof ManifestPayload, 
 }
 
 export function isExpiryRoot(root: Uint8Array | undefined): boolean {
-  return root !== undefined && equalBytes(root, MARK);
+  return root !== undefined && equalBytes(root, EXPIRY_ROOT);
 }
 
-/** The hash of the manifest that the event votes for. */
-export function manifestVotedFor(event: SignedEvent): string | undefined {
+/**
+ * Returns the hash of the expiry list that the event votes for, or `undefined` if it is no such
+ * vote.
+ */
+export function expiryListVotedFor(event: SignedEvent): string | undefined {
   if (event.type !== "CommitSnapshot" || !isPayloadOf(event.type, event.payload)) return undefined;
   const [only, other] = event.payload.closed;
   return other === undefined && isExpiryRoot(only?.events) ? only?.session : undefined;

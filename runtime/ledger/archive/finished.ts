@@ -1,9 +1,10 @@
 /**
- * Finds the finished events, which can be archived: without them, the rest still gives the same
- * members, locks, counters, epochs, nonces and chain ends. Membership events and notes are never
- * finished.
+ * Finds the finished events, which can be moved from memory to the archive. An event is finished if
+ * the account's state does not depend on it: the rest still gives the same members, locks,
+ * counters, epochs, nonces and latest event of each author. Membership events and notes (records
+ * outside any protocol session) are never finished.
  */
-import { REMEMBERED } from "../../account/counters.ts";
+import { RESERVATIONS_KEPT } from "../../account/counters.ts";
 import { isPayloadOf } from "../../account/events.ts";
 import { type SessionState, isOver } from "../../account/sessions.ts";
 import type { AccountState } from "../../account/state.ts";
@@ -12,10 +13,13 @@ import { EVENT_HASH, MAX_COUNT, type SignedEvent } from "../../event/envelope.ts
 import { openedStep, readRecord } from "../../event/record.ts";
 import { callerOf } from "../../event/session.ts";
 import { grouped } from "../grouped.ts";
-import { manifestVotedFor } from "./expiry.ts";
+import { expiryListVotedFor } from "./expiry.ts";
 
-/** Events that leave memory together: a session, the votes and releases of one token, or a single event. */
-export interface Unit {
+/**
+ * Events that leave memory together: a session, the votes and releases of one lock token, the votes
+ * for one counter value, or a single event.
+ */
+export interface EventUnit {
   /** The id of the unit's session. Absent for account events. */
   readonly session?: string;
   readonly events: readonly SignedEvent[];
@@ -39,7 +43,7 @@ export interface Replica {
   readonly ends: (author: string) => readonly string[];
   /** Whether the event's predecessor and, in a session, its parents have arrived. */
   readonly isLinked: (event: SignedEvent) => boolean;
-  /** Whether `id` is the id of an expired session, or the hash of an applied manifest. */
+  /** Whether `id` is the id of an expired session, or the hash of an applied expiry list. */
   readonly isExpired: (id: string) => boolean;
 }
 
@@ -55,8 +59,8 @@ const RELEASE = "ReleaseOperationLock.";
 const COUNTER = "Counter.";
 
 /** Returns the groups of events that can leave memory, oldest first. */
-export function finishedUnits(replica: Replica, policy: KeepPolicy): readonly Unit[] {
-  const pinned = pinnedIn(replica);
+export function finishedUnits(replica: Replica, policy: KeepPolicy): readonly EventUnit[] {
+  const pinned = hashesToKeep(replica);
   return [...sessionUnits(replica, policy), ...accountUnits(replica, policy)]
     .filter(({ events }) =>
       events.every((event) => !pinned.has(event.hash) && replica.isLinked(event)),
@@ -64,8 +68,11 @@ export function finishedUnits(replica: Replica, policy: KeepPolicy): readonly Un
     .sort((a, b) => a.epoch - b.epoch);
 }
 
-/** The steps whose events of one iteration form a unit; empty if each event is its own. */
-export function stepsWith(step: string): readonly string[] {
+/**
+ * Returns the steps whose events of one iteration form a unit with this step's, such as a lock's
+ * grants and releases. Empty if each event is its own unit.
+ */
+export function stepsInSameUnit(step: string): readonly string[] {
   const name = step.slice(step.indexOf(".") + 1);
   if (step.startsWith(GRANT) || step.startsWith(RELEASE)) return [GRANT + name, RELEASE + name];
   return step.startsWith(COUNTER) ? [step] : [];
@@ -76,10 +83,14 @@ export function firstNeeded(state: AccountState, step: string): number {
   if (step.startsWith(GRANT)) return state.lock(step.slice(GRANT.length))?.token ?? 1;
   if (!step.startsWith(COUNTER)) return Infinity;
   const { latest } = state.counter(step.slice(COUNTER.length));
-  return latest.at(-REMEMBERED)?.first ?? 1;
+  return latest.at(-RESERVATIONS_KEPT)?.first ?? 1;
 }
 
-function pinnedIn({ events, ends }: Replica): ReadonlySet<string> {
+/**
+ * Returns the hashes of the events that must stay in memory: the ends of each author's hash chain,
+ * and its events with the highest epoch, nonce and iterations.
+ */
+function hashesToKeep({ events, ends }: Replica): ReadonlySet<string> {
   const highest = (
     group: readonly SignedEvent[],
     field: "epoch" | "nonce" | "iteration",
@@ -102,10 +113,14 @@ function pinnedIn({ events, ends }: Replica): ReadonlySet<string> {
   ]);
 }
 
+/**
+ * Returns the sessions that have ended, and whose callers have too. Sessions that a snapshot has
+ * closed are left to compaction.
+ */
 function sessionUnits(
   { state, events: all, isExpired }: Replica,
   { keepsSession }: KeepPolicy,
-): readonly Unit[] {
+): readonly EventUnit[] {
   const sessions = grouped(
     all.filter((event) => !isOfAccount(event)),
     ({ session }) => session,
@@ -119,8 +134,9 @@ function sessionUnits(
       .map(readRecord);
     const opened = records.find((record) => record.kind === "opened");
     const isCallerFinished = (): boolean => isFinished(opened && callerOf(opened.origin));
-    // A stream's earlier segments are finished while it still runs, but a restart resumes in the
-    // last one.
+    // An unbounded loop runs as a series of nested sessions, called segments. One that has
+    // continued into the next is finished even while its caller runs, because a restart resumes in
+    // the last segment.
     const isLeft =
       isOver(session) && sessions.get(id)?.some(({ type }) => type === CONTINUED) === true;
     if (opened?.session.segment !== undefined) return isLeft || isCallerFinished();
@@ -128,20 +144,23 @@ function sessionUnits(
   };
   return [...sessions].flatMap(([session, events]) => {
     if (!EVENT_HASH.test(session) || state.closedRoot(session) !== undefined) return [];
-    const manifests = events.filter(({ hash }) => isExpired(hash)).length;
-    if (manifests < events.length && !isFinished(session)) return [];
-    return [{ session, events, epoch: manifests > 0 ? MAX_COUNT : newest(events) }];
+    const expiryLists = events.filter(({ hash }) => isExpired(hash)).length;
+    if (expiryLists < events.length && !isFinished(session)) return [];
+    return [{ session, events, epoch: expiryLists > 0 ? MAX_COUNT : newestEpoch(events) }];
   });
 }
 
-function accountUnits(replica: Replica, policy: KeepPolicy): readonly Unit[] {
+/**
+ * Returns the groups of account events that have lapsed, and no longer determine a lock or counter.
+ */
+function accountUnits(replica: Replica, policy: KeepPolicy): readonly EventUnit[] {
   const { state } = replica;
   const groups = grouped(
     replica.events.filter(isOfAccount),
-    ({ step, iteration, hash }) => `${stepsWith(step)[0] ?? hash} ${iteration}`,
+    ({ step, iteration, hash }) => `${stepsInSameUnit(step)[0] ?? hash} ${iteration}`,
   );
   return [...groups.values()].flatMap((events) => {
-    if (!events.every((event) => isSettled(event, events, replica, policy))) return [];
+    if (!events.every((event) => hasLapsed(event, events, replica, policy))) return [];
     const votes = grouped(events, ({ authorization: by }) =>
       by.kind === "vote" ? by.constitution : "",
     );
@@ -154,13 +173,17 @@ function accountUnits(replica: Replica, policy: KeepPolicy): readonly Unit[] {
       {
         events,
         hasQuorum,
-        epoch: events[0]?.type === "CommitSnapshot" ? MAX_COUNT : newest(events),
+        epoch: events[0]?.type === "CommitSnapshot" ? MAX_COUNT : newestEpoch(events),
       },
     ];
   });
 }
 
-function isSettled(
+/**
+ * Whether an account event has lapsed: for example, a grant was released or ran out, or a sealing
+ * key is no longer kept.
+ */
+function hasLapsed(
   event: SignedEvent,
   unit: readonly SignedEvent[],
   { isExpired }: Replica,
@@ -181,9 +204,9 @@ function isSettled(
     case "OfferSealingKey":
       return isPayloadOf(type, payload) && !keepsOffer(payload.key, event.author);
     case "CommitSnapshot":
-      return isExpired(manifestVotedFor(event) ?? "");
+      return isExpired(expiryListVotedFor(event) ?? "");
     default:
-      return stepsWith(event.step).length > 0;
+      return stepsInSameUnit(event.step).length > 0;
   }
 }
 
@@ -191,6 +214,6 @@ function isOfAccount({ session, account }: SignedEvent): boolean {
   return session === account;
 }
 
-function newest(events: readonly SignedEvent[]): number {
+function newestEpoch(events: readonly SignedEvent[]): number {
   return events.reduce((latest, { epoch }) => Math.max(latest, epoch), 0);
 }

@@ -1,6 +1,8 @@
 /**
- * Moves events between memory, the archive and expiry. An event is in exactly one of the three. Nothing changes in the
- * archive: a segment that a new event or a removal affects first returns to memory, where the ordinary rules apply.
+ * Moves events between three places: memory, the archive (immutable files called segments), and
+ * expiry (deleted, with only a leaf of two hashes left). An event is in exactly one of them. The
+ * archive never changes: a segment that a new event or a removal affects first returns to memory,
+ * where the ordinary rules apply.
  */
 import { fromHex, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -8,8 +10,14 @@ import type { EventFilter } from "../filter.ts";
 import { eventOfLeaf } from "../snapshot.ts";
 import { unknown } from "../author-chains.ts";
 import { Archive, type Segment } from "./archive.ts";
-import { LEAF_BYTES, MANIFEST, isExpiryRoot, manifestVotedFor, readManifest } from "./expiry.ts";
-import { type Replica, firstNeeded, stepsWith } from "./finished.ts";
+import {
+  LEAF_BYTES,
+  EXPIRY_LIST,
+  isExpiryRoot,
+  expiryListVotedFor,
+  readExpiryList,
+} from "./expiry.ts";
+import { type Replica, firstNeeded, stepsInSameUnit } from "./finished.ts";
 import { KEY_BYTES, SortedTable } from "./table.ts";
 
 export type Link = Pick<SignedEvent, "hash" | "previous">;
@@ -26,14 +34,17 @@ interface Memory extends Pick<Replica, "state" | "ends" | "isLinked"> {
 
 export class History {
   readonly archive = new Archive();
-  /** The leaves of expired events. */
+  /** The leaves of expired events: each event's hash, then its predecessor's. */
   readonly expired = new SortedTable(LEAF_BYTES);
-  /** The ids of expired sessions, and the hashes of applied manifests. */
+  /** The ids of expired sessions, and the hashes of applied expiry lists. */
   readonly expiredIds = new SortedTable(KEY_BYTES);
   /** The index tables, in the order in which a checkpoint stores them. */
   readonly tables = [this.archive.events, this.archive.sessions, this.expired, this.expiredIds];
-  /** Manifests in memory that are not applied, by hash. */
-  readonly #manifests = new Map<string, SignedEvent>();
+  /**
+   * The expiry lists in memory that are not applied yet, by hash. Each names events to delete once
+   * a quorum votes for it.
+   */
+  readonly #expiryLists = new Map<string, SignedEvent>();
   readonly memory: Memory;
   #mayExpire = false;
 
@@ -45,7 +56,9 @@ export class History {
     return this.archive.events.has(hash) || this.expired.has(hash);
   }
 
-  /** The predecessor of an expired event. */
+  /**
+   * Returns the hash of an expired event's predecessor, or `unknown` if the event has not expired.
+   */
   before(hash: string): string | undefined | typeof unknown {
     const previous = this.expired.get(hash);
     return previous === undefined ? unknown : eventOfLeaf(hash + toHex(previous)).previous;
@@ -70,11 +83,14 @@ export class History {
       for (const event of this.archive.take(segment)) this.memory.load(event);
   }
 
-  /** Moves the archived session or token that a new event belongs to back into memory. */
+  /**
+   * Moves the archived session, or the votes on a lock or counter, that a new event belongs to back
+   * into memory.
+   */
   unarchiveFor({ account, session, step: own, iteration }: SignedEvent): void {
     if (this.archive.segments.size === 0) return;
     if (session !== account) return this.unarchive(this.archive.segmentOf("sessions", session));
-    for (const step of stepsWith(own))
+    for (const step of stepsInSameUnit(own))
       for (const segment of this.archive.matching({ step, iteration })) this.unarchive(segment);
   }
 
@@ -96,17 +112,19 @@ export class History {
       if (decided >= firstNeeded(this.memory.state, step)) this.unarchive(segment);
   }
 
-  /** Admitted manifests that have no quorum yet. */
+  /** Returns the admitted expiry lists that have no quorum yet. */
   manifests(): readonly SignedEvent[] {
-    return [...this.#manifests.values()].filter(({ hash }) => this.memory.get(hash) !== undefined);
+    return [...this.#expiryLists.values()].filter(
+      ({ hash }) => this.memory.get(hash) !== undefined,
+    );
   }
 
   /**
-   * Whether the event is an approved manifest or a vote for a manifest. A deletion cannot be
-   * undone, so these count even if their authors are removed.
+   * Whether the event is an approved expiry list, or a vote for an expiry list. A deletion cannot
+   * be undone, so these count even if their authors are removed.
    */
   isPermanent(event: SignedEvent): boolean {
-    if (event.type !== MANIFEST) return manifestVotedFor(event) !== undefined;
+    if (event.type !== EXPIRY_LIST) return expiryListVotedFor(event) !== undefined;
     return (
       this.expiredIds.has(event.hash) || isExpiryRoot(this.memory.state.closedRoot(event.hash))
     );
@@ -121,23 +139,29 @@ export class History {
     return event === undefined ? this.has(hash) : this.isPermanent(event);
   }
 
-  /** Called for each event that enters memory. */
+  /**
+   * Called for each event that enters memory, to track expiry lists and the votes that may approve
+   * them.
+   */
   note(event: SignedEvent): void {
-    if (event.type === MANIFEST && !this.expiredIds.has(event.hash))
-      this.#manifests.set(event.hash, event);
-    if (event.type === MANIFEST || event.authorization.kind === "vote") this.#mayExpire = true;
+    if (event.type === EXPIRY_LIST && !this.expiredIds.has(event.hash))
+      this.#expiryLists.set(event.hash, event);
+    if (event.type === EXPIRY_LIST || event.authorization.kind === "vote") this.#mayExpire = true;
   }
 
-  /** Applies the manifests that have a quorum. Call it only once their votes are stored. Returns whether there were any. */
+  /**
+   * Applies the expiry lists that have a quorum. Call it only once their votes are stored. Returns
+   * whether there were any.
+   */
   expire(): boolean {
     if (!this.#mayExpire) return false;
     this.#mayExpire = false;
-    const approved = this.manifests().filter((manifest) => this.isPermanent(manifest));
-    for (const manifest of approved) {
-      const { leaves, sessions } = readManifest(manifest);
+    const approved = this.manifests().filter((expiryList) => this.isPermanent(expiryList));
+    for (const expiryList of approved) {
+      const { leaves, sessions } = readExpiryList(expiryList);
       this.unarchiveLeaves(leaves);
-      this.#manifests.delete(manifest.hash);
-      this.forget(leaves, [...sessions, manifest.hash]);
+      this.#expiryLists.delete(expiryList.hash);
+      this.forget(leaves, [...sessions, expiryList.hash]);
     }
     return approved.length > 0;
   }

@@ -1,6 +1,6 @@
 /** Chooses the finished events that move to the archive. Only a ledger on disk has an archive. */
 import { finishedUnits } from "./finished.ts";
-import type { KeepPolicy, Unit } from "./finished.ts";
+import type { KeepPolicy, EventUnit } from "./finished.ts";
 import type { History } from "./history.ts";
 
 /**
@@ -9,17 +9,20 @@ import type { History } from "./history.ts";
  */
 const RECENT = 64;
 
-/** @throws the store's error if a write fails; no event has moved then */
+/**
+ * Moves the finished events, except recent arrivals, from memory to the archive.
+ * @throws the store's error if a write fails; no event has moved then
+ */
 export function archiveFinished(history: History, policy: KeepPolicy): void {
   const recent = new Set(history.memory.events().slice(-RECENT));
-  const units = finished(history, policy).filter(
+  const units = finishedInMemory(history, policy).filter(
     ({ events }) => !events.some((event) => recent.has(event)),
   );
   history.archive.add(units);
   history.memory.evict(units.flatMap(({ events }) => events));
 }
 
-export function finished(history: History, policy: KeepPolicy): readonly Unit[] {
+export function finishedInMemory(history: History, policy: KeepPolicy): readonly EventUnit[] {
   const isExpired = (id: string): boolean => history.expiredIds.has(id);
   return finishedUnits({ ...history.memory, events: history.memory.events(), isExpired }, policy);
 }

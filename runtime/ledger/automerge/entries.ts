@@ -23,7 +23,7 @@ export interface DecodedChange {
 }
 
 /** The key prefix for the list of a closed session's events. An event's key is its hash alone. */
-export const CLOSED = "closed/";
+export const CLOSED_PREFIX = "closed/";
 
 /** The size limit for a closed session's list, above the longest that a replica sends. */
 const MAX_LIST_BYTES = 512 * 1024;
@@ -34,7 +34,7 @@ const KEY = /^(?:closed\/)?[0-9a-f]{64}$/;
  * Matches the Automerge objects that may hold entries: the root, or one of the maps over which
  * format 0 spread the account's events.
  */
-const HOME = /^(?:_root|\d+@0{32})$/;
+const ENTRY_CONTAINER = /^(?:_root|\d+@0{32})$/;
 
 /** Whether a key of the document belongs to the ledger. Other keys are the application's. */
 export function isEntryKey(key: unknown): key is string {
@@ -61,14 +61,15 @@ export function entriesOf(decode: () => DecodedChange | null | undefined): reado
   return ops.flatMap(({ obj, key = "", value }) => {
     // Automerge's decoder gives bytes, and nothing else, as an array of numbers.
     const bytes = Array.isArray(value) && fits(key, value) ? new Uint8Array(value) : value;
-    return HOME.test(obj) ? (entryOf(key, bytes) ?? []) : [];
+    return ENTRY_CONTAINER.test(obj) ? (entryOf(key, bytes) ?? []) : [];
   });
 }
 
 /** Checks an entry's key and size, so that an oversized value is not even hashed. */
 function fits(key: string, { length }: { readonly length: number }): boolean {
   return (
-    isEntryKey(key) && length <= (key.startsWith(CLOSED) ? MAX_LIST_BYTES : EVENT_LIMITS.maxBytes)
+    isEntryKey(key) &&
+    length <= (key.startsWith(CLOSED_PREFIX) ? MAX_LIST_BYTES : EVENT_LIMITS.maxBytes)
   );
 }
 

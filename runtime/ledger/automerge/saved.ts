@@ -3,7 +3,7 @@
  */
 
 import type { SignedEvent } from "../../event/envelope.ts";
-import { CLOSED, entriesOf, putEntries } from "./entries.ts";
+import { CLOSED_PREFIX, entriesOf, putEntries } from "./entries.ts";
 import { type Library, automerge } from "./library.ts";
 
 /**
@@ -20,7 +20,7 @@ export function eventsInChunk(
   try {
     return (isDocument ? changesOf(library, chunk) : [chunk])
       .flatMap((change) => entriesOf(() => library.decodeChange(change)))
-      .flatMap(({ key, bytes }) => (key.startsWith(CLOSED) ? [] : [bytes]));
+      .flatMap(({ key, bytes }) => (key.startsWith(CLOSED_PREFIX) ? [] : [bytes]));
   } catch {
     return undefined;
   }

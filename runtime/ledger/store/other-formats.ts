@@ -7,7 +7,7 @@ import { EVENT_LIMITS, readEvent } from "../../event/envelope.ts";
 import { newerMessage } from "../../value/newer-message.ts";
 import { formatOf } from "../format-support.ts";
 import { FORMAT, newerFormat } from "../../format.ts";
-import { objectionTo } from "../admission.ts";
+import { checkForm } from "../admission.ts";
 import type { Ledger } from "../ledger.ts";
 import { readCbor } from "../../value/cbor.ts";
 import { isPlainObject } from "../../value/plain.ts";
@@ -37,7 +37,7 @@ function listsDevices(payload: Uint8Array): boolean {
 export function refuseNewerEvent(path: string, bytes: Uint8Array): void {
   const reading = readEvent(bytes, EVENT_LIMITS);
   const isUnknown = reading.ok
-    ? "reason" in objectionTo(reading.event, reading.event.account)
+    ? "reason" in checkForm(reading.event, reading.event.account)
     : reading.fault === "UnknownVersion" || beginsEnvelope(bytes);
   if (isUnknown) throw newerMessage(path, bytes) ?? newerFormat(path);
 }

@@ -14,7 +14,7 @@ import type { ErrorPlace } from "../../../dsl/errors/errors.ts";
 import { detached } from "../../event/detached.ts";
 import { equalBytes, labelled, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { saidIn } from "../../event/group-signed.ts";
+import { authorPayload } from "../../event/group-signed.ts";
 import { confirmedStep, openedStep } from "../../event/record.ts";
 import type { Commitment } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
@@ -275,7 +275,7 @@ export class ResultCheck {
     const nodes = scriptFacts(script).nodes.filter((node) => node.label === label);
     if (nodes.some(({ instruction }) => instruction === "RunSubProtocol")) return true;
     const hasPayload = (event: SignedEvent | undefined, value: unknown): boolean =>
-      event !== undefined && sameValue(fromWire(saidIn(event.payload)), value);
+      event !== undefined && sameValue(fromWire(authorPayload(event.payload)), value);
     const isSigned = (item: unknown): boolean =>
       isPlainObject(item) &&
       typeof item["hash"] === "string" &&

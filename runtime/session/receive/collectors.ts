@@ -9,7 +9,7 @@ import type { Blame } from "../../../dsl/errors/errors.ts";
 import { addressedStep, labelOf } from "../../event/addressed.ts";
 import { detached } from "../../event/detached.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { draftOf, readSigned, saidIn } from "../../event/group-signed.ts";
+import { draftOf, readSigned, authorPayload } from "../../event/group-signed.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
 import { openPayload, sealedEvent } from "../../event/sealed.ts";
 import { membersOf } from "../../event/session.ts";
@@ -288,7 +288,7 @@ export class Collectors {
       sealed === undefined
         ? readSigned(event, signed, groupKey, parser)
         : readSigned(sealedEvent(event), signed, groupKey);
-    let wire = event.authorization === "device" ? payload : saidIn(payload);
+    let wire = event.authorization === "device" ? payload : authorPayload(payload);
     const sealedPlace = { session, step, iteration, event, from, to: device.id };
     const parsed =
       sealed === undefined || "issue" in reading

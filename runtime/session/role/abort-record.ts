@@ -13,7 +13,7 @@ import { reasonNamed } from "../../../dsl/errors/reasons.ts";
 import { openingOf, quotedRecord, translateRecord } from "../../compat/abort-reasons.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { peerText } from "../../event/peer-text.ts";
-import { plainBlames, readRecord, shortened } from "../../event/record.ts";
+import { plainBlames, readRecord, truncateReason } from "../../event/record.ts";
 import type { AbortCause } from "../../wait/aborts.ts";
 
 type Reading = Omit<AbortCause, "author"> & {
@@ -32,11 +32,13 @@ export function abortRecord(
   hasUndo = false,
 ): AbortPayload {
   const { code, what, reason = "Failed" } = error;
-  const sentence = shortened(`${code}: ${what}`);
+  const sentence = truncateReason(`${code}: ${what}`);
   const opening = openingOf(sentence);
   const tag = readAbort(sentence).reason === reason ? "" : ` [reason=${reason}]`;
   return {
-    reason: shortened(opening + tag + (hasUndo ? " [undo]" : "") + sentence.slice(opening.length)),
+    reason: truncateReason(
+      opening + tag + (hasUndo ? " [undo]" : "") + sentence.slice(opening.length),
+    ),
     blamed: plainBlames([...error.blamed, ...blamed]),
   };
 }

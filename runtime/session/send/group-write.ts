@@ -1,7 +1,7 @@
 /** Writes an event that needs the threshold signature of the account's devices, the group. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AnyEvent } from "../../../dsl/model/event.ts";
-import { readSigned, saidIn } from "../../event/group-signed.ts";
+import { readSigned, authorPayload } from "../../event/group-signed.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
 import { anything } from "../../schema.ts";
 import type { Task } from "../../task.ts";
@@ -41,7 +41,7 @@ export function* writeForGroup(content: StepContent, env: RoleEnv, outlet: Outle
   // asynchronous one.
   const type = { ...event, schema: anything() };
   const signed = earlier?.payload ?? (yield* signedByGroup(type, draft, env, outlet));
-  return saidIn(outlet.writer.writeStep({ ...content, wire: signed }).payload);
+  return authorPayload(outlet.writer.writeStep({ ...content, wire: signed }).payload);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Sends a step's payload: encodes it, seals it if it is for one device, gets the group's signature if needed, and writes it. */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { addressedStep } from "../../event/addressed.ts";
-import { saidIn } from "../../event/group-signed.ts";
+import { authorPayload } from "../../event/group-signed.ts";
 import { validatePayload } from "../../event/record.ts";
 import { sealedEvent } from "../../event/sealed.ts";
 import { membersOf } from "../../event/session.ts";
@@ -45,7 +45,7 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
     ? wire
     : event.authorization === "device"
       ? earlier.payload
-      : saidIn(earlier.payload);
+      : authorPayload(earlier.payload);
   const value = yield* readBack({ label, step, iteration, event, wire: sent }, env);
   // Nothing is sent before the answers that it depends on are durable.
   yield* env.secret.journal.flush();

@@ -7,7 +7,7 @@ import {
 } from "../../../protocols/index.ts";
 import type { CountersigningOptions, KeyShare } from "../../../protocols/index.ts";
 import { dealTrialKey } from "../../../protocols/trial-dealer.ts";
-import { amended } from "../../../runtime/account/amendment.ts";
+import { amendConstitution } from "../../../runtime/account/amendment.ts";
 import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import {
@@ -55,7 +55,7 @@ export function companyOf(
   const about = { account: roster.account, members: names, threshold };
   const { publicPackage, shareOf } = dealTrialKey(about, seededEntropy("company"));
   const keys = [{ ...groupKeyOf(publicPackage, 0), keyset: "sig" }];
-  const next = amended(roster.constitution, { keys }, () => []);
+  const next = amendConstitution(roster.constitution, { keys }, () => []);
   const vote = { constitution: plainConstitution(next) };
   const alice = { id: "alice", voting: votesOfAlice };
   ledger("alice").append(voteEvent(ledger("alice"), alice, "AdoptConstitution", vote, 0).bytes);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 
 import { accountRoster } from "../../../runtime/account/authority.ts";
-import { amended, successionFault } from "../../../runtime/account/amendment.ts";
+import { amendConstitution, successionFault } from "../../../runtime/account/amendment.ts";
 import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import type { Constitution, GroupKey } from "../../../runtime/account/constitution.ts";
 import type { DeviceMember } from "../../../runtime/event/device.ts";
@@ -74,7 +74,7 @@ describe("a key that devices share", () => {
     packageHash: new Uint8Array(32).fill(made),
   });
   const next = (before: Constitution, ...keys: readonly GroupKey[]) =>
-    amended(before, { keys }, () => []);
+    amendConstitution(before, { keys }, () => []);
   const shared = next(constitution, key("dkd", 4), key("link", 0));
 
   test("is changed only under a later lock than it was made under", () => {

@@ -1,6 +1,6 @@
 /** Attacks on an account that went through before its devices voted. Random ones are in `lives.test.ts`. */
 import { expect, test } from "vitest";
-import { amended } from "../../../runtime/account/amendment.ts";
+import { amendConstitution } from "../../../runtime/account/amendment.ts";
 import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import type { Constitution } from "../../../runtime/account/constitution.ts";
 import { heightKey } from "../../../runtime/crypto/voting-key.ts";
@@ -22,7 +22,7 @@ async function votesOf(thieves: readonly Phone[], past: readonly Constitution[])
   const votes: Uint8Array[] = [];
   const mallory = await new Phone("mallory").member(0);
   for (const on of past) {
-    const evil = amended(on, { add: [mallory] }, () => []);
+    const evil = amendConstitution(on, { add: [mallory] }, () => []);
     const ledger = new MemoryLedger({
       account: found(past[0]).hash,
       constitution: on,
@@ -70,7 +70,7 @@ test("what a device signed for something else is no vote", async () => {
   const [alice] = await accountOf("alice");
   const { ledger, device } = alice;
   const on = ledger.state.constitution;
-  const evil = amended(on, { add: [await new Phone("mallory").member(0)] }, () => []);
+  const evil = amendConstitution(on, { add: [await new Phone("mallory").member(0)] }, () => []);
   const payload = { constitution: plainConstitution(evil) };
   const talk = factEvent(ledger, device, "ProposeConstitution", payload, 0);
   const { bytes: _bytes, hash: _hash, ...body } = talk;

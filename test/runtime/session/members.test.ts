@@ -1,7 +1,7 @@
 /** Who can take part in a session: whoever belongs to the account when it starts. */
 import { expect, it } from "vitest";
 import { auction } from "../../fixtures/protocols/auction/generated/auction.protocol.ts";
-import { amended } from "../../../runtime/account/amendment.ts";
+import { amendConstitution } from "../../../runtime/account/amendment.ts";
 import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
 import { voteEvent } from "../../../runtime/membership/propose.ts";
@@ -15,7 +15,7 @@ const agentOf = (id: string) =>
 
 /** Erin joins, carol becomes a guardian of the account, and dave leaves. */
 function goOn(): void {
-  const next = amended(
+  const next = amendConstitution(
     ledger.state.constitution,
     {
       add: [

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { AnyEvent } from "../../../dsl/model/event.ts";
 import type { Contribution } from "../../../dsl/model/action.ts";
-import { amended } from "../../../runtime/account/amendment.ts";
+import { amendConstitution } from "../../../runtime/account/amendment.ts";
 import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import type { Session } from "../../../runtime/index.ts";
 import type { EventBody } from "../../../runtime/event/envelope.ts";
@@ -28,7 +28,9 @@ const ledger = () => stage.ledger("alice");
 /** What an account's devices vote for that takes one of them out; of what it wrote, this counts. */
 function remove(device: string, last?: { readonly hash: string }): void {
   const { constitution } = ledger().state;
-  const next = amended(constitution, { remove: [device] }, () => [last?.hash ?? []].flat());
+  const next = amendConstitution(constitution, { remove: [device] }, () =>
+    [last?.hash ?? []].flat(),
+  );
   const payload = { constitution: plainConstitution(next) };
   const id = "alice";
   const cast = voteEvent(ledger(), { id, voting: votesOfAlice }, "AdoptConstitution", payload, 9);

@@ -9,16 +9,16 @@ import { signEvent } from "../../../../runtime/event/envelope.ts";
 import type { EventBody, SignedEvent } from "../../../../runtime/event/envelope.ts";
 import {
   canExpire,
-  expirable,
+  chooseEventsToExpire,
   expiryVote,
-  manifestFor,
+  expiryListFor,
 } from "../../../../runtime/ledger/archive/expirable.ts";
 import type { History } from "../../../../runtime/ledger/archive/history.ts";
 import { formatOf } from "../../../../runtime/ledger/format-support.ts";
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { recentEvents } from "../../../../runtime/ledger/live.ts";
 import { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
-import { MANIFEST, MAX_LEAVES } from "../../../../runtime/ledger/archive/expiry.ts";
+import { EXPIRY_LIST, MAX_LEAVES } from "../../../../runtime/ledger/archive/expiry.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { requireAdmitted } from "../../../../runtime/membership/cast-vote.ts";
 import { integer, record } from "../../../../runtime/schema.ts";
@@ -76,7 +76,7 @@ export function startRetention(context: AccountContext): void {
     signal,
     ledger.subscribe(
       ({ type, session }) =>
-        (type === MANIFEST || session === retentionNotes.session) && reconciler.wake(),
+        (type === EXPIRY_LIST || session === retentionNotes.session) && reconciler.wake(),
     ),
   );
 }
@@ -142,7 +142,7 @@ class Expiry {
 
   #propose(before: number): void {
     const { ledger, time, reconciler } = this.#context;
-    const events = expirable(this.#history, before, keptByAccount(ledger, time.epoch()));
+    const events = chooseEventsToExpire(this.#history, before, keptByAccount(ledger, time.epoch()));
     // A large batch suggests that more events have expired, so propose again in the next epoch
     // instead of the next day.
     this.#nextProposal = time.epoch() + (events.length > MAX_LEAVES / 2 ? 1 : DAY);
@@ -161,15 +161,15 @@ function writeManifest(
     version: 1,
     account: ledger.account,
     session: toHex(device.random(32)),
-    step: MANIFEST,
+    step: EXPIRY_LIST,
     iteration: before,
     author: device.id,
     nonce: 0,
     ...present({ previous: ledger.ends(device.id)[0] }),
     parents: [],
     epoch: time.epoch(),
-    type: MANIFEST,
-    payload: manifestFor(events),
+    type: EXPIRY_LIST,
+    payload: expiryListFor(events),
     authorization: { kind: "device" },
   };
   requireAdmitted(ledger, signEvent(body, device.signing.secretKey, device.signing));

@@ -6,7 +6,7 @@ import type { Verdict } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { Asking } from "../../../../protocols/index.ts";
 import type { KeyPlan, PlannedKey } from "../../../../protocols/key-change/context.ts";
-import { amended } from "../../../../runtime/account/amendment.ts";
+import { amendConstitution } from "../../../../runtime/account/amendment.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import type { Proposal } from "../../../../runtime/index.ts";
 import type { KeyChange } from "../options.ts";
@@ -192,7 +192,9 @@ export function previewOf(
     const named = context.keys.require(keyset);
     return { ...named, threshold, token: named.token + 1 };
   });
-  const next = amended(ledger.state.constitution, { keys, remove }, (id) => ledger.ends(id));
+  const next = amendConstitution(ledger.state.constitution, { keys, remove }, (id) =>
+    ledger.ends(id),
+  );
   return {
     from,
     next,

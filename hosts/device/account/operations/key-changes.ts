@@ -3,7 +3,7 @@
  * which `Proposer` then runs.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
-import { amended } from "../../../../runtime/account/amendment.ts";
+import { amendConstitution } from "../../../../runtime/account/amendment.ts";
 import { devicesIn, isDeviceList } from "../calls.ts";
 import { generatesKey } from "../key-change/context.ts";
 import {
@@ -124,7 +124,7 @@ export class KeyChanges {
       if (drafted === undefined) return undefined;
       // Called only for validation: `amended` throws for a removal that the account could not
       // adopt.
-      amended(ledger.state.constitution, { remove: drafted.remove }, () => []);
+      amendConstitution(ledger.state.constitution, { remove: drafted.remove }, () => []);
       changed = ["make", "entrust"].includes(drafted.operation) ? [] : drafted.keys;
       for (const { keyset, threshold } of changed)
         if (!isChosen(keyset)) recordForcedThreshold(this.#context, keyset, threshold);

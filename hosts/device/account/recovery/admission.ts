@@ -2,7 +2,7 @@
  * The guardian that starts a recovery adds the new device to its roster before it opens the
  * session. This file rolls that admission back if no session follows, as after a crash.
  */
-import { amended } from "../../../../runtime/account/amendment.ts";
+import { amendConstitution } from "../../../../runtime/account/amendment.ts";
 import { fromHex, toHex } from "../../../../runtime/crypto/hash.ts";
 import { changedBack } from "../../../../runtime/index.ts";
 import type { AccountRoster, Ledger } from "../../../../runtime/index.ts";
@@ -85,7 +85,7 @@ export function beforeAdmission(ledger: Ledger): AccountRoster | undefined {
   const isAdmission =
     add.length > 0 &&
     constitution.previous === before.constitution.hash &&
-    amended(before.constitution, { add }, () => []).hash === constitution.hash;
+    amendConstitution(before.constitution, { add }, () => []).hash === constitution.hash;
   return isAdmission && !votedConstitutions(ledger).has(constitution.hash) ? before : undefined;
 }
 

@@ -2,7 +2,7 @@
  * Detects that the surviving devices have changed the constitution that a recovery started from.
  * Committing that recovery would split the account.
  */
-import { amended } from "../../../../runtime/account/amendment.ts";
+import { amendConstitution } from "../../../../runtime/account/amendment.ts";
 import { successorIn } from "../../../../runtime/account/successor.ts";
 import { isPayloadOf } from "../../../../runtime/account/events.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
@@ -48,7 +48,7 @@ function lossSigners(ledger: Ledger, base: Constitution): readonly string[] {
       .filter(({ payload }) => payload.report === report.hash);
     return signed
       .filter(({ author }) => author === report.author)
-      .map(({ payload }) => amended(base, { remove: [lost] }, () => payload.last))
+      .map(({ payload }) => amendConstitution(base, { remove: [lost] }, () => payload.last))
       .flatMap((next) => lossProof([report, ...signed], base, next, []))
       .map(({ author }) => author);
   });

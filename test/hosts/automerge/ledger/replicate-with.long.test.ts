@@ -7,11 +7,11 @@ import { replicateWith } from "../../../../hosts/automerge/index.ts";
 import { sha256Hex } from "../../../../runtime/crypto/hash.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
 import {
-  expirable,
+  chooseEventsToExpire,
   expiryVote,
-  manifestFor,
+  expiryListFor,
 } from "../../../../runtime/ledger/archive/expirable.ts";
-import { MANIFEST } from "../../../../runtime/ledger/archive/expiry.ts";
+import { EXPIRY_LIST } from "../../../../runtime/ledger/archive/expiry.ts";
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
 import { documentOf, readDocument } from "../../../../runtime/ledger/sync/document.ts";
@@ -267,8 +267,8 @@ describe("a ledger", () => {
   test("agrees on expired events with a new peer, and does not write them again", async () => {
     const workload = new Workload().run(8);
     const { handle, ledger, time } = replica(newHandle(), workload.ledger);
-    const old = expirable(ledger.history, 5, policy);
-    const manifest = { session: "ab".repeat(32), type: MANIFEST, payload: manifestFor(old) };
+    const old = chooseEventsToExpire(ledger.history, 5, policy);
+    const manifest = { session: "ab".repeat(32), type: EXPIRY_LIST, payload: expiryListFor(old) };
     workload.vote("CommitSnapshot", expiryVote(workload.write(bob, { ...manifest, iteration: 5 })));
     empty(handle);
     const peer = replica(newHandle(), new MemoryLedger(ledger.state.roster));

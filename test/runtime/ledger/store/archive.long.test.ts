@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { toHex } from "../../../../runtime/crypto/hash.ts";
 import { eventHash } from "../../../../runtime/event/envelope.ts";
-import { MANIFEST } from "../../../../runtime/ledger/archive/expiry.ts";
+import { EXPIRY_LIST } from "../../../../runtime/ledger/archive/expiry.ts";
 import { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
 import { snapshotOf } from "../../../../runtime/ledger/snapshot.ts";
 import { makeReceipt } from "../../../../runtime/receipt/make.ts";
@@ -16,9 +16,9 @@ import { sized } from "../../../seed.ts";
 import { Workload, alice, bob, policy, random, roster, summary } from "./workload.ts";
 import {
   canExpire,
-  expirable,
+  chooseEventsToExpire,
   expiryVote,
-  manifestFor,
+  expiryListFor,
 } from "../../../../runtime/ledger/archive/expirable.ts";
 
 const all = [random(32), random(32)];
@@ -233,21 +233,24 @@ describe("a ledger with an archive", () => {
 });
 
 describe("expiry", () => {
-  const propose = (workload: Workload, events = expirable(workload.ledger.history, 40, policy)) =>
+  const propose = (
+    workload: Workload,
+    events = chooseEventsToExpire(workload.ledger.history, 40, policy),
+  ) =>
     workload.write(bob, {
       session: toHex(random(32)),
-      type: MANIFEST,
+      type: EXPIRY_LIST,
       iteration: 40,
-      payload: manifestFor(events),
+      payload: expiryListFor(events),
     });
 
   it("gets no vote for recent events, half a lock or unknown events", () => {
     const workload = new Workload(base);
     const { history } = workload.ledger;
-    const old = expirable(history, 40, policy);
+    const old = chooseEventsToExpire(history, 40, policy);
     const verdicts = [
       old,
-      expirable(history, 41, policy),
+      chooseEventsToExpire(history, 41, policy),
       old.filter(({ type }) => type !== "GrantOperationLock"),
       old.map((event) => ({ ...event, previous: first })),
     ].map((events) => canExpire(history, propose(workload, events), 40, policy));

@@ -1,6 +1,6 @@
 /** An account's everyday history, written to a ledger without an archive: the reference for those that have one. */
 import { accountRoster } from "../../../../runtime/account/authority.ts";
-import { amended } from "../../../../runtime/account/amendment.ts";
+import { amendConstitution } from "../../../../runtime/account/amendment.ts";
 import { plainConstitution } from "../../../../runtime/account/constitution.ts";
 import type { AccountEventName, AccountPayload } from "../../../../runtime/account/events.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
@@ -119,7 +119,7 @@ export class Workload {
   /** Removes bob, whose last valid event is the one in this round's session. */
   removeBob(round: number): void {
     const last = this.ledger.events({ session: this.sessions[round] ?? "", authors: ["bob"] });
-    const next = amended(this.ledger.state.constitution, { remove: ["bob"] }, () =>
+    const next = amendConstitution(this.ledger.state.constitution, { remove: ["bob"] }, () =>
       last.map(({ hash }) => hash),
     );
     this.vote("AdoptConstitution", { constitution: plainConstitution(next) });

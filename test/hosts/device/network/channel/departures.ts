@@ -1,5 +1,5 @@
 /** An account of five devices with a vote, frank who has none, and the guardian grace. */
-import { amended } from "../../../../../runtime/account/amendment.ts";
+import { amendConstitution } from "../../../../../runtime/account/amendment.ts";
 import { plainConstitution } from "../../../../../runtime/account/constitution.ts";
 import { votingKeyOf } from "../../../../../runtime/crypto/voting-key.ts";
 import {
@@ -38,7 +38,7 @@ export async function accountOf() {
   };
   const remove = (leaving: string): void => {
     const { constitution } = ledger.state;
-    const next = amended(constitution, { remove: [leaving] }, (id) => ledger.ends(id));
+    const next = amendConstitution(constitution, { remove: [leaving] }, (id) => ledger.ends(id));
     const payload = { constitution: plainConstitution(next) };
     const votes = next.voters.map(({ id }) =>
       voteEvent(ledger, { id, voting: votesOfAlice }, "AdoptConstitution", payload, 0),
