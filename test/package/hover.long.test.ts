@@ -78,10 +78,11 @@ it("shows an example of each verb and each host", () => {
   ];
   const shown = hoverAt(uses);
   const withoutExample = uses.filter((use, index) => {
+    const tags = shown[index]?.tags ?? [];
     // A deprecated member, such as `loop`, only names the verb to use in its place.
-    if (shown[index]?.tags.some((tag) => tag.startsWith("@deprecated Not a verb"))) return false;
+    if (tags.some((tag) => tag.startsWith("@deprecated Not a verb"))) return false;
     const [, call = use] = /\|([\w.]+\()/.exec(use) ?? [];
-    return !shown[index]?.tags.some((tag) => tag.startsWith("@example") && tag.includes(call));
+    return !tags.some((tag) => tag.startsWith("@example") && tag.includes(call));
   });
   expect(withoutExample).toEqual([]);
 });
