@@ -227,6 +227,10 @@ export class DeviceNetwork {
     return inbox;
   }
 
+  /**
+   * Starts using an authenticated connection: dispatches its messages by kind, and ranks it among
+   * the peer's connections. On a relayed one, it also tries to set up a direct connection.
+   */
   #addConnection(peer: string, channel: WatchedChannel, way: Way): void {
     const signals = new Inbox();
     const connections = (): readonly DeviceConnection[] => this.#connections.get(peer) ?? [];

@@ -97,6 +97,11 @@ class Expiry {
     onClose(context.signal, () => this.#cancelTimer());
   }
 
+  /**
+   * Returns this device's next task: to vote on the recent manifests or, if there is none and it is
+   * the first online voter, to propose one. Nothing expires until every member supports expiry and
+   * every voter has chosen a retention.
+   */
   due(): readonly DueWork[] {
     const { ledger, device, time } = this.#context;
     const { members, quorum } = ledger.state.constitution;

@@ -75,9 +75,9 @@ export class Eviction {
     const tombstones = [...this.#options.library.documents.keys()]
       .filter((id) => this.#isRemoved(id))
       .map((id) => ({ id, part: TOMBSTONE }));
-    // A tombstone marks a document as removed, and must reach the log before that document's data
-    // is erased along with older tombstones. A relay without headroom may refuse them until space
-    // has been freed, so they are tried again at the end.
+    // A tombstone marks a document as removed. Post them all again first, so that the segments with
+    // the old ones can be erased. A relay without headroom may refuse them until space has been
+    // freed, so they are tried again at the end.
     const hasTombstones = await this.#postAll(tombstones);
     for (const [log, segments] of indexes) await this.#eraseWaste(log, segments, hasTombstones);
     for (const [log, segments] of indexes)

@@ -1,6 +1,6 @@
 /**
  * The encrypted relay channel through which an account's members communicate. It has a *mailbox*,
- * which stores events for offline members, and a *meeting*, where online members find each other. A
+ * which stores events for offline members, and a topic on which online members find each other. A
  * removed member knows the channel's key, so the others rotate it. The new key is announced on the
  * `Board`, a log whose own key never changes, where a device that was offline finds it.
  */

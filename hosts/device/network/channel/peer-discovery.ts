@@ -107,7 +107,7 @@ export class PeerDiscovery {
   readonly #reportNewer = newerReporter("a message from another device", (error) =>
     this.#options.onError?.(error),
   );
-  readonly #own: Uint8Array;
+  readonly #ownAddress: Uint8Array;
   readonly #topic: RelayTopic;
   readonly #peers = new Map<string, Peer>();
   readonly #attempts = new Map<string, number>();
@@ -117,9 +117,9 @@ export class PeerDiscovery {
 
   constructor(options: PeerDiscoveryOptions) {
     this.#options = options;
-    this.#own = options.random(NAME_BYTES);
+    this.#ownAddress = options.random(NAME_BYTES);
     this.#topic = options.relay.topic(options.relayChannel.document("meeting"), {
-      address: toHex(this.#own),
+      address: toHex(this.#ownAddress),
       onMessage: this.#receive,
       onConnect: this.#onConnect,
       notices: this.#notices(),
@@ -205,7 +205,7 @@ export class PeerDiscovery {
   }
 
   #seal(fields: Omit<TopicMessage, "from">): Uint8Array {
-    return this.#options.relayChannel.seal(encode({ from: this.#own, ...fields }));
+    return this.#options.relayChannel.seal(encode({ from: this.#ownAddress, ...fields }));
   }
 
   #publish(fields: Omit<TopicMessage, "from">): void {
@@ -213,6 +213,11 @@ export class PeerDiscovery {
     this.#topic.publish(sealed, fields.to && toHex(fields.to));
   }
 
+  /**
+   * Handles a message on the topic: a relay's notice about a peer, a greeting, which opens a
+   * channel, a payload, or the closing of a channel. An empty message means that the relay has
+   * dropped some.
+   */
   readonly #receive = (sealed: Uint8Array): void => {
     if (sealed.length === 0) return this.#recheckPeers();
     const opened = this.#options.relayChannel.open(sealed);
@@ -220,7 +225,7 @@ export class PeerDiscovery {
     if (reading?.ok !== true || !fits(topicMessage, reading.value))
       return this.#reportNewer(opened);
     const { from, to, message, isOver, lost } = reading.value;
-    const own = toHex(this.#own);
+    const own = toHex(this.#ownAddress);
     if (toHex(from) === own && lost !== undefined) return this.#recheckPeers();
     if (toHex(from) === own || (to !== undefined && toHex(to) !== own)) return;
     const known = this.#peers.get(toHex(from));
@@ -260,6 +265,10 @@ export class PeerDiscovery {
     peer.onPresence?.("overdue");
   }
 
+  /**
+   * Opens a channel to a newly heard peer and passes it to `found`. Returns `undefined` if a limit
+   * forbids that.
+   */
   #addPeer(to: Uint8Array): Peer | undefined {
     const attempts = this.#attempts.get(toHex(to)) ?? 0;
     if (this.#peers.size >= MAX_PEERS || attempts >= MAX_ATTEMPTS) return undefined;
