@@ -8,11 +8,11 @@ import { sampled } from "../seed.ts";
 const editor = openEditor("test/package/hovered.ts", { isBuilt: true });
 
 /** A generated protocol, a renamed export, a deprecated alias, and a type with a value's name. */
-const SPECIAL = ["dkdProtocol", "signingProtocol", "Place", "ProposeCount"];
+const SPECIAL = new Set(["dkdProtocol", "signingProtocol", "Place", "ProposeCount"]);
 const reported = reportedExports();
 const exported = [
   ...new Set([
-    ...reported.filter(({ name, tier }) => tier === "everyday" || SPECIAL.includes(name)),
+    ...reported.filter(({ name, tier }) => tier === "everyday" || SPECIAL.has(name)),
     ...sampled(40, reported),
   ]),
 ];
