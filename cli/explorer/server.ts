@@ -162,6 +162,8 @@ export function openInBrowser(url: string): void {
     ...process.env,
     AURA_PASSPHRASE: undefined,
     AURA_SECRET_KEY: undefined,
+    AURA_PREVIOUS_KEYS: undefined,
+    AURA_RELAY_DATABASE: undefined,
     PGPASSWORD: undefined,
   };
   spawn(command, args, { stdio: "ignore", detached: true, env })
