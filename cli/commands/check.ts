@@ -46,9 +46,10 @@ export const addCheck: AddCommand = (program, host, exit) => {
     .addOption(new Option("--format <format>", "output format").choices(formats).default("text"))
     .option("--json", "print one JSON array: short for --format json")
     .option("--watch", "check again after each change, until you press Ctrl+C")
-    .action((files: readonly string[], { format, json, watch }: CheckOptions) => {
+    .action((files: readonly string[], { format: named, json, watch }: CheckOptions) => {
+      const format = json === true ? "json" : named;
       const reports = withFileProgress(host, (onFile) => checkFiles(files, host.cwd, onFile));
-      for (const line of formatReports(reports, json === true ? "json" : format)) host.out(line);
+      for (const line of formatReports(reports, format)) host.out(line);
       warn(reports, host);
       if (watch === true) {
         const following = followSources(host.cwd, () => {

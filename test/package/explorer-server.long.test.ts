@@ -90,6 +90,15 @@ it("checks again after a change, between the lines that an editor knows", async 
   expect(await check.stop()).toBe(0);
 });
 
+it("keeps to --json when it checks again", async () => {
+  bench.write("poll/choreography.ts", rightSource);
+  const check = start("check", "--watch", "--json");
+  await check.says(/^Watching for changes$/m);
+  bench.write("poll/choreography.ts", `${rightSource}\n`);
+  await check.says(/^Checking again\n\[\n/m);
+  expect(await check.stop()).toBe(0);
+});
+
 it("generates again after a change, also in a file of any name and after a refusal", async () => {
   bench.write("poll/choreography.ts", rightSource.replace("Ask . Answer*", "Ask . Reply*"));
   const generate = start("generate", "--watch");
