@@ -131,7 +131,7 @@ describe("a choreography of this package", () => {
   it("cannot take the lock that its caller holds", async () => {
     bench.write("reshare.ts", reshare);
     expect((await bench.aura("generate", "reshare.ts")).errors).toEqual([
-      "reshare.ts:17:9, protocol reshare, step Share: protected-resharing takes the lock 'resharing', which is held here. Release it before the call, or take it once.",
+      "reshare.ts:17:9, protocol reshare, step Share: protected-resharing takes the lock 'resharing', which is held here. Release it before the call, or take it once. (AURA1506)",
     ]);
     bench.write("reshare.ts", reshare.replaceAll('lock: "resharing"', 'lock: "other"'));
     expect((await bench.aura("generate", "reshare.ts")).errors).toEqual([]);
@@ -207,14 +207,14 @@ export const ${name} = choreography("${name}", {
     const called = inner?.verb === "call" ? calleesIn(inner.callee.steps) : [];
     expect(called.map(({ name }) => name)).toEqual(["c", "a"]);
     expect((await bench.aura("generate", "a.ts")).errors).toEqual([
-      "a.ts:11:9, protocol a, step Inner: a calls b, which calls a. Use a rec loop with atMost instead.",
+      "a.ts:11:9, protocol a, step Inner: a calls b, which calls a. Use a rec loop with atMost instead. (AURA1505)",
     ]);
   });
 
   it("that it is the caller itself", async () => {
     bench.write("a.ts", file("a", "a").replace('import { a } from "./a.ts";\n', ""));
     expect((await bench.aura("generate", "a.ts")).errors).toEqual([
-      "a.ts:10:9, protocol a, step Inner: a calls itself. Use a rec loop with atMost instead.",
+      "a.ts:10:9, protocol a, step Inner: a calls itself. Use a rec loop with atMost instead. (AURA1505)",
     ]);
   });
 });

@@ -1,6 +1,7 @@
 /** What the generator cannot read of nested steps: word for word, at its place. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { changed, tripPath, tripSource, writeTrip } from "./every.ts";
+import { withRuleCode } from "./rule-code.ts";
 import { workbench } from "./workbench.ts";
 import type { Workbench } from "./workbench.ts";
 
@@ -57,7 +58,7 @@ const cases: readonly Refused[] = [
     from: settle,
     to: 'Settle: (d) =>\n                    c.broadcast("Settle"',
     at: 'c.broadcast("Settle"',
-    says: `the steps are not a chain on 'd'. ${asPart}`,
+    says: "this uses 'c', the builder of an enclosing branch, block or loop. Use 'd', this function's own parameter.",
   },
   {
     name: "a branch whose value is decided when it runs",
@@ -127,7 +128,7 @@ const cases: readonly Refused[] = [
     from: '.abort("abort", { by: "agent", reason: \'nobody said "yes"\', within: "rounds" })',
     to: ".abort()",
     at: "abort()",
-    says: "abort has no argument 1. Write it as (label, options), and returns as (label).",
+    says: "abort takes a label and options. Write .abort('abort', { by: ROLE, reason: '…' }).",
   },
   {
     name: "a lock that is not literal",
@@ -170,7 +171,7 @@ describe("aura generate", () => {
     writeTrip(bench, [from, to]);
     const source = changed(tripSource, [[from, to]]);
     const place = placeIn(source, at, tripSource.indexOf(from));
-    const refusal = { code: 1, out: [], errors: [`${tripPath}:${place}: ${says}`] };
+    const refusal = { code: 1, out: [], errors: [withRuleCode(`${tripPath}:${place}: ${says}`)] };
     expect(await bench.aura("generate", tripPath)).toEqual(refusal);
     expect(bench.list("trip/generated")).toEqual([]);
   });

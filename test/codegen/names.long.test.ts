@@ -214,7 +214,7 @@ describe("text", () => {
       `/* 🗳 投票 */ ${rightSource.replace("chair: one", "/* 🗳 */ chair: uno")}`,
     );
     expect((await bench.aura("generate", "poll.ts")).errors).toEqual([
-      "poll.ts:5:28: the role 'chair' is neither one nor many. Write one or many.",
+      "poll.ts:5:28: the role 'chair' is neither one nor many. Write one or many. (AURA1802)",
     ]);
   });
 

@@ -1,5 +1,6 @@
 /** What the generator refuses: word for word, at its place, and with nothing written. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { withRuleCode } from "./rule-code.ts";
 import { unlawful } from "./unlawful.ts";
 import { unreadable } from "./unreadable.ts";
 import { edited, rightSource, workbench, generatedFiles, roleModules } from "./workbench.ts";
@@ -25,7 +26,7 @@ describe("aura generate", () => {
 
   it.each([...unreadable, ...unlawful])("refuses $name", async ({ edits, says }) => {
     bench.write("poll.ts", edited(...edits));
-    const refusal = { code: 1, out: [], errors: says };
+    const refusal = { code: 1, out: [], errors: says.map(withRuleCode) };
     expect(await bench.aura("generate", "poll.ts")).toEqual(refusal);
     expect(await bench.aura("generate", "--check", "poll.ts")).toEqual(refusal);
     expect(bench.list("generated")).toEqual([]);
@@ -53,8 +54,8 @@ describe("one run", () => {
       ),
     );
     expect((await bench.aura("generate", "poll.ts")).errors).toEqual([
-      "poll.ts:10:27: the option 'by' is not a literal, and the generator does not run your code. Write it as a string or a number.",
-      "poll.ts:11:28: the option 'by' is not a literal, and the generator does not run your code. Write it as a string or a number.",
+      "poll.ts:10:27: the option 'by' is not a literal, and the generator does not run your code. Write it as a string or a number. (AURA1802)",
+      "poll.ts:11:28: the option 'by' is not a literal, and the generator does not run your code. Write it as a string or a number. (AURA1802)",
     ]);
   });
 
@@ -62,9 +63,9 @@ describe("one run", () => {
     const source = edited(['by: "chair"', 'by: "nobody"'], ["atLeast: 2", "atLeast: 0"]);
     bench.write("poll.ts", source.replace("chair: one", "Chair: one"));
     expect((await bench.aura("generate", "poll.ts")).errors).toEqual([
-      "poll.ts:4:21, protocol poll: the role 'Chair' is not a camelCase name. Rename the role.",
-      "poll.ts:10:14, protocol poll, step Ask: 'nobody' is not a role of poll. Name one of: Chair, voter.",
-      'poll.ts:11:12, protocol poll, step Answer: atLeast is 0, and a wait needs at least one author. Give a positive integer, the name of a parameter, or "all".',
+      "poll.ts:4:21, protocol poll: the role 'Chair' is not a camelCase name. Rename the role. (AURA1103)",
+      "poll.ts:10:14, protocol poll, step Ask: 'nobody' is not a role of poll. Name one of: Chair, voter. (AURA1104)",
+      'poll.ts:11:12, protocol poll, step Answer: atLeast is 0, and a wait needs at least one author. Give a positive integer, the name of a parameter, or "all". (AURA1701)',
     ]);
   });
 
@@ -95,7 +96,7 @@ describe("one run", () => {
 
 describe("two choreographies of one name", () => {
   const twin = (line: string) =>
-    `${line}, protocol poll: two choreographies of this folder are named 'poll'. Rename one: the scripts' file names come from it, and some file systems ignore case.`;
+    `${line}, protocol poll: two choreographies of this folder are named 'poll'. Rename one: the scripts' file names come from it, and some file systems ignore case. (AURA1803)`;
 
   it("are refused in one file", async () => {
     const second = rightSource.slice(rightSource.indexOf("export")).replace("poll =", "again =");

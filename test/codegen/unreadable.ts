@@ -200,9 +200,9 @@ export const unreadable: readonly Wrong[] = [
   },
   {
     name: "a verb that is none",
-    edits: [['.local("Count"', '.sleep("Count"']],
+    edits: [['.local("Count"', '.ponder("Count"']],
     says: [
-      "poll.ts:12:4: 'sleep' is not a verb of the language. Use broadcast, send, collect, distribute, local, wait, check, choice, rec, again, parallel, call, acquire, release, abort or returns.",
+      "poll.ts:12:4: 'ponder' is not a verb of the language. Use broadcast, send, collect, distribute, local, wait, check, choice, rec, again, parallel, call, acquire, release, abort or returns.",
     ],
   },
   {
