@@ -79,7 +79,7 @@ const terminal: CommandHost = {
   status: process.stderr,
 };
 
-/** Generates after each change, until the user presses Ctrl+C. */
+/** Runs the generator after each change of a source, until the user presses Ctrl+C. */
 type Watch = (files: readonly string[], host: CommandHost) => Promise<void>;
 
 /** Runs `work` while displaying its progress. */

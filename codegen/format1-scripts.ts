@@ -1,4 +1,7 @@
-/** Recognises the scripts that version 0.1 generated. They still run, and regenerating them changes their digest. */
+/**
+ * Recognises the scripts that version 0.1 generated (script format 1). They still run, and
+ * regenerating them would change their digest, the hash that identifies a protocol's version.
+ */
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import { projection } from "../dsl/projection/project.ts";

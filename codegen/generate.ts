@@ -145,9 +145,9 @@ function compiledOf(source: SourceFile, taken: Set<string>): Compiled {
 }
 
 /**
- * Compiles `paths`, and the other sources whose scripts are needed. A working project must not fail
- * because of a file that was not requested, so among those only a callee without scripts can be
- * reported as refused or outdated.
+ * Compiles `paths`, the optional sources, and the callees whose scripts are missing or stale. A
+ * working project must not fail because of a file that the user did not ask for. So such a file is
+ * dropped if it has errors, unless it is a callee without any scripts.
  */
 function compileAll(request: GenerationRequest): readonly Compiled[] {
   const { paths, optional = [], isNamed, cwd, check, onFile } = request;
@@ -201,6 +201,10 @@ function needsWriting({ path, locals, choreographies }: Compiled): boolean {
   );
 }
 
+/**
+ * Compiles the requested sources, removes stale generated files and writes the new ones. With
+ * `check`, it only compares.
+ */
 export function generateAll(request: GenerationRequest): Generation {
   const { folders, cwd, check } = request;
   const compiled = compileAll(request);
@@ -396,6 +400,7 @@ function updateFile(file: string, text: string, cwd: string, check: boolean): Ge
   });
 }
 
+/** Returns the paths of the existing generated files that came from `source`. */
 export function generatedFrom(source: string): readonly string[] {
   return generatedIn(dirname(source)).flatMap((each) => (each.source === source ? each.path : []));
 }

@@ -1,6 +1,7 @@
 /**
- * Checks that the functions which every device runs are deterministic and read only agreed values
- * (AURA1807). This needs their source text, so only the generator can do it.
+ * Checks that shared functions, the ones that every device runs, are deterministic and read only
+ * values that are equal on all devices (AURA1807). This needs their source text, so only the
+ * generator can do it.
  */
 import type { SourceFile } from "ts-morph";
 import { isDated } from "../../dsl/model/dates.ts";
@@ -22,23 +23,31 @@ import { isCode } from "../read/option-text.ts";
 
 /**
  * The context fields that a shared function may read besides step values. A step with `unblinds`
- * may also read those in `own`.
+ * may also read `perDeviceFields`.
  */
-const common = ["params", "session", "participants", "cast", "turn", "last", "idempotencyKey"];
-const own = ["self", "device", "entropy", "signal", "account", "epoch"];
+const commonFields = [
+  "params",
+  "session",
+  "participants",
+  "cast",
+  "turn",
+  "last",
+  "idempotencyKey",
+];
+const perDeviceFields = ["self", "device", "entropy", "signal", "account", "epoch"];
 
 const todo = "Let one role compute it, and broadcast it";
-const todoOfZone = "Use the getUTC and setUTC methods";
+const timeZoneAdvice = "Use the getUTC and setUTC methods";
 const exemption =
   "if it cannot affect the result, as with a cache or a logger, mark its declaration /** @deterministic */";
 
 /**
- * The options that hold a timeout or a count. A function in one of them may read only the fields in
- * `ofAmounts`.
+ * The options that hold a timeout or a count. A function in one of them may read only
+ * `amountFields`.
  */
-const amounts = new Set(["within", "epochs", "atLeast", "atMost"]);
-const ofAmounts: ReadonlySet<string> = new Set(["params", "participants", "turn"]);
-const todoOfAmount = "Compute it from params, participants and turn only";
+const amountOptions = new Set(["within", "epochs", "atLeast", "atMost"]);
+const amountFields: ReadonlySet<string> = new Set(["params", "participants", "turn"]);
+const amountAdvice = "Compute it from params, participants and turn only";
 
 /**
  * Returns a problem for each shared function of the choreography whose result could differ between
@@ -50,17 +59,17 @@ export function checkActions(
 ): readonly SourceProblem[] {
   const { before } = knowledgeIn(global);
   return allSteps(global.steps).flatMap((step) => {
-    const given = givenTo(step, before.get(step) ?? new Map(), Object.keys(global.roles));
+    const given = readableNames(step, before.get(step) ?? new Map(), Object.keys(global.roles));
     const all = [
       ...commonCode(step).map((code) => ({
         code,
         given: isDated(step) && code === step.until ? fieldsForDate(given) : given,
         todo,
       })),
-      ...amountsIn(step).map((code) => ({ code, given: ofAmounts, todo: todoOfAmount })),
+      ...amountsIn(step).map((code) => ({ code, given: amountFields, todo: amountAdvice })),
     ];
     return all.flatMap(({ code, given: known, todo: usual }): readonly SourceProblem[] => {
-      const fault = faultOf(code, known, file, exportName);
+      const fault = findDivergence(code, known, file, exportName);
       if (fault === undefined) return [];
       const place = placeOfNode(fault.node);
       const ofStep = places.get(step);
@@ -68,7 +77,7 @@ export function checkActions(
       const what = `this function must give the same result on every device, but ${fault.what}`;
       const remedy =
         (known === given ? failoverAdvice(fault.read, global.steps) : undefined) ??
-        (localTimeAt(fault.node.parent) === undefined ? usual : todoOfZone);
+        (localTimeAt(fault.node.parent) === undefined ? usual : timeZoneAdvice);
       return [
         {
           ...({ code: "AURA1807", protocol: global.name, step: step.label, what } as const),
@@ -97,7 +106,7 @@ function failoverAdvice(read: string | undefined, steps: Steps<SourceCode>): str
  */
 function amountsIn(step: GlobalStep<SourceCode>): readonly SourceCode[] {
   return Object.entries<unknown>({ ...step }).flatMap(([name, value]) =>
-    amounts.has(name) && isCode(value) ? value : [],
+    amountOptions.has(name) && isCode(value) ? value : [],
   );
 }
 
@@ -135,7 +144,8 @@ function sharedFunctions(step: GlobalStep<SourceCode>): readonly SourceCode[] {
   }
 }
 
-function givenTo(
+/** Returns the names that the shared functions of `step` may read from their context. */
+function readableNames(
   step: GlobalStep<SourceCode>,
   known: KnownFacts,
   roles: readonly string[],
@@ -143,15 +153,20 @@ function givenTo(
   const combined = step.verb === "local" ? (step.combines ?? []) : [];
   const unblinds = step.verb === "local" && step.unblinds === true;
   return new Set([
-    ...common,
+    ...commonFields,
     ...agreedBy("callee" in step ? Object.values(step.roles) : roles, known),
     ...[combined].flat(),
-    ...(unblinds ? own : []),
+    ...(unblinds ? perDeviceFields : []),
     ...("each" in step ? ["member"] : []),
   ]);
 }
 
-function faultOf(
+/**
+ * Returns the first reason why `code` could give different results on two devices: it reads a name
+ * outside `given`, or reaches nondeterministic code. `isExemptible` means that a "deterministic"
+ * comment can waive it.
+ */
+function findDivergence(
   code: SourceCode,
   given: ReadonlySet<string>,
   file: SourceFile,
@@ -164,7 +179,7 @@ function faultOf(
   const unknown = [...readsOf(code).names].find(([name]) => !given.has(name));
   if (unknown !== undefined) {
     const [name, node] = unknown;
-    const isOwn = own.includes(name);
+    const isOwn = perDeviceFields.includes(name);
     const why = isOwn ? "differs between devices" : "is not an Agreed value here";
     return { node, read: name, what: `'${name}' ${why}` };
   }

@@ -31,7 +31,7 @@ export function checkBranchValues(
   return allSteps(global.steps).flatMap((step) =>
     commonCode(step).flatMap((code): readonly SourceProblem[] => {
       const who = "callee" in step ? Object.values(step.roles) : Object.keys(global.roles);
-      for (const { name, place } of optionalIn(code, who, before.get(step) ?? new Map())) {
+      for (const { name, place } of branchValuesReadBy(code, who, before.get(step) ?? new Map())) {
         const found = unobserved.find(
           ({ role, steps }) => who.includes(role) && steps.includes(name),
         );
@@ -52,7 +52,7 @@ export function checkBranchValues(
 }
 
 /** Returns the agreed values that `code` may read and that were defined in a branch. */
-function optionalIn(code: SourceCode, who: readonly string[], known: KnownFacts) {
+function branchValuesReadBy(code: SourceCode, who: readonly string[], known: KnownFacts) {
   const { names, whole } = readsOf(code);
   return agreedBy(who, known).flatMap((name) => {
     const read = names.get(name);

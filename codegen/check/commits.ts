@@ -1,6 +1,8 @@
 /**
- * Warns of streams whose end would undo or report the side effects of earlier iterations, because
- * no commit point covers them (AURA1431).
+ * Warns of a stream (an unbounded loop) whose side effects are never committed (AURA1431). A commit
+ * point, a message with `commits: true`, makes the side effects in its causal past permanent. If
+ * none follows a side effect, cancelling the stream undoes or reports that effect for every earlier
+ * iteration too.
  */
 import { isCommitPoint } from "../../dsl/check/commits.ts";
 import {
@@ -20,8 +22,8 @@ import type { SourceCode } from "../read/source.ts";
 import type { Risk } from "./risks.ts";
 
 /**
- * A step with the role that performs it. Roles inside callees are named as in the stream's own
- * choreography.
+ * A step with the role that performs it and the roles that receive its message. Roles inside
+ * callees are named as in the stream's own choreography.
  */
 interface RoleStep {
   readonly step: GlobalStep<unknown>;
@@ -29,24 +31,33 @@ interface RoleStep {
   readonly receivers: readonly string[];
 }
 
+/**
+ * Returns a warning for each stream that repeats a step with `once` or `undo` from which no chain
+ * of messages leads to a commit point.
+ */
 export function commitRisks(global: GlobalType<SourceCode>): readonly Risk[] {
   return allSteps(global.steps).flatMap((step): readonly Risk[] => {
     if (step.verb !== "rec" || step.atMost !== UNTIL_CANCELLED) return [];
     const repeated = stepsBeforeAgain(step.steps, [step.label], false);
-    const inside = roleSteps(repeated, Object.keys(global.roles), (role) => role);
+    const inside = stepsWithRoles(repeated, Object.keys(global.roles), (role) => role);
     const reaching = rolesReachingCommit(inside);
     const effect = inside.find(
-      (each) => ("once" in each.step || "undo" in each.step) && !isCovered(each, inside, reaching),
+      (each) =>
+        ("once" in each.step || "undo" in each.step) && !reachesCommitPoint(each, inside, reaching),
     );
     if (effect === undefined) return [];
     const [committer] = reaching;
-    const [cause, todo] = wordsFor(effect.role, committer, global);
+    const [cause, todo] = causeAndAdvice(effect.role, committer, global);
     const what = `${cause}, so a cancellation or failure undoes or reports '${effect.step.label}' of earlier iterations too`;
     return [{ code: "AURA1431", step, what, todo }];
   });
 }
 
-function wordsFor(
+/**
+ * Returns the warning's cause and advice for an uncommitted side effect of `role`. `committer` is a
+ * role that sends a commit point, if the loop has any.
+ */
+function causeAndAdvice(
   role: string,
   committer: string | undefined,
   global: RolesOf,
@@ -102,10 +113,11 @@ function rolesReachingCommit(steps: readonly RoleStep[]): ReadonlySet<string> {
 }
 
 /**
- * Returns whether a message leads from the role of `effect` to a commit point. A message of one
- * selected member does not cover a step of its whole family.
+ * Returns whether the role that performs `effect` sends a commit point, or a message to one of the
+ * roles in `reaching`, from which messages lead to a commit point. A message of one selected member
+ * does not count for a step of its whole family.
  */
-function isCovered(
+function reachesCommitPoint(
   effect: RoleStep,
   steps: readonly RoleStep[],
   reaching: ReadonlySet<string>,
@@ -119,14 +131,18 @@ function isCovered(
     );
 }
 
-function roleSteps(
+/**
+ * Pairs each step with every role that performs it, and replaces a call by its callee's steps.
+ * `outerName` translates a role's name to the outermost choreography.
+ */
+function stepsWithRoles(
   steps: Steps<unknown>,
   roles: readonly string[],
   outerName: (role: string) => string,
 ): readonly RoleStep[] {
   return steps.flatMap((step) => {
     if ("callee" in step)
-      return roleSteps(allSteps(step.callee.steps), Object.keys(step.roles), (role) =>
+      return stepsWithRoles(allSteps(step.callee.steps), Object.keys(step.roles), (role) =>
         outerName(step.roles[role] ?? role),
       );
     // The arbiter's record is a message to the race's roles.

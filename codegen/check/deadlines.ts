@@ -1,6 +1,7 @@
 /**
  * Warns of a step whose own `within` can expire while its author is still legitimately waiting at
- * an earlier step (AURA1632).
+ * an earlier step (AURA1632). A receiver starts its timer when it reaches the step. If it took no
+ * part in the steps before, the author can arrive much later; that delay is the step's "lag".
  */
 import { numberOf } from "../../dsl/model/code.ts";
 import { lagsIn } from "../../dsl/delay/delays.ts";
@@ -16,15 +17,19 @@ export function deadlineRisks(global: GlobalType<SourceCode>): readonly Risk[] {
     const own = lags.filter(({ path, step: at }) =>
       path.length > 1 ? path[0] === step.label : at === step,
     );
-    const [dated] = own.flatMap(beforeDate);
+    const [dated] = own.flatMap(risksFromEarlierDates);
     if (dated !== undefined) return { code: "AURA1632", step, ...dated };
     const [worst] = own
       .flatMap((lag) => shortWaits(lag, lags))
       .toSorted((a, b) => b.behind - a.behind);
-    return worst === undefined ? [] : { code: "AURA1632", step, ...wordsFor(worst) };
+    return worst === undefined ? [] : { code: "AURA1632", step, ...describeShortWait(worst) };
   });
 }
 
+/**
+ * Returns whether the step's deadline is an explicit `within`, and not the header's default, a date
+ * or `interrupts`.
+ */
 function hasOwnWithin({ step }: StepLag): boolean {
   return (step.isHeadWithin ?? step.until ?? step.interrupts) === undefined;
 }
@@ -33,7 +38,7 @@ function hasOwnWithin({ step }: StepLag): boolean {
  * Reports a fixed `within` whose author may still be waiting for a date, which no fixed length is
  * sure to outlast. A callee's own dates are reported in the callee.
  */
-function beforeDate(lag: StepLag): readonly Pick<Risk, "what" | "todo">[] {
+function risksFromEarlierDates(lag: StepLag): readonly Pick<Risk, "what" | "todo">[] {
   const { path, author, dates } = lag;
   const name = `'${path.join(".")}'`;
   return [...(hasOwnWithin(lag) ? dates : [])].flatMap(([role, all]) =>
@@ -46,6 +51,10 @@ function beforeDate(lag: StepLag): readonly Pick<Risk, "what" | "todo">[] {
   );
 }
 
+/**
+ * A receiver, `role`, whose deadline is shorter than the time (`behind`) by which the author can
+ * reach the step after it. `cause` is the earlier step that delays the author.
+ */
 interface ShortWait {
   readonly lag: StepLag;
   readonly role: string;
@@ -57,7 +66,7 @@ function shortWaits(lag: StepLag, all: readonly StepLag[]): readonly ShortWait[]
   const within = numberOf(lag.step.within);
   if (!hasOwnWithin(lag) || within === undefined) return [];
   return [...lag.behind].flatMap(([role, behind]) => {
-    const cause = behind > within ? causeOf(lag, role, all) : undefined;
+    const cause = behind > within ? causeOfLag(lag, role, all) : undefined;
     return cause === undefined ? [] : { lag, role, behind, cause };
   });
 }
@@ -67,27 +76,27 @@ function shortWaits(lag: StepLag, all: readonly StepLag[]): readonly ShortWait[]
  * the same deadline as this one are ignored: a uniform deadline bounds network delay, and no step
  * is expected to use it up. Steps of the same callee are reported there.
  */
-function causeOf(lag: StepLag, role: string, all: readonly StepLag[]): StepLag | undefined {
+function causeOfLag(lag: StepLag, role: string, all: readonly StepLag[]): StepLag | undefined {
   const at = all.indexOf(lag);
   const lastIteration = all.slice(at + 1).filter(({ isInLoop }) => isInLoop && lag.isInLoop);
   const earlier = [...lastIteration, ...all.slice(0, at)];
   const heard = earlier.findLastIndex(({ behind }) => behind.has(role));
   // A step that is longer than the lag was over when the role last received a message.
   return earlier
-    .filter((each, index) => index > heard || lengthOf(each) <= (lag.behind.get(role) ?? 0))
+    .filter((each, index) => index > heard || withinOf(each) <= (lag.behind.get(role) ?? 0))
     .filter(({ author, behind }) => author !== role && !behind.has(role))
-    .filter((each) => each.path[0] !== lag.path[0] && ![0, lengthOf(lag)].includes(lengthOf(each)))
-    .toSorted((a, b) => lengthOf(a) - lengthOf(b))
+    .filter((each) => each.path[0] !== lag.path[0] && ![0, withinOf(lag)].includes(withinOf(each)))
+    .toSorted((a, b) => withinOf(a) - withinOf(b))
     .at(-1);
 }
 
-function lengthOf({ step }: StepLag): number {
+function withinOf({ step }: StepLag): number {
   return numberOf(step.within) ?? 0;
 }
 
-function wordsFor({ lag, role, behind, cause }: ShortWait): Pick<Risk, "what" | "todo"> {
+function describeShortWait({ lag, role, behind, cause }: ShortWait): Pick<Risk, "what" | "todo"> {
   const [name, earlier] = [lag, cause].map(({ path }) => `'${path.join(".")}'`);
-  const [own, late] = [lengthOf(lag), behind].map((length) => lengthText(length, lag.step.within));
+  const [own, late] = [withinOf(lag), behind].map((length) => lengthText(length, lag.step.within));
   return {
     what: `'${role}' waits only ${own} for ${name}, but '${lag.author}' may reach it ${late} later, so the wait can end while ${earlier} is still in time`,
     todo: `Use the header's within for ${name}, which allows for earlier steps, or give it more than ${late}`,

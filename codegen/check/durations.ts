@@ -15,7 +15,7 @@ import type { SourceChoreography } from "../read/choreography.ts";
 import { expressionOf, nodeAt, placeOfNode } from "../read/source.ts";
 import type { SourceCode } from "../read/source.ts";
 
-const INTENDED = /\/\*[^]*?@epochs\b/;
+const EPOCHS_MARK = /\/\*[^]*?@epochs\b/;
 
 /**
  * Returns a warning for each `within` or `epochs` that looks like milliseconds and is not marked as
@@ -34,9 +34,9 @@ export function durationWarnings(
   });
   return [{ name: "within", place: sessionPlace }, ...spans].flatMap(({ name, place }) => {
     const value = optionAt(place, name);
-    if (value === undefined || INTENDED.test(value.parent.getFullText())) return [];
+    if (value === undefined || EPOCHS_MARK.test(value.parent.getFullText())) return [];
     const literals: number[] = [];
-    const epochs = numberIn(value, graphOf(source), [], literals);
+    const epochs = evaluateNumber(value, graphOf(source), [], literals);
     if (!looksLikeMilliseconds(epochs) || countsSeconds(literals)) return [];
     const { file: path, line, column } = placeOfNode(value);
     return (
@@ -96,7 +96,7 @@ export function constantOf(code: SourceCode, node: ts.Node | undefined): number 
   const file = expressionOf(code)?.getSourceFile();
   return file === undefined || node === undefined
     ? Number.NaN
-    : numberIn(node, graphOf(file), [], []);
+    : evaluateNumber(node, graphOf(file), [], []);
 }
 
 /**
@@ -104,7 +104,7 @@ export function constantOf(code: SourceCode, node: ts.Node | undefined): number 
  * the value is unknown or a constant is marked as intended. It appends the literals that it meets
  * to `literals`.
  */
-function numberIn(
+function evaluateNumber(
   code: ts.Node,
   graph: ModuleGraph,
   open: readonly ts.Node[],
@@ -113,7 +113,7 @@ function numberIn(
   const node = unwrapped(code);
   if (open.includes(node)) return Number.NaN;
   const inner = (each: ts.Node | undefined): number =>
-    each === undefined ? Number.NaN : numberIn(each, graph, [...open, node], literals);
+    each === undefined ? Number.NaN : evaluateNumber(each, graph, [...open, node], literals);
   if (ts.isNumericLiteral(node)) {
     literals.push(Number(node.text));
     return Number(node.text);
@@ -132,7 +132,7 @@ function numberIn(
   }
   const local = ts.isIdentifier(node) ? localConstantOf(node) : undefined;
   if (local !== undefined)
-    return INTENDED.test(local.parent.getFullText()) ? Number.NaN : inner(valueOf(local));
+    return EPOCHS_MARK.test(local.parent.getFullText()) ? Number.NaN : inner(valueOf(local));
   let name = node;
   while (ts.isPropertyAccessExpression(name)) name = unwrapped(name.expression);
   const [target] = ts.isIdentifier(name) ? targetsOf(name, graph) : [];
@@ -142,6 +142,6 @@ function numberIn(
   const comments = [target.part, statement].map((each) =>
     each.getFullText().slice(0, each.getLeadingTriviaWidth()),
   );
-  if (comments.some((each) => INTENDED.test(each))) return Number.NaN;
+  if (comments.some((each) => EPOCHS_MARK.test(each))) return Number.NaN;
   return inner(ts.isFunctionDeclaration(target.part) ? target.part : valueOf(target.part));
 }

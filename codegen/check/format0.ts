@@ -1,6 +1,8 @@
 /**
- * In format 0, a label kept its value into the next iteration of a loop. An action that relies on this still compiles
- * if it types the label as optional, so regenerating its script would silently change its result.
+ * Guards an upgrade from format 0, the oldest format of generated scripts. There a step's value
+ * stayed readable in the next iteration of a loop, which takes `last` in later formats. An action
+ * that relies on this still compiles if it types the value as optional, so regenerating its script
+ * would silently change its result.
  */
 import { posix } from "node:path";
 import { ts } from "ts-morph";

@@ -1,6 +1,7 @@
 /**
- * Checks that only roles which observe every iteration of a loop read `turn` and `last` (AURA1808).
- * This needs the functions' source text, so only the generator can do it.
+ * Checks that only roles which observe every iteration of a loop read `turn` (the iteration number)
+ * and `last` (values of the previous iteration) (AURA1808). This needs the functions' source text,
+ * so only the generator can do it.
  */
 import { datesOf } from "../../dsl/model/dates.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
@@ -79,7 +80,10 @@ interface IterationRead {
   readonly isCommon: boolean;
 }
 
-/** The options whose function is shared by all roles if the instruction has `given`. */
+/**
+ * The options whose function every device runs, if the instruction has the field `given`. Without
+ * that field, one role runs it.
+ */
 const commonOptions: ReadonlySet<string> = new Set(["action", "decide", "params"]);
 
 /** Returns the places where the functions of the instruction `node` read `turn` or `last`. */

@@ -44,7 +44,7 @@ export function leakWarnings(
   generated: ReadonlyMap<string, string>,
   named: (path: string) => string,
 ): readonly string[] {
-  const imports = new Imports(generated);
+  const imports = new ImportGraph(generated);
   return withRoleModules(locals).flatMap((roles) => {
     const leaks = roles
       .filter((role) => generated.has(roleProtocolPath(role)))
@@ -70,19 +70,23 @@ function warningOf({ role, first, file, owners }: Leak, named: (path: string) =>
   );
 }
 
-function leaksOf(role: Role, roles: readonly Role[], imports: Imports): readonly Leak[] {
+/**
+ * Returns the files that the protocol module of `role` loads and that hold code which only the
+ * other `roles` need.
+ */
+function leaksOf(role: Role, roles: readonly Role[], imports: ImportGraph): readonly Leak[] {
   const graph = graphOf(sourceFileOf(role.choreography));
   const others = roles
     .filter((each) => each !== role)
     .map((other) => ({ other, nodes: actionsOnlyOf([other], [role]).map(({ node }) => node) }));
   const foreign = new Set(others.flatMap(({ nodes }) => nodes));
-  const own = reachOf(
+  const own = reachableFrom(
     codeOf(roles).filter((node) => !foreign.has(node)),
     graph,
   );
   const loaded = imports.loadedBy(roleProtocolPath(role));
   const found = others.flatMap(({ other, nodes }) =>
-    [...reachOf(nodes, graph)].flatMap((part) =>
+    [...reachableFrom(nodes, graph)].flatMap((part) =>
       typeof part === "string" || own.has(part)
         ? []
         : { part, owner: other.role, file: fileOf(part) },
@@ -92,7 +96,7 @@ function leaksOf(role: Role, roles: readonly Role[], imports: Imports): readonly
     const held = found.filter((each) => each.file === file);
     if (first === undefined || held.length === 0) return [];
     const parts = held.map(({ part }) => part);
-    const loadsMore = [...reachOf(parts, graph)].some(
+    const loadsMore = [...reachableFrom(parts, graph)].some(
       (each) => !own.has(each) && (typeof each === "string" || fileOf(each) !== file),
     );
     const owners = [...new Set(held.map(({ owner }) => owner))];
@@ -122,7 +126,10 @@ function codeOf(roles: readonly Role[]): readonly ts.Node[] {
  * Returns `roots`, the declarations that they use transitively, and the names of the packages that
  * those use.
  */
-function reachOf(roots: readonly ts.Node[], graph: ModuleGraph): ReadonlySet<ts.Node | string> {
+function reachableFrom(
+  roots: readonly ts.Node[],
+  graph: ModuleGraph,
+): ReadonlySet<ts.Node | string> {
   const reached = new Set<ts.Node | string>(roots);
   for (const each of reached) {
     if (typeof each === "string") continue;
@@ -140,7 +147,7 @@ function fileOf(node: ts.Node): string {
 }
 
 /** The run-time import graph of the generated modules and the user's modules. */
-class Imports {
+class ImportGraph {
   readonly #generated: ReadonlyMap<string, string>;
   readonly #resolver = new Resolver();
   readonly #known = new Map<string, readonly (readonly [ts.Node, string])[]>();
@@ -157,7 +164,7 @@ class Imports {
   loadedBy(path: string): ReadonlyMap<string, ts.Node | undefined> {
     const loaded = new Map<string, ts.Node | undefined>([[path, undefined]]);
     for (const [file, first] of loaded) {
-      for (const [node, next] of this.#of(file)) {
+      for (const [node, next] of this.#importsOf(file)) {
         const isGenerated = dirname(next).endsWith("generated");
         if (!loaded.has(next)) loaded.set(next, first ?? (isGenerated ? undefined : node));
       }
@@ -174,7 +181,11 @@ class Imports {
     return sources.some(([from, specifier]) => this.#target(specifier, from) === path);
   }
 
-  #of(path: string): readonly (readonly [ts.Node, string])[] {
+  /**
+   * Returns the imports of the module `path` that lead to user or generated code, each with its
+   * resolved path.
+   */
+  #importsOf(path: string): readonly (readonly [ts.Node, string])[] {
     const known = this.#known.get(path);
     if (known !== undefined) return known;
     const text = this.#generated.get(path) ?? textOf(path);

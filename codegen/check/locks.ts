@@ -13,7 +13,7 @@ import type { Risk } from "./risks.ts";
 import { isCode } from "../read/option-text.ts";
 
 type Step = GlobalStep<unknown>;
-type Taking = Acquire<unknown>;
+type AcquireStep = Acquire<unknown>;
 
 /** The name of the built-in protocol that acquires an account's lock. */
 const TAKE_LOCK = "take-lock";
@@ -29,7 +29,7 @@ export function lockRisks(global: Callee): readonly Risk[] {
   ].flatMap((find) => find(global));
 }
 
-function acquiresIn(steps: Steps<unknown>): readonly Taking[] {
+function acquiresIn(steps: Steps<unknown>): readonly AcquireStep[] {
   return allSteps(steps).filter((step) => step.verb === "acquire");
 }
 
@@ -41,7 +41,7 @@ function releasesThatAcquire({ steps }: Callee): readonly Risk[] {
   return allSteps(steps).flatMap((step) => {
     if (step.verb !== "release") return [];
     const { name } = step.callee;
-    const isSame = ({ lock, callee, params }: Taking): boolean =>
+    const isSame = ({ lock, callee, params }: AcquireStep): boolean =>
       lock === step.lock && callee.name === name && sameCode(params, step.params);
     if (name !== TAKE_LOCK && !acquiresIn(steps).some(isSame)) return [];
     return {
@@ -53,9 +53,13 @@ function releasesThatAcquire({ steps }: Callee): readonly Risk[] {
   });
 }
 
+/**
+ * Finds an `acquire`, or a call that contains one, which takes the same lock as an earlier step
+ * under another name. The deadlock rules compare names, and would miss it.
+ */
 function aliasedLocks({ steps }: Callee): readonly Risk[] {
   const all = allSteps(steps);
-  const takenIn = (step: Step): readonly Taking[] => {
+  const takenIn = (step: Step): readonly AcquireStep[] => {
     if (step.verb === "acquire") return [step];
     if (step.verb !== "call") return [];
     return [step.callee, ...calleesIn(step.callee.steps)].flatMap((each) => acquiresIn(each.steps));
@@ -67,7 +71,7 @@ function aliasedLocks({ steps }: Callee): readonly Risk[] {
         takenIn(earlier).flatMap((first) =>
           takenIn(step).flatMap((second): readonly Risk[] => {
             const isOwn = first === earlier && second === step;
-            if (first.lock === second.lock || !isOneLock(first, second, isOwn)) return [];
+            if (first.lock === second.lock || !isSameLock(first, second, isOwn)) return [];
             const what = `'${second.lock}' and '${first.lock}' name the same lock, so the rules against deadlock miss that it is taken twice`;
             return [
               {
@@ -89,7 +93,7 @@ function aliasedLocks({ steps }: Callee): readonly Risk[] {
  * @param isOwn whether both are steps of one choreography, so that equal names have the same
  * meaning
  */
-function isOneLock(first: Taking, second: Taking, isOwn: boolean): boolean {
+function isSameLock(first: AcquireStep, second: AcquireStep, isOwn: boolean): boolean {
   if (first.callee.name !== second.callee.name) return false;
   const hasSameRoles =
     isOwn && Object.entries(first.roles).every(([name, role]) => second.roles[name] === role);
@@ -115,6 +119,10 @@ function plainCallsThatLock({ steps, result }: Callee): readonly Risk[] {
   });
 }
 
+/**
+ * Finds a plain `call`, between an `acquire` and its `release`, that runs the choreography which
+ * releases that lock.
+ */
 function releasedEarly({ steps }: Callee): readonly Risk[] {
   return acquiresIn(steps).flatMap((taking) => {
     const { lock } = taking;
@@ -133,7 +141,7 @@ function releasedEarly({ steps }: Callee): readonly Risk[] {
       const given = operationIn(step.params);
       return held === undefined || given === undefined || given === held;
     };
-    return whileHeld(stepsAfter(taking, steps) ?? [], lock)
+    return stepsWhileHeld(stepsAfter(taking, steps) ?? [], lock)
       .filter(gives)
       .map((step): Risk => ({
         code: "AURA1532",
@@ -144,12 +152,16 @@ function releasedEarly({ steps }: Callee): readonly Risk[] {
   });
 }
 
+/**
+ * Returns the `operation` in a call's params, which identifies the lock, if the source determines
+ * it.
+ */
 function operationIn(params: unknown): string | undefined {
   return isCode(params) ? operationOf(params) : undefined;
 }
 
 /** Returns the steps, including nested ones, that precede the release of `lock` on their path. */
-function whileHeld(steps: Steps<unknown>, lock: string): readonly Step[] {
+function stepsWhileHeld(steps: Steps<unknown>, lock: string): readonly Step[] {
   const endsHold = (step: Step): boolean => {
     if (step.verb === "release") return step.lock === lock;
     const ends = partsOf(step).map((part) => part.steps.some(endsHold));
@@ -160,10 +172,14 @@ function whileHeld(steps: Steps<unknown>, lock: string): readonly Step[] {
   const last = steps.findIndex(endsHold);
   return (last < 0 ? steps : steps.slice(0, last + 1)).flatMap((step) => [
     step,
-    ...partsOf(step).flatMap((part) => whileHeld(part.steps, lock)),
+    ...partsOf(step).flatMap((part) => stepsWhileHeld(part.steps, lock)),
   ]);
 }
 
+/**
+ * Finds an `acquire` whose constant `lease` is shorter than the longest time that the steps before
+ * its `release` can take.
+ */
 function shortLeases({ steps }: Callee): readonly Risk[] {
   return acquiresIn(steps).flatMap((step) => {
     const { params } = step;
@@ -217,14 +233,14 @@ function untilRelease(steps: Steps<unknown>, lock: string): Steps<unknown> {
       return { verb: "abort", label: "abort", by: "", reason: "", within: 0 };
     if (step.verb === "choice") return { ...step, branches: step.branches.map(cut) };
     if (step.verb === "parallel") return { ...step, blocks: step.blocks.map(cut) };
-    if (step.verb === "rec") return { ...cut(step), atMost: resolved(step.atMost) };
-    if (step.verb === "wait") return { ...step, epochs: resolved(step.epochs) };
+    if (step.verb === "rec") return { ...cut(step), atMost: constantOrCode(step.atMost) };
+    if (step.verb === "wait") return { ...step, epochs: constantOrCode(step.epochs) };
     if ("callee" in step) return { ...step, callee: cut(step.callee) };
-    return "within" in step ? { ...step, within: resolved(step.within) } : step;
+    return "within" in step ? { ...step, within: constantOrCode(step.within) } : step;
   });
 }
 
-function resolved(amount: unknown): unknown {
+function constantOrCode(amount: unknown): unknown {
   if (!isCode(amount)) return amount;
   const number = constantOf(amount, expressionOf(amount)?.compilerNode);
   return Number.isFinite(number) ? number : amount;

@@ -1,6 +1,7 @@
 /**
  * Warns of steps whose timeout would end a session after a commit point but before a later side
- * effect, such as a payout or a refund (AURA1432).
+ * effect (AURA1432). A commit point (`commits: true`) makes earlier side effects permanent, so such
+ * a timeout could keep a charge and skip the payout or refund that should follow.
  */
 import { isCommitPoint } from "../../dsl/check/commits.ts";
 import { isDated } from "../../dsl/model/dates.ts";
@@ -87,7 +88,7 @@ function canTimeOut(step: Step, role: string | undefined): boolean {
   const isIn = (steps: Steps<unknown>, player = role): boolean =>
     steps.some((each) => canTimeOut(each, player));
   if (canBeMissing(step) || "interrupts" in step) return false;
-  if ("callee" in step) return isIn(step.callee.steps, nameIn(step.roles, role) ?? "");
+  if ("callee" in step) return isIn(step.callee.steps, calleeRoleOf(step.roles, role) ?? "");
   if (isEventStep(step)) return step.by !== role || isDated(step);
   return isRace(step)
     ? step.blocks.every((block) => isInterrupting(block) || isIn(block.steps))
@@ -98,12 +99,12 @@ function canTimeOut(step: Step, role: string | undefined): boolean {
 function stepsOf(role: string | undefined, steps: Steps<unknown>): Steps<unknown> {
   if (role === undefined) return [];
   return allSteps(steps).flatMap((step) => {
-    if ("callee" in step) return stepsOf(nameIn(step.roles, role), step.callee.steps);
+    if ("callee" in step) return stepsOf(calleeRoleOf(step.roles, role), step.callee.steps);
     return ownerOf(step) === role ? [step] : [];
   });
 }
 
-function nameIn(
+function calleeRoleOf(
   roles: Readonly<Record<string, string>>,
   role: string | undefined,
 ): string | undefined {

@@ -1,6 +1,8 @@
 /**
- * Warns of race blocks that time out, stay open or win when their author would not expect it
- * (AURA1324, AURA1325, AURA1328).
+ * Warns of race blocks that time out, stay open or win when the programmer would not expect it
+ * (AURA1324, AURA1325, AURA1328). A race runs blocks concurrently, and one role, its arbiter,
+ * records which ended first. A block's "rivals" are the other blocks, except those that start with
+ * an `interrupts` message.
  */
 import { amountText, numberOf, sameCode } from "../../dsl/model/code.ts";
 import { allSteps, calleesIn, canBeMissing, isEventStep, partsOf } from "../../dsl/model/global.ts";
@@ -93,7 +95,7 @@ function lateTimeout(
  * later messages are immediate reactions, so they are left out.
  */
 function missableIn(block: Block, arbiter: string): readonly EventStep<unknown>[] {
-  const steps = withCalled(block.steps).filter((step) => partsOf(step).length === 0);
+  const steps = withCalleeSteps(block.steps).filter((step) => partsOf(step).length === 0);
   const firsts = firstSteps(block.steps);
   return steps
     .slice(0, -1)
@@ -127,26 +129,27 @@ function withoutReactions(steps: Steps<unknown>): Steps<unknown> {
  * iteration has a new deadline.
  */
 function isPolled(step: GlobalStep<unknown>, block: Block): boolean {
-  return withCalled(block.steps)
+  return withCalleeSteps(block.steps)
     .filter(({ verb }) => verb === "rec")
-    .map((loop) => withCalled([loop]))
+    .map((loop) => withCalleeSteps([loop]))
     .some((steps) => steps.includes(step) && steps.some(({ verb }) => verb === "wait"));
 }
 
 function hasLongerSleep({ steps }: Block, { within }: EventStep<unknown>): boolean {
-  const sleeps = withCalled(steps).filter(({ verb }) => verb === "wait");
+  const sleeps = withCalleeSteps(steps).filter(({ verb }) => verb === "wait");
   return sleeps.some((sleep) => canOutlast([sleep], within));
 }
 
 /** Returns the number of messages and sleeps in a block, or `Infinity` if it loops. */
 function sizeOf(block: Block): number {
-  const all = withCalled(block.steps);
+  const all = withCalleeSteps(block.steps);
   if (all.some(({ verb }) => verb === "again")) return Infinity;
   const alternatives = Math.max(0, openingSteps(block).length - 1);
   return all.filter((step) => isEventStep(step) || step.verb === "wait").length - alternatives;
 }
 
-function withCalled(steps: Steps<unknown>): Steps<unknown> {
+/** Returns `steps` with their nested steps and those of their callees. */
+function withCalleeSteps(steps: Steps<unknown>): Steps<unknown> {
   return allSteps(steps).flatMap((step) => [
     step,
     ...("callee" in step ? calleesIn([step]).flatMap((callee) => allSteps(callee.steps)) : []),
@@ -159,6 +162,10 @@ function firstSteps([first]: Steps<unknown>): Steps<unknown> {
     : [first, ...partsOf(first).flatMap((part) => firstSteps(part.steps))];
 }
 
+/**
+ * Finds an optional first or last step of a block, whose timeout would let the block win without
+ * that message.
+ */
 function optionalEnd({ steps }: Block): readonly Risk[] {
   // Assume that a later choice handles a missing first message.
   const isDecidedOn = allSteps(steps).some(({ verb }) => verb === "choice");

@@ -1,6 +1,7 @@
 /**
  * Warns of roles that can act while another role is still waiting for vetoes or for a date
- * (AURA1630, AURA1634).
+ * (AURA1630, AURA1634). A `wait` delays only the roles that run it. Any other role is "unaware"
+ * that it has ended until a message reaches it, and may act too early.
  */
 import { allSteps, isEventStep, ownerOf, receiversOf, rolesAt } from "../../dsl/model/global.ts";
 import type { Callee, GlobalStep, Steps } from "../../dsl/model/global.ts";
@@ -8,6 +9,7 @@ import { isRace, rolesIn } from "../../dsl/model/races.ts";
 import type { Risk } from "./risks.ts";
 import { isCode } from "../read/option-text.ts";
 
+/** A `wait` that, as far as some role knows, may still be running. */
 interface OpenWait {
   /** The label of the `wait`. */
   readonly wait: string;
@@ -32,7 +34,7 @@ type Step = GlobalStep<unknown>;
 type WaitOption = "vetoedBy" | "until";
 
 export function earlyDateRisks(global: Callee): readonly Risk[] {
-  const walk = new WaitWalk(Object.keys(global.roles), "until");
+  const walk = new WaitAnalysis(Object.keys(global.roles), "until");
   walk.sequence(global.steps, new Map());
   return [...walk.early].map(([step, { role, ...open }]) => ({
     code: "AURA1634",
@@ -43,7 +45,7 @@ export function earlyDateRisks(global: Callee): readonly Risk[] {
 }
 
 export function vetoRisks(global: Callee): readonly Risk[] {
-  const walk = new WaitWalk(Object.keys(global.roles), "vetoedBy");
+  const walk = new WaitAnalysis(Object.keys(global.roles), "vetoedBy");
   walk.sequence(global.steps, new Map());
   return [...walk.early].map(([step, { role, ...open }]) => ({
     code: "AURA1630",
@@ -60,7 +62,11 @@ function adviceFor(role: string, { optional, isParallel }: OpenWait): string {
     : `Make '${optional}' a required message, or let '${role}' decide by it in a choice`;
 }
 
-class WaitWalk {
+/**
+ * A data-flow analysis that follows the steps in order, tracks the unaware roles, and collects in
+ * `early` the steps in which one of them acts.
+ */
+class WaitAnalysis {
   /** The violations found: the first step in which each unaware role acts. */
   readonly early = new Map<Step, OpenWait & { readonly role: string }>();
   readonly #roles: readonly string[];
@@ -72,13 +78,17 @@ class WaitWalk {
     this.#option = option;
   }
 
+  /**
+   * Analyses `steps`, given the roles that are unaware before them, and returns those that are
+   * unaware afterwards.
+   */
   sequence(steps: Steps<unknown>, unaware: Unaware): Unaware {
     return steps.reduce((now, step) => this.#after(step, now), unaware);
   }
 
   #after(step: Step, before: Unaware): Unaware {
     if (isEventStep(step)) {
-      const sent = this.#act(step, before);
+      const sent = this.#recordIfEarly(step, before);
       const receivers = receiversOf(step, this.#roles);
       // The deadline of an optional message allows for earlier dates, but not for a veto.
       if (step.onTimeout === undefined || this.#option === "until") return without(sent, receivers);
@@ -97,14 +107,14 @@ class WaitWalk {
         return without(all, rolesAt(step.at, this.#roles));
       }
       case "local":
-        return this.#act(step, before);
+        return this.#recordIfEarly(step, before);
       case "choice": {
         // A decider that has waited for an optional message may base its decision on it, so it
         // counts as informed.
         const informed = rolesAt(step.by, this.#roles).filter(
           (role) => before.get(role)?.optional !== undefined,
         );
-        const decided = this.#act(step, without(before, informed));
+        const decided = this.#recordIfEarly(step, without(before, informed));
         return union(step.branches.map(({ steps }) => this.sequence(steps, decided)));
       }
       case "rec": {
@@ -128,7 +138,7 @@ class WaitWalk {
         // before that date.
         for (const block of this.#option === "vetoedBy" ? step.blocks : []) {
           const others = step.blocks.flatMap((other) => (other === block ? [] : other.steps));
-          this.#checkParallelBlock(block.steps, waitIn({ steps: others }, this.#option));
+          this.#checkParallelBlock(block.steps, firstWaitLabel({ steps: others }, this.#option));
         }
         // A role knows that an earlier wait has ended if it learns so in any block.
         const told = [...before.keys()].filter((role) => ends.some((end) => !end.has(role)));
@@ -147,12 +157,16 @@ class WaitWalk {
    */
   #checkParallelBlock(block: Steps<unknown>, wait: string | undefined): void {
     if (wait === undefined) return;
-    const walk = new WaitWalk(this.#roles, this.#option);
+    const walk = new WaitAnalysis(this.#roles, this.#option);
     walk.sequence(block, new Map(this.#roles.map((role) => [role, { wait, isParallel: true }])));
     for (const [step, open] of walk.early) if (open.isParallel) this.early.set(step, open);
   }
 
-  #act(step: Step, unaware: Unaware, role = ownerOf(step) ?? ""): Unaware {
+  /**
+   * Records `step` as early if `role` is unaware, and removes the role from the result, so that it
+   * is reported once.
+   */
+  #recordIfEarly(step: Step, unaware: Unaware, role = ownerOf(step) ?? ""): Unaware {
     const open = unaware.get(role);
     if (open !== undefined && !mentions(step, open.optional))
       this.early.set(step, { ...open, role });
@@ -170,13 +184,13 @@ class WaitWalk {
       const open = before.get(role);
       return open === undefined ? [] : [[name, open] as const];
     });
-    const inner = new WaitWalk(Object.keys(callee.roles), this.#option);
+    const inner = new WaitAnalysis(Object.keys(callee.roles), this.#option);
     const end = inner.sequence(callee.steps, new Map(entering));
     const early = [...inner.early.values()].find(
       ({ role, wait }) => before.get(roles[role] ?? "")?.wait === wait,
     );
-    if (early !== undefined) this.#act(step, before, roles[early.role]);
-    const own = waitIn(callee, this.#option);
+    if (early !== undefined) this.#recordIfEarly(step, before, roles[early.role]);
+    const own = firstWaitLabel(callee, this.#option);
     const outside =
       own === undefined ? before : new Map(this.#roles.map((role) => [role, { wait: own }]));
     const inside = new Map([...end].map(([name, open]) => [roles[name] ?? "", open]));
@@ -194,9 +208,9 @@ function mentions(step: Step, label: string | undefined): boolean {
   );
 }
 
-function waitIn({ steps }: Pick<Callee, "steps">, option: WaitOption): string | undefined {
+function firstWaitLabel({ steps }: Pick<Callee, "steps">, option: WaitOption): string | undefined {
   return allSteps(steps).flatMap((step) => {
-    if ("callee" in step) return waitIn(step.callee, option) ?? [];
+    if ("callee" in step) return firstWaitLabel(step.callee, option) ?? [];
     return step.verb === "wait" && step[option] !== undefined ? step.label : [];
   })[0];
 }

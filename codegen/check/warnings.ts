@@ -31,7 +31,7 @@ export function warningsIn(
     schemaWarnings,
     localTimeWarnings,
     durationWarnings,
-    protectionWarnings,
+    stepWarnings,
   ];
   return [
     ...new Set(choreographies.flatMap((each) => finders.flatMap((find) => find(each, named)))),
@@ -56,7 +56,11 @@ export function requireReadableImports(
   });
 }
 
-function protectionWarnings(
+/**
+ * Returns the warnings of all checks that inspect the steps: locks, vetoes, deadlines, races,
+ * streams and commit points.
+ */
+function stepWarnings(
   choreography: SourceChoreography,
   named: (path: string) => string,
 ): readonly string[] {

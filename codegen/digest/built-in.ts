@@ -61,13 +61,18 @@ const released: Readonly<Record<string, Release>> = {
     digest: "52cd1ca5b84bbaeb076c055af6c601abda742875fb638aa74f13a898ded6a38d",
   },
   "take-lock": {
-    // The optional param `uncontended` can skip the sleep `Meet`. Released devices refuse that
-    // param, and without it the steps are theirs, so the digest is kept.
+    // Released devices lack the optional param `uncontended`, which skips the sleep `Meet`. They
+    // refuse a session that sets it, and run the same steps as this release if it is unset, so the
+    // released digest still applies.
     steps: "c456bdebc7b43f92",
     digest: "1cf126465e1e51e1b2cc25549f224051a1861289f562938c7e8a408235f8a396",
   },
 };
 
+/**
+ * Returns the released digest of a built-in protocol if its steps are unchanged, and otherwise the
+ * hash of its steps.
+ */
 export function builtInDigestOf(global: GlobalType<SourceCode>): string {
   const steps = hashOf(
     structureOf(global, {

@@ -16,7 +16,10 @@ export type Tree = string | number | readonly Tree[];
 
 const { SyntaxKind } = ts;
 
-/** The numbers of syntax kinds change between TypeScript versions; their names do not. */
+/**
+ * The name of each syntax kind. Trees use names, because the numbers change between TypeScript
+ * versions.
+ */
 const kindNames: ReadonlyMap<unknown, string> = new Map(
   Object.entries(SyntaxKind)
     .filter(([name]) => !/^(?:First|Last)[A-Z]/.test(name))
@@ -39,13 +42,20 @@ const withoutEffect: ReadonlySet<ts.SyntaxKind> = new Set([
   SyntaxKind.EndOfFileToken,
 ]);
 
-/** Formatters rewrite `a && (b && c)` as `a && b && c`. */
+/**
+ * The operators whose nesting is flattened, because formatters rewrite `a && (b && c)` as
+ * `a && b && c`.
+ */
 const associative: ReadonlySet<ts.SyntaxKind> = new Set([
   SyntaxKind.AmpersandAmpersandToken,
   SyntaxKind.BarBarToken,
   SyntaxKind.QuestionQuestionToken,
 ]);
 
+/**
+ * Converts expressions to canonical trees, and collects the top-level declarations that they use,
+ * so that a digest can cover those too.
+ */
 export class CanonicalCode {
   readonly #graph: ModuleGraph;
   /**

@@ -15,6 +15,7 @@ import type { Tree } from "./canonical.ts";
 import { hashOf, structureOf } from "./structure.ts";
 import type { UnreadImport } from "./unread.ts";
 
+/** A choreography's digest, with the sources that it was computed from. */
 export interface Digested {
   /** The SHA-256 digest, in hex. */
   readonly digest: string;
@@ -24,7 +25,7 @@ export interface Digested {
   readonly unread: readonly UnreadImport[];
 }
 
-const known = new WeakMap<SourceChoreography, Digested>();
+const digestCache = new WeakMap<SourceChoreography, Digested>();
 
 /**
  * Returns the digest of a choreography. It covers the steps, the schemas, the shared functions, the
@@ -32,8 +33,8 @@ const known = new WeakMap<SourceChoreography, Digested>();
  * that fixing one needs no new version.
  */
 export function digestOf(choreography: SourceChoreography): Digested {
-  const digested = known.get(choreography) ?? computeDigest(choreography, []);
-  known.set(choreography, digested);
+  const digested = digestCache.get(choreography) ?? computeDigest(choreography, []);
+  digestCache.set(choreography, digested);
   return digested;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The legacy digest, as format 1 computed it: over tokens, and only within the choreography's
- * folder. Its results must not change.
+ * The legacy digest: a choreography's version hash as script format 1 computed it, over tokens and
+ * only within the choreography's folder. Scripts carry it beside the current digest, so that
+ * sessions which began under format 1 are still recognized. Its results must not change.
  */
 import { posix } from "node:path";
 import { Node, ts } from "ts-morph";
@@ -18,11 +19,16 @@ import { scriptFile } from "../files/script-names.ts";
 import { digestOf } from "./digest.ts";
 import { hashOf, structureOf } from "./structure.ts";
 
+/** The current and the legacy digest that an existing script records. */
 interface Digests {
   readonly digest: string | undefined;
   readonly legacy: string | undefined;
 }
 
+/**
+ * The legacy digest to write into new scripts, or `undefined` if they must not accept format 1
+ * sessions.
+ */
 interface Carried {
   readonly legacy: string | undefined;
   /**
@@ -33,19 +39,20 @@ interface Carried {
 
 /** Starts the comment in a script that keeps its earlier digests while an import does not resolve. */
 export const rememberedMark = "// Before an import stopped resolving:";
-const carried = new WeakMap<SourceChoreography, Carried>();
+const carriedCache = new WeakMap<SourceChoreography, Carried>();
 
 /**
- * Returns the legacy digest to write into scripts. That digest is sensitive to layout and blind to
- * helpers, so it is carried over from the existing scripts: it is kept after reformatting, and
- * dropped after a change that it cannot detect. An unbuilt package looks like such a change, so the
- * digest is restored once a complete build matches again.
+ * Returns the legacy digest to write into scripts. Recomputing it is not enough, because it changes
+ * with formatting and ignores helper functions. So the value in the existing scripts is kept while
+ * the current digest is unchanged, and dropped after a change that only the current digest detects.
+ * An import that does not resolve also changes the current digest. The earlier digests are then
+ * saved in a comment, and restored once a complete build matches them again.
  */
 export function carriedLegacyDigest(choreography: SourceChoreography): Carried {
   if (isBuiltIn(choreography.file) || choreography.instance || isAfterFormat1(choreography.global))
     return { legacy: undefined };
-  const next = carried.get(choreography) ?? nextCarried(choreography);
-  carried.set(choreography, next);
+  const next = carriedCache.get(choreography) ?? computeCarriedDigest(choreography);
+  carriedCache.set(choreography, next);
   return next;
 }
 
@@ -63,7 +70,7 @@ function isAfterFormat1(global: GlobalType<SourceCode>): boolean {
   );
 }
 
-function nextCarried(choreography: SourceChoreography): Carried {
+function computeCarriedDigest(choreography: SourceChoreography): Carried {
   const { digest, unread } = digestOf(choreography);
   const { complete, ...before } = generatedDigests(choreography);
   const computed = legacyDigestOf(choreography.global);
@@ -80,6 +87,10 @@ function nextCarried(choreography: SourceChoreography): Carried {
   };
 }
 
+/**
+ * Chooses the legacy digest to write, from the digests in the existing scripts (`before`) and the
+ * two that were just computed.
+ */
 function nextLegacyDigest(before: Digests, digest: string, legacy: string): string | undefined {
   if (before.digest === digest) return before.legacy;
   if (before.digest === undefined || before.digest === legacy) return legacy;
@@ -94,6 +105,10 @@ export function hasLegacyScripts(choreography: SourceChoreography): boolean {
   return generatedDigests(choreography).digest === legacyDigestOf(choreography.global);
 }
 
+/**
+ * Reads the digests from the first role's existing script. `complete` holds those saved from before
+ * an import stopped resolving.
+ */
 function generatedDigests({
   file,
   global,

@@ -31,6 +31,7 @@ export function hashOf(structure: object): string {
   return createHash("sha256").update(JSON.stringify(structure)).digest("hex");
 }
 
+/** Returns the JSON data to hash for `global`, with its user code represented by `code`. */
 export function structureOf(global: GlobalType<SourceCode>, code: CodeForms): object {
   const { name, roles, session, abort, steps, result } = global;
   return {

@@ -32,30 +32,30 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
       return arrows(
         step.by,
         roles,
-        `${step.label}${mark(step.onTimeout)}${pinned(step)}${voted(step)}${selected(step)}${timed(step)}${undone(step)}${committing(step)}`,
+        `${step.label}${optionalMark(step.onTimeout)}${pinsNote(step)}${failoverNote(step)}${onlyNote(step)}${deadlineNote(step)}${undoNote(step)}${commitNote(step)}`,
         kinds,
       );
     case "send":
       return arrows(
         step.by,
         [step.to],
-        `${step.label}${mark(step.onTimeout)}${addressed(step)}${sealed(step)}${selected(step)}${timed(step)}${undone(step)}${committing(step)}`,
+        `${step.label}${optionalMark(step.onTimeout)}${receiverNote(step)}${sealed(step)}${onlyNote(step)}${deadlineNote(step)}${undoNote(step)}${commitNote(step)}`,
       );
     case "collect":
       return arrows(
         step.by,
         roles,
-        `${step.label}*${mark(step.onTimeout)} ${quorum(step)}${timed(step)}${undone(step)}`,
+        `${step.label}*${optionalMark(step.onTimeout)} ${quorum(step)}${deadlineNote(step)}${undoNote(step)}`,
         kinds,
       );
     case "distribute": {
-      const text = `${step.label}*${mark(step.onTimeout)} ${quorum(step)}${sealed(step)}${timed(step)}${undone(step)}`;
+      const text = `${step.label}*${optionalMark(step.onTimeout)} ${quorum(step)}${sealed(step)}${deadlineNote(step)}${undoNote(step)}`;
       return arrows(step.by, [step.to], text, kinds);
     }
     case "local":
-      return [noteOver(at(step.at, roles), `${step.label}${undone(step)}`)];
+      return [noteOver(at(step.at, roles), `${step.label}${undoNote(step)}`)];
     case "wait":
-      return [noteOver(at(step.at, roles), `${step.label} (${sleeping(step)})`)];
+      return [noteOver(at(step.at, roles), `${step.label} (${waitText(step)})`)];
     case "check":
       return [noteOver(at(step.at, roles), `${step.label} (is ${step.of} there?)`)];
     case "choice": {
@@ -84,11 +84,17 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
       return drawCall(step, roles);
     case "acquire":
       return [
-        noteOver(playing(step, roles), `${step.label} = acquire ${step.lock} by ${running(step)}`),
+        noteOver(
+          rolesInCall(step, roles),
+          `${step.label} = acquire ${step.lock} by ${callText(step)}`,
+        ),
       ];
     case "release":
       return [
-        noteOver(playing(step, roles), `${step.label} = release ${step.lock} by ${running(step)}`),
+        noteOver(
+          rolesInCall(step, roles),
+          `${step.label} = release ${step.lock} by ${callText(step)}`,
+        ),
       ];
     case "abort":
       return arrows(step.by, roles, `abort, ${step.reason}`, undefined, "-x");
@@ -141,51 +147,51 @@ function at(place: string, roles: readonly string[]): readonly string[] {
   return place === everyone ? roles : [place];
 }
 
-interface Nested {
+interface CallLike {
   readonly callee: { readonly name: string };
   readonly roles: Readonly<Record<string, string>>;
 }
 
 /** Returns the roles that take part in a call, in the diagram's order. */
-function playing({ roles }: Nested, all: readonly string[]): readonly string[] {
+function rolesInCall({ roles }: CallLike, all: readonly string[]): readonly string[] {
   const ours = new Set(Object.values(roles));
   return all.filter((role) => ours.has(role));
 }
 
 function drawCall<Code>(step: Call<Code>, roles: readonly string[]): readonly string[] {
   const { label, each, atLeast, onAbort, onTimeout } = step;
-  const name = `${label}${each === undefined ? mark(onAbort) : `*${mark(onTimeout)}`}`;
-  const note = noteOver(playing(step, roles), `${name} = ${running(step)}`);
+  const name = `${label}${each === undefined ? optionalMark(onAbort) : `*${optionalMark(onTimeout)}`}`;
+  const note = noteOver(rolesInCall(step, roles), `${name} = ${callText(step)}`);
   if (each === undefined) return [note];
   return [`par ${escaped(`for each of ${each} ${quorum({ atLeast })}`)}`, ...nested([note]), "end"];
 }
 
-function running({ callee, roles }: Nested): string {
+function callText({ callee, roles }: CallLike): string {
   const parts = Object.entries(roles).map(([theirs, ours]) => `${theirs} = ${ours}`);
   return `${callee.name}(${parts.join(", ")})`;
 }
 
-function mark(absent: "absent" | undefined): string {
+function optionalMark(absent: "absent" | undefined): string {
   return absent === undefined ? "" : "?";
 }
 
-function pinned({ pins }: { readonly pins?: string }): string {
+function pinsNote({ pins }: { readonly pins?: string }): string {
   return pins === undefined ? "" : ` (which of ${pins} count)`;
 }
 
-function voted({ failover }: { readonly failover?: true }): string {
+function failoverNote({ failover }: { readonly failover?: true }): string {
   return failover === undefined ? "" : " (a majority decides whether it counts)";
 }
 
-function selected({ only }: { readonly only?: unknown }): string {
+function onlyNote({ only }: { readonly only?: unknown }): string {
   return only === undefined ? "" : " (from one member)";
 }
 
-function sleeping<Code>(step: Wait<Code>): string {
+function waitText<Code>(step: Wait<Code>): string {
   return `sleep${step.until === undefined ? "" : " until a date"}${unlessVetoed(step)}`;
 }
 
-function timed({
+function deadlineNote({
   until,
   interrupts,
 }: {
@@ -196,15 +202,15 @@ function timed({
   return until === undefined ? "" : " (until a date)";
 }
 
-function undone({ undo }: { readonly undo?: unknown }): string {
+function undoNote({ undo }: { readonly undo?: unknown }): string {
   return undo === undefined ? "" : " (with undo)";
 }
 
-function committing({ commits }: { readonly commits?: true }): string {
+function commitNote({ commits }: { readonly commits?: true }): string {
   return commits === undefined ? "" : " (commit point)";
 }
 
-function addressed<Code>({ by, to, toOnly }: Send<Code>): string {
+function receiverNote<Code>({ by, to, toOnly }: Send<Code>): string {
   if (toOnly !== undefined) return " (to one member)";
   return by === to ? " (to the other members)" : "";
 }

@@ -1,6 +1,7 @@
 /**
- * Evaluates the `if (…) throw` argument checks of a fragment for one instance, as far as their
- * conditions follow from literals.
+ * A fragment is a function that returns a choreography, and an instance is one call of it. The
+ * generator never runs it, so this file evaluates its `if (…) throw` argument checks statically, as
+ * far as their conditions follow from literals.
  */
 import { ts } from "ts-morph";
 import { unwrapped } from "../reach/syntax.ts";
@@ -8,6 +9,7 @@ import { termOf } from "./evaluate.ts";
 import type { Evaluator, Frame, Literal } from "./evaluate.ts";
 import { originOf, unexpandable } from "./origin.ts";
 
+/** A statically known value, wrapped as `{ is }`, or `undefined` if it is unknown. */
 type Known = { readonly is: Literal } | undefined;
 
 /**
@@ -19,7 +21,8 @@ export function requireChecks(frame: Frame, instance: Frame, evaluator: Evaluato
   const { code, name } = frame.fragment;
   for (const check of ts.isBlock(code.body) ? code.body.statements : []) {
     if (ts.isReturnStatement(check)) return;
-    if (!ts.isIfStatement(check) || !isTrue(valueOf(check.expression, frame, evaluator))) continue;
+    if (!ts.isIfStatement(check) || !isTrue(evaluateStatically(check.expression, frame, evaluator)))
+      continue;
     const condition = check.expression.getText().replaceAll(/\s+/g, " ");
     const what = `the fragment '${name}' throws for these arguments, at its check '${condition}' on line ${originOf(check).line}`;
     throw unexpandable(instance.call, what, "Pass arguments that the fragment accepts");
@@ -30,12 +33,12 @@ function isTrue(value: Known): boolean {
   return Boolean(value?.is);
 }
 
-function valueOf(code: ts.Node, around: Frame | undefined, evaluator: Evaluator): Known {
+function evaluateStatically(code: ts.Node, around: Frame | undefined, evaluator: Evaluator): Known {
   const known = evaluator.resolved(termOf(code, around));
   const literal = evaluator.literal(known);
   if (literal !== undefined || known.kind !== "term") return literal;
   const node = unwrapped(known.node);
-  const of = (part: ts.Node): Known => valueOf(part, known.frame, evaluator);
+  const of = (part: ts.Node): Known => evaluateStatically(part, known.frame, evaluator);
   if (ts.isPrefixUnaryExpression(node)) return unary(node.operator, of(node.operand));
   if (ts.isBinaryExpression(node))
     return binary(node.operatorToken.getText(), of(node.left), of(node.right));

@@ -1,6 +1,7 @@
 /**
- * Copies a fragment's code into an instance. Each parameter, constant and import that the code uses
- * becomes a top-level name of the instance.
+ * Copies code out of a fragment (a function that returns a choreography) into the source that is
+ * generated for one call of it, its instance. Each parameter, constant and import that the code
+ * uses becomes a top-level name of that source.
  */
 import { ts } from "ts-morph";
 import { accessOn, unwrapped } from "../reach/syntax.ts";
@@ -24,6 +25,7 @@ export interface Name {
   readonly uses: Uses;
 }
 
+/** The fragment call in which code is copied, or no `frame` for module-level code. */
 export interface Context {
   readonly frame: Frame | undefined;
   /** Collects the names that the copied code uses. */
@@ -32,6 +34,10 @@ export interface Context {
 
 type Pieces = readonly Piece[];
 
+/**
+ * Rewrites fragment code for one instance, and accumulates in `names` the declarations and imports
+ * that the rewritten code needs.
+ */
 export class Copier {
   /** The instance's top-level names, in dependency order. */
   readonly names: Name[] = [];
@@ -79,7 +85,7 @@ export class Copier {
    * name.
    */
   imported(use: ts.Identifier, uses: Uses, typeOnly: boolean): string {
-    return noted(this.#ofModule(use, false), uses, typeOnly);
+    return recordUse(this.#moduleLevelName(use, false), uses, typeOnly);
   }
 
   /**
@@ -90,9 +96,9 @@ export class Copier {
     const [declaration] = declarationsOf(use);
     if (declaration === undefined) return undefined;
     const as = (name: Name, node: ts.Node = use) =>
-      [node, [pieceFor(node, noted(name, uses, isInType(use)))]] as const;
-    const scope = ts.findAncestor(declaration.parent, isInner);
-    if (scope === undefined) return as(this.#ofModule(use, true));
+      [node, [pieceFor(node, recordUse(name, uses, isInType(use)))]] as const;
+    const scope = ts.findAncestor(declaration.parent, isInnerScope);
+    if (scope === undefined) return as(this.#moduleLevelName(use, true));
     if (
       frame === undefined ||
       (scope !== frame.fragment.code && scope !== frame.fragment.code.body)
@@ -102,10 +108,16 @@ export class Copier {
       return as(this.#typeArgument(declaration, frame));
     const local = ts.isTypeAliasDeclaration(declaration) ? undefined : localOf(use, frame);
     if (local === undefined || ts.isFunctionDeclaration(local))
-      return as(this.#name([declaration, frame], use.text, this.#declaring([declaration], frame)));
+      return as(
+        this.#getOrDeclareName(
+          [declaration, frame],
+          use.text,
+          this.#declaring([declaration], frame),
+        ),
+      );
     const [node, keys] = this.#membersRead(use, local, frame);
-    const name = this.#name([local, frame], [use.text, ...keys].join("_"), (own) =>
-      this.#constant(local, keys, own, frame),
+    const name = this.#getOrDeclareName([local, frame], [use.text, ...keys].join("_"), (own) =>
+      this.#declareConstant(local, keys, own, frame),
     );
     return as(name, node);
   }
@@ -133,7 +145,11 @@ export class Copier {
     throw unexpandable(node, what, "Keep the state in device, or in an object of another module");
   }
 
-  #constant(local: ts.Node, keys: readonly string[], name: Name, frame: Frame): Pieces {
+  /**
+   * Returns the `export const` declaration for the fragment's parameter or constant `local`, or for
+   * its member at the path `keys`.
+   */
+  #declareConstant(local: ts.Node, keys: readonly string[], name: Name, frame: Frame): Pieces {
     const context = { frame, uses: name.uses };
     const text = (words: string): Piece => pieceFor(local, words);
     const value = keys.reduce(
@@ -145,7 +161,7 @@ export class Copier {
       text(`export const ${name.local}`),
       ...(type.length === 0 ? [] : [text(": "), ...type]),
       text(" = "),
-      ...this.#written(value, local, name.uses),
+      ...this.#printValue(value, local, name.uses),
       text(";"),
     ];
   }
@@ -177,9 +193,10 @@ export class Copier {
     return isOwn || isAbsent ? member : [text("NonNullable<"), ...member, text(">")];
   }
 
-  #written(value: Value, at: ts.Node, uses: Uses): Pieces {
+  /** Returns source text that evaluates to the symbolic `value`. */
+  #printValue(value: Value, at: ts.Node, uses: Uses): Pieces {
     const text = (words: string): Piece => pieceFor(at, words);
-    const inner = (each: Value): Pieces => this.#written(each, at, uses);
+    const inner = (each: Value): Pieces => this.#printValue(each, at, uses);
     switch (value.kind) {
       case "undefined":
         return [text("undefined")];
@@ -209,21 +226,30 @@ export class Copier {
   #typeArgument(parameter: ts.TypeParameterDeclaration, frame: Frame): Name {
     const { fragment, call, caller } = frame;
     const given = call.typeArguments?.[fragment.code.typeParameters?.indexOf(parameter) ?? 0];
-    return this.#name([parameter, frame], parameter.name.text, ({ local, uses }) => [
+    return this.#getOrDeclareName([parameter, frame], parameter.name.text, ({ local, uses }) => [
       pieceFor(parameter, `export type ${local} = `),
       ...(given ? this.copy(given, { frame: caller, uses }) : [pieceFor(parameter, "any")]),
       pieceFor(parameter, ";"),
     ]);
   }
 
-  #ofModule(use: ts.Identifier, isCopied: boolean): Name {
+  /**
+   * Returns the instance's name for the module-level identifier `use`, which is either imported or
+   * copied.
+   */
+  #moduleLevelName(use: ts.Identifier, isCopied: boolean): Name {
     const source = this.#topLevel.sourceOf(use, isCopied);
     if (source.kind === "import")
-      return this.#name([source.module, source.imported], use.text, source);
+      return this.#getOrDeclareName([source.module, source.imported], use.text, source);
     const { declarations } = source;
-    return this.#name([declarations[0], ""], use.text, this.#declaring(declarations, undefined));
+    return this.#getOrDeclareName(
+      [declarations[0], ""],
+      use.text,
+      this.#declaring(declarations, undefined),
+    );
   }
 
+  /** Returns a function that writes exported copies of `declarations` under a given name. */
   #declaring(declarations: readonly ts.Node[], frame: Frame | undefined): (name: Name) => Pieces {
     return ({ local, uses }) =>
       declarations.flatMap((declaration) => {
@@ -244,7 +270,7 @@ export class Copier {
   }
 
   /** Returns the instance's name for the given key, and declares or imports it on first use. */
-  #name(
+  #getOrDeclareName(
     [first, second]: readonly [unknown, unknown],
     wanted: string,
     source: Imported | ((name: Name) => Pieces),
@@ -266,13 +292,14 @@ export class Copier {
   }
 }
 
-function noted(name: Name, uses: Uses, typeOnly: boolean): string {
+/** Records in `uses` that `name` is used, and returns its identifier. */
+function recordUse(name: Name, uses: Uses, typeOnly: boolean): string {
   if (!typeOnly || !uses.has(name)) uses.set(name, { typeOnly });
   return name.local;
 }
 
 /** Returns whether `node` opens a scope below the module's top level. */
-function isInner(node: ts.Node): boolean {
+function isInnerScope(node: ts.Node): boolean {
   return (
     ts.isFunctionLike(node) ||
     ts.isBlock(node) ||

@@ -1,6 +1,7 @@
 /**
  * A partial evaluator that works out the values of a fragment's parameters and constants in one
- * instance, without running any user code.
+ * call of it, without running any user code. A fragment is a top-level function that returns a
+ * choreography.
  */
 import { ts } from "ts-morph";
 import type { ModuleGraph } from "../reach/graph.ts";
@@ -85,6 +86,10 @@ export class Evaluator {
     return this.#isDefined(known) ? given : { kind: "default", given, fallback };
   }
 
+  /**
+   * Returns the value of the property `key` of `of`, or a symbolic access if it cannot be
+   * determined.
+   */
   member(of: Value, key: string): Value {
     return this.#property(of, key) ?? { kind: "member", of, key };
   }
@@ -97,7 +102,7 @@ export class Evaluator {
     if (value.kind !== "term") return value;
     const node = unwrapped(value.node);
     const { frame } = value;
-    const next = seen.includes(node) ? undefined : this.#step(node, frame);
+    const next = seen.includes(node) ? undefined : this.#reduceOnce(node, frame);
     return next === undefined ? termOf(node, frame) : this.resolved(next, [...seen, node]);
   }
 
@@ -110,7 +115,7 @@ export class Evaluator {
     const node = unwrapped(value.node);
     const { frame } = value;
     if (ts.isIdentifier(node) && localOf(node, frame) === undefined) return node;
-    const next = this.#step(node, frame);
+    const next = this.#reduceOnce(node, frame);
     return next && this.outerName(next);
   }
 
@@ -127,7 +132,8 @@ export class Evaluator {
     return is === undefined ? undefined : { is };
   }
 
-  #step(node: ts.Node, frame: Frame | undefined): Value | undefined {
+  /** Simplifies `node` by one step, or returns `undefined` if no certain step applies. */
+  #reduceOnce(node: ts.Node, frame: Frame | undefined): Value | undefined {
     if (ts.isIdentifier(node)) {
       const local = localOf(node, frame);
       if (local !== undefined && frame !== undefined) return this.declared(local, frame);
@@ -160,6 +166,10 @@ export class Evaluator {
     return mutations.writers(target).length === 0 ? termOf(value, undefined) : undefined;
   }
 
+  /**
+   * Returns the property `key` of an object literal, or `undefined` if it cannot be determined or
+   * copied out safely.
+   */
   #property(of: Value, key: string): Value | undefined {
     const object = this.resolved(of);
     if (object.kind === "undefined") return object;

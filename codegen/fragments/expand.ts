@@ -1,5 +1,7 @@
 /**
- * Expands an instance of a fragment into the source of the equivalent hand-written choreography.
+ * Expands an instance (one call) of a fragment (a function that returns a choreography) into the
+ * source of the equivalent hand-written choreography, which the generator then reads like any
+ * other.
  */
 import { ts } from "ts-morph";
 import { keyOf, unwrapped } from "../reach/syntax.ts";
@@ -27,6 +29,7 @@ const roleCode: ReadonlySet<string> = new Set([
   "inputs",
 ]);
 
+/** The expanded source of one instance, in parts. */
 export interface Expansion {
   /** The protocol's name. */
   readonly name: string;
@@ -35,7 +38,9 @@ export interface Expansion {
    * type.
    */
   readonly declaredName: string;
+  /** The source of `choreography(…)….returns(…)`, with the arguments substituted. */
   readonly chain: readonly Piece[];
+  /** The top-level declarations and imports that `chain` needs. */
   readonly names: readonly Name[];
   /** The names that more than one role's code needs. */
   readonly shared: ReadonlySet<Name>;
@@ -106,6 +111,7 @@ export function expand(first: Frame, naming: Naming, site: Site): Expansion {
   throw new TypeError("a fragment returns no choreography");
 }
 
+/** Copies the calls of a fragment's chain one by one, substituting the instance's arguments. */
 class Expander {
   readonly #frame: Frame;
   readonly #naming: Naming;
@@ -133,12 +139,14 @@ class Expander {
       const what = "the name of the fragment's choreography is not known without running your code";
       throw unexpandable(given ?? first.call, what, "Write it, or pass it, as a string literal");
     }
-    const name = this.#isLocal(given) ? declaredName : `${declaredName}-${this.#naming.suffix}`;
+    const name = this.#usesFragmentLocal(given)
+      ? declaredName
+      : `${declaredName}-${this.#naming.suffix}`;
     const chain = [
       ...this.#copy(opening, (node) =>
-        node === given ? [pieceFor(node, JSON.stringify(name))] : this.#argument(node, opening),
+        node === given ? [pieceFor(node, JSON.stringify(name))] : this.#copyArgument(node, opening),
       ),
-      ...steps.flatMap((step) => this.#step(step)),
+      ...steps.flatMap((step) => this.#copyStep(step)),
     ];
     const shared = new Set(this.#sharedUses.keys());
     for (const { uses } of shared)
@@ -177,29 +185,32 @@ class Expander {
   }
 
   /** Copies one `.verb(…)` call, without the chain before it. */
-  #step(call: ts.CallExpression): readonly Piece[] {
+  #copyStep(call: ts.CallExpression): readonly Piece[] {
     const callee = call.expression;
     const before = ts.isPropertyAccessExpression(callee) ? callee.expression : undefined;
-    return this.#copy(call, (node) => (node === before ? [] : this.#argument(node, call)));
+    return this.#copy(call, (node) => (node === before ? [] : this.#copyArgument(node, call)));
   }
 
   /**
    * Copies `node` if it is an argument of the verb `call`: a label, an options object or a body.
    */
-  #argument(node: ts.Node, call: ts.CallExpression): readonly Piece[] | undefined {
+  #copyArgument(node: ts.Node, call: ts.CallExpression): readonly Piece[] | undefined {
     if (!call.arguments.some((each) => each === node)) return undefined;
     const verb = ts.isPropertyAccessExpression(call.expression) ? call.expression.name.text : "";
-    if (ts.isArrowFunction(node)) return this.#part(node);
-    if (!ts.isObjectLiteralExpression(node)) return this.#folded(node);
-    return this.#options(node, verb === "parallel" && node === call.arguments[1] ? "branches" : "");
+    if (ts.isArrowFunction(node)) return this.#copyPart(node);
+    if (!ts.isObjectLiteralExpression(node)) return this.#foldConstant(node);
+    return this.#copyOptions(
+      node,
+      verb === "parallel" && node === call.arguments[1] ? "branches" : "",
+    );
   }
 
   /** Copies the callback of a branch, a block or a loop's body. */
-  #part(part: ts.Node): readonly Piece[] {
+  #copyPart(part: ts.Node): readonly Piece[] {
     const isStep = (call: ts.Node): call is ts.CallExpression =>
       ts.isCallExpression(call) && ts.findAncestor(call, ts.isFunctionLike) === part;
     return this.#copy(part, (node) =>
-      node !== part && isStep(node.parent) ? this.#argument(node, node.parent) : undefined,
+      node !== part && isStep(node.parent) ? this.#copyArgument(node, node.parent) : undefined,
     );
   }
 
@@ -207,11 +218,11 @@ class Expander {
    * Copies an options object, omitting the options whose argument is absent.
    * @param around the name of the option that holds this object, or `""` at the top level
    */
-  #options(literal: ts.ObjectLiteralExpression, around: string): readonly Piece[] {
+  #copyOptions(literal: ts.ObjectLiteralExpression, around: string): readonly Piece[] {
     const written = this.#properties(termOf(literal, this.#frame)).flatMap((property) => {
       const key = keyOf(property.name);
       const value = valueOf(property);
-      const option = key === undefined || !value ? undefined : this.#option(key, value, around);
+      const option = key === undefined || !value ? undefined : this.#copyOption(key, value, around);
       if (option?.length === 0) return [];
       // Keep the comments, because one such as `@epochs` can mark an option.
       const comments = property.getFullText().slice(0, property.getLeadingTriviaWidth());
@@ -237,24 +248,25 @@ class Expander {
   }
 
   /** Returns the text of one option's value, which is empty if its argument is absent. */
-  #option(key: string, value: ts.Node, around: string): readonly Piece[] {
-    if (around === "branches") return this.#part(value);
+  #copyOption(key: string, value: ts.Node, around: string): readonly Piece[] {
+    if (around === "branches") return this.#copyPart(value);
     if (around === "" && key === "choreography") return this.#callee(value);
     if (around === "" && key === "last" && this.#isUntyped) {
       const what = "the fragment is compiled, and has lost the type that lists the steps of 'last'";
       throw unexpandable(value, what, "Copy its TypeScript source into your project");
     }
     const isTable = around === "" && ["branches", "roles", "inputs"].includes(key);
-    if (isTable && ts.isObjectLiteralExpression(value)) return this.#options(value, key);
+    if (isTable && ts.isObjectLiteralExpression(value)) return this.#copyOptions(value, key);
     const isPrivate = roleCode.has(around || key);
     const uses: Uses = isPrivate ? new Map() : this.#sharedUses;
     return (
-      this.#folded(value) ?? this.#copier.copy(this.#selected(value), { frame: this.#frame, uses })
+      this.#foldConstant(value) ??
+      this.#copier.copy(this.#selectBranch(value), { frame: this.#frame, uses })
     );
   }
 
   /** Returns the side of `a ?? b` or `c ? a : b` that applies in this instance. */
-  #selected(option: ts.Node): ts.Node {
+  #selectBranch(option: ts.Node): ts.Node {
     const known = this.#evaluator.resolved(termOf(option, this.#frame));
     const isInside =
       known.kind === "term" && ts.findAncestor(known.node, (each) => each === option) !== undefined;
@@ -265,18 +277,23 @@ class Expander {
    * Constant-folds an option to a literal if it is one in this instance, because the checks and the
    * projection read only literals.
    */
-  #folded(node: ts.Node): readonly Piece[] | undefined {
-    const literal = this.#isLocal(node)
+  #foldConstant(node: ts.Node): readonly Piece[] | undefined {
+    const literal = this.#usesFragmentLocal(node)
       ? this.#evaluator.literal(termOf(node, this.#frame))
       : undefined;
     if (literal === undefined) return undefined;
     return literal.is === undefined ? [] : [pieceFor(node, JSON.stringify(literal.is))];
   }
 
-  #isLocal(node: ts.Node): boolean {
+  /** Returns whether `node` uses a parameter or constant of the fragment. */
+  #usesFragmentLocal(node: ts.Node): boolean {
     return usesIn(node).some((use) => localOf(use, this.#frame) !== undefined);
   }
 
+  /**
+   * Returns the text of a call's `choreography` option: a placeholder for an unexported instance,
+   * or else an imported name.
+   */
   #callee(option: ts.Node): readonly Piece[] {
     const term = termOf(option, this.#frame);
     const frame = unexportedInstance(term, this.#site);

@@ -35,14 +35,15 @@ export function fragmentCalled(
   const found =
     target.kind === "code"
       ? { declaration: target.part, name: target.name }
-      : installed(target, member, name.getSourceFile(), graph);
+      : findInPackage(target, member, name.getSourceFile(), graph);
   const code = found && functionOf(found.declaration);
   if (found === undefined || code === undefined || !returnsChain(code, graph, open))
     return undefined;
   return { code, name: found.name, ...("entry" in found && { entry: found.entry }) };
 }
 
-function installed(
+/** Looks up an imported function in an installed package that depends on this library. */
+function findInPackage(
   { module, name }: Extract<Binding, { readonly kind: "library" }>,
   member: string | undefined,
   from: ts.SourceFile,
@@ -80,7 +81,7 @@ export function isInFragment(opening: ts.Node, graph: ModuleGraph): boolean {
 function returnsChain(code: Fragment["code"], graph: ModuleGraph, open: readonly ts.Node[]) {
   if (open.includes(code)) return false;
   const isChain = (result: ts.Node): boolean => {
-    const value = behindConstants(result, code);
+    const value = resolveConstants(result, code);
     if (ts.isConditionalExpression(value)) return [value.whenTrue, value.whenFalse].some(isChain);
     if (!ts.isCallExpression(value)) return false;
     if (linksOf(value, code, graph) !== undefined) return true;
@@ -98,13 +99,13 @@ function resultsOf(code: Fragment["code"]): readonly ts.Node[] {
 }
 
 /** Resolves `expression` through the constants declared in the function `code`. */
-function behindConstants(expression: ts.Node, code: Fragment["code"]): ts.Node {
+function resolveConstants(expression: ts.Node, code: Fragment["code"]): ts.Node {
   const value = unwrapped(expression);
   if (!ts.isIdentifier(value) || scopeOf(value) !== code.body) return value;
   const [declaration] = bindingsOf(code.body).get(value.text) ?? [];
   const isEarlier = declaration !== undefined && declaration.end <= value.pos;
   const initializer = isEarlier ? valueOf(declaration) : undefined;
-  return initializer === undefined ? value : behindConstants(initializer, code);
+  return initializer === undefined ? value : resolveConstants(initializer, code);
 }
 
 /**
@@ -122,14 +123,14 @@ export function linksOf(
   for (let link: ts.Node = last; ts.isCallExpression(link);) {
     links.unshift(link);
     const callee: ts.Node = link.expression;
-    if (isOpener(callee, graph)) return links;
+    if (isChoreographyFunction(callee, graph)) return links;
     if (!ts.isPropertyAccessExpression(callee)) break;
-    link = behindConstants(callee.expression, code);
+    link = resolveConstants(callee.expression, code);
   }
   return undefined;
 }
 
-function isOpener(callee: ts.Node, graph: ModuleGraph): boolean {
+function isChoreographyFunction(callee: ts.Node, graph: ModuleGraph): boolean {
   const isMember = ts.isPropertyAccessExpression(callee);
   const name = isMember ? callee.expression : callee;
   const [target] = isReference(name) ? graph.bindingsOf(name) : [];
@@ -145,7 +146,7 @@ export function resultOf({ code, name }: Fragment): ts.CallExpression {
   const statements = ts.isBlock(code.body) ? code.body.statements : [];
   const other = statements.find((each) => !isDeclarative(each));
   const [result = code.body] = resultsOf(code);
-  const value = behindConstants(result, code);
+  const value = resolveConstants(result, code);
   if (other === undefined && ts.isCallExpression(value)) return value;
   throw unexpandable(
     other ?? value,

@@ -1,6 +1,7 @@
 /**
- * Decides, for each top-level name that a fragment uses, whether its instance imports the name or
- * gets a copy of its declaration.
+ * A fragment (a function that returns a choreography) is expanded into new source for each call, or
+ * instance. This file decides, for each top-level name that the fragment uses, whether that source
+ * imports the name or gets a copy of its declaration.
  */
 import { posix } from "node:path";
 import { ts } from "ts-morph";
@@ -74,10 +75,14 @@ export class TopLevelNames {
     };
   }
 
+  /**
+   * Decides between copy and import for the `name` that `file` itself declares, and throws if
+   * neither is possible.
+   */
   #declared(file: ts.SourceFile, name: string, use: ts.Node, isCopied: boolean): Source {
     const declarations = topLevel(file, name);
     const copy = { kind: "copy", declarations } as const;
-    if (this.#isInstalled(file)) return this.#published(declarations) ?? copy;
+    if (this.#isInstalled(file)) return this.#importFromPackageEntry(declarations) ?? copy;
     if (isCopied && this.#isCopiable(file, name, new Set())) return copy;
     const imported = exportOf(file, name);
     if (imported !== undefined)
@@ -90,7 +95,7 @@ export class TopLevelNames {
   }
 
   /** Returns the import of `declarations` from a package's entry module, if that exports them. */
-  #published(declarations: readonly ts.Node[]): Imported | undefined {
+  #importFromPackageEntry(declarations: readonly ts.Node[]): Imported | undefined {
     for (const { file, specifier: module } of this.#entries) {
       const imported = this.#graph
         .exportNames(file)
@@ -104,6 +109,10 @@ export class TopLevelNames {
     return undefined;
   }
 
+  /**
+   * Returns whether a copy of `name` behaves like the original: it has no state, and all that it
+   * uses can be imported or copied too.
+   */
   #isCopiable(file: ts.SourceFile, name: string, seen: Set<string>): boolean {
     if (seen.has(name)) return true;
     seen.add(name);
@@ -145,6 +154,10 @@ export class TopLevelNames {
     return this.#entries.length > 0 && fileName.includes("/node_modules/");
   }
 
+  /**
+   * Rewrites an import specifier of the fragment's file so that it resolves from the instance's
+   * file, or throws.
+   */
   #specifier(specifier: string, use: ts.Node): string {
     const from = use.getSourceFile();
     const isPrivate = this.#isInstalled(from) && /^[.#]/.test(specifier);

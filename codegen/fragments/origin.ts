@@ -1,4 +1,7 @@
-/** Maps places in an expanded instance back to the source that they were copied from. */
+/**
+ * A source map for expanded fragments. The generator expands each call of a function that returns a
+ * choreography into new source, and errors must point at the user's code that it was copied from.
+ */
 import type { ts } from "ts-morph";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { SourceLocation } from "../../dsl/errors/errors.ts";
@@ -47,6 +50,7 @@ export function originOf(node: ts.Node): SourceLocation {
   return { file: file.fileName, line: line + 1, column: character + 1 };
 }
 
+/** Returns the error for a fragment that cannot be expanded, located at the origin of `node`. */
 export function unexpandable(node: ts.Node, what: string, todo: string): ProtocolError {
   const where = { source: originOf(node) };
   return new ProtocolError({ code: "NotProjectable", what, todo, where });

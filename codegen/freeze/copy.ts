@@ -1,11 +1,16 @@
 /**
- * Lays out the copied files of a frozen version, and rewrites their imports to point at each other.
+ * Lays out the files of a frozen version (the self-contained copy of a protocol that `aura freeze`
+ * writes), and rewrites their imports to point at each other.
  */
 import { posix } from "node:path";
 import { asCommonJs, asTypeScript, facade, isEsModule, isJavaScript } from "./javascript.ts";
 import { isWithin } from "./sources.ts";
 import type { Import, Source } from "./sources.ts";
 
+/**
+ * The suffix of a facade: a module that re-exports converted JavaScript with the types of its
+ * declaration file.
+ */
 const FACADE = ".typed.ts";
 
 export class Copies {
@@ -121,6 +126,7 @@ export class Copies {
     );
   }
 
+  /** Returns the specifier that the copy of `from` must use for one of its imports. */
   #relink({ specifier: { text }, target }: Import, from: string): string {
     const isRelative = text.startsWith(".");
     if (target.kind === "own" && (isRelative || this.#places.has(target.path))) {

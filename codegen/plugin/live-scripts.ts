@@ -31,8 +31,18 @@ export interface Refreshed {
   readonly hasNews: boolean;
 }
 
-const nothing: Generation = { outcomes: [], problems: [], warnings: [], sources: [], locals: [] };
+const emptyGeneration: Generation = {
+  outcomes: [],
+  problems: [],
+  warnings: [],
+  sources: [],
+  locals: [],
+};
 
+/**
+ * Regenerates a project's scripts on `refresh()` if their sources have changed, and keeps the
+ * latest errors and warnings.
+ */
 export class LiveScripts {
   readonly root: string;
   failures: readonly Failure[] = [];
@@ -40,7 +50,7 @@ export class LiveScripts {
   readonly #outputs: readonly string[];
   readonly #index = new SourceIndex();
   #project: ProjectFiles = { folders: [], sources: [] };
-  #generation = nothing;
+  #generation = emptyGeneration;
   #served: readonly ServedCode[] | undefined;
   /** The `stampOf` of each file that the last generation read or wrote. */
   #stamps = new Map<string, string>();
@@ -49,7 +59,7 @@ export class LiveScripts {
   /** @param outputs the files and folders that the bundler writes */
   constructor(root: string, options: PluginOptions = {}, outputs: readonly string[] = []) {
     this.root = realpathSync(root);
-    this.#options = checked(options);
+    this.#options = validateOptions(options);
     this.#outputs = outputs.map((path) => resolve(this.root, relative(root, resolve(root, path))));
   }
 
@@ -83,7 +93,9 @@ export class LiveScripts {
     const stamps = new Map([...this.sources, ...this.files].map((path) => [path, stampOf(path)]));
     let [paths, written]: (readonly string[])[] = [];
     try {
-      paths = this.#options.files?.map((file) => resolve(this.root, file)) ?? this.#find();
+      paths =
+        this.#options.files?.map((file) => resolve(this.root, file)) ??
+        this.#findChoreographyFiles();
       // Compare the list of sources too, since a new file may resolve an import that was missing.
       const listing = [...paths, "", ...this.sources].join("\n");
       const isSame = [...this.#stamps].every(([path, stamp]) => stamps.get(path) === stamp);
@@ -93,7 +105,7 @@ export class LiveScripts {
     } catch (thrown) {
       const error = explainedFileError(thrown, this.root);
       if (!(error instanceof ProtocolError)) throw error;
-      this.#generation = nothing;
+      this.#generation = emptyGeneration;
       this.#listing = undefined;
       this.failures = [{ message: error.message }];
     }
@@ -123,7 +135,7 @@ export class LiveScripts {
    * Returns the choreography files under the root, and those elsewhere whose scripts the root's
    * sources import.
    */
-  #find(): readonly string[] {
+  #findChoreographyFiles(): readonly string[] {
     const isInside = (path: string) => path.startsWith(join(this.root, sep));
     const factsOf = (path: string) => this.#index.factsOf(path);
     const own = this.sources.filter(isInside).map(factsOf);
@@ -172,7 +184,7 @@ export class LiveScripts {
   }
 }
 
-function checked(options: PluginOptions): PluginOptions {
+function validateOptions(options: PluginOptions): PluginOptions {
   for (const name of ["files", "served"] as const) {
     const value: unknown = options[name] ?? [];
     if (Array.isArray(value) && value.every((each) => typeof each === "string")) continue;

@@ -16,6 +16,10 @@ import { roleProtocolFile, scriptFile } from "../files/script-names.ts";
 import { Values, isNode } from "./values.ts";
 import type { Value } from "./values.ts";
 
+/**
+ * The files that hold the actions of one role that runs on a server, with the advice to give if a
+ * browser bundle includes one.
+ */
 export interface ServedCode {
   readonly role: string;
   readonly protocol: string;
@@ -24,7 +28,7 @@ export interface ServedCode {
 }
 
 /** The roles that one call of `serve` plays, and the actions that it passes for them. */
-interface Serving {
+interface ServeCall {
   readonly roles: readonly Role[];
   readonly passed: readonly ServedCode[];
 }
@@ -42,7 +46,7 @@ export function servedCode(
   const project = openProject();
   const calls = servers
     .flatMap((path) => project.addSourceFileAtPathIfExists(path) ?? [])
-    .flatMap((file) => servingsIn(file, all));
+    .flatMap((file) => serveCallsIn(file, all));
   const served = all.filter(
     (each) =>
       calls.some(({ roles }) => roles.includes(each)) ||
@@ -59,7 +63,7 @@ export function servedCode(
   return [...inline, ...calls.flatMap(({ passed }) => passed)];
 }
 
-function servingsIn(file: SourceFile, all: readonly Role[]): readonly Serving[] {
+function serveCallsIn(file: SourceFile, all: readonly Role[]): readonly ServeCall[] {
   const values = new Values(graphOf(file));
   const calls = nodesIn(file.compilerNode).filter(ts.isCallExpression);
   return calls.flatMap(({ expression, arguments: [protocol, settings] }) => {
@@ -104,6 +108,10 @@ function isModuleOf({ file, global }: SourceChoreography, path: string): boolean
   return isBeside && basename(path).startsWith(`${global.name}.`);
 }
 
+/**
+ * Returns the files with the actions that the choreography itself defines for `served`, except
+ * those that `clients` use too.
+ */
 function inlineCode(served: Role, clients: readonly Role[]): ServedCode {
   const { choreography, role } = served;
   const values = new Values(graphOf(sourceFileOf(choreography)));

@@ -24,6 +24,7 @@ export class Values {
     this.#graph = graph;
   }
 
+  /** Returns the values that the expression `node` can have. */
   of(node: ts.Node): readonly Value[] {
     if (this.#open.has(node)) return [];
     this.#open.add(node);
@@ -37,7 +38,9 @@ export class Values {
     if (value.kind === "library") return key === undefined ? [] : [{ ...value, name: key }];
     if (value.kind === "namespace") {
       const names = key === undefined ? this.#graph.exportNames(value.file) : [key];
-      return names.flatMap((name) => this.#bound(this.#graph.exported(value.file, name)));
+      return names.flatMap((name) =>
+        this.#valuesOfBindings(this.#graph.exported(value.file, name)),
+      );
     }
     if (ts.isArrayLiteralExpression(value)) return value.elements.flatMap((each) => this.of(each));
     if (!ts.isObjectLiteralExpression(value) && !ts.isClassLike(value)) return [];
@@ -79,7 +82,7 @@ export class Values {
   #evaluate(node: ts.Node): readonly Value[] {
     const inner = valueOf(node);
     if (inner !== undefined) return this.of(inner);
-    if (ts.isIdentifier(node)) return this.#named(node);
+    if (ts.isIdentifier(node)) return this.#valuesOfName(node);
     if (ts.isAwaitExpression(node)) return this.of(node.expression);
     if (ts.isSpreadElement(node)) return this.#membersOf(node.expression, undefined);
     if (ts.isPropertyAccessExpression(node))
@@ -89,10 +92,10 @@ export class Values {
     if (ts.isBinaryExpression(node))
       return [node.left, node.right].flatMap((each) => this.of(each));
     if (ts.isNewExpression(node)) return this.of(node.expression);
-    return ts.isCallExpression(node) ? this.#returned(node) : [node];
+    return ts.isCallExpression(node) ? this.#valuesOfCall(node) : [node];
   }
 
-  #named(name: ts.Identifier): readonly Value[] {
+  #valuesOfName(name: ts.Identifier): readonly Value[] {
     const scope = scopeOf(name);
     if (scope === undefined) return [];
     const declarations = bindingsOf(scope).get(name.text) ?? [];
@@ -102,11 +105,11 @@ export class Values {
       const key = keyOf(element?.propertyName ?? element?.name);
       return first.initializer === undefined ? [] : this.#membersOf(first.initializer, key);
     }
-    if (ts.isSourceFile(scope)) return this.#bound(this.#graph.bindingsOf(name));
+    if (ts.isSourceFile(scope)) return this.#valuesOfBindings(this.#graph.bindingsOf(name));
     return declarations.flatMap((each) => this.of(each));
   }
 
-  #bound(bindings: readonly Binding[]): readonly Value[] {
+  #valuesOfBindings(bindings: readonly Binding[]): readonly Value[] {
     return bindings.flatMap((each) => (each.kind === "code" ? this.of(each.declaration) : each));
   }
 
@@ -114,10 +117,10 @@ export class Values {
    * Returns the possible results of `call`. A function that is not the user's, such as
    * `withVersions`, is assumed to return its arguments.
    */
-  #returned(call: ts.CallExpression): readonly Value[] {
+  #valuesOfCall(call: ts.CallExpression): readonly Value[] {
     const module = specifierOf(call);
     if (module !== undefined)
-      return this.#bound(this.#graph.imported(call.getSourceFile(), module, "*"));
+      return this.#valuesOfBindings(this.#graph.imported(call.getSourceFile(), module, "*"));
     const { expression } = call;
     if (ts.isPropertyAccessExpression(expression) && expression.name.text === "bind")
       return this.of(expression.expression);

@@ -64,7 +64,10 @@ interface RebuildTrigger {
   close(): void;
 }
 
-/** A plugin cannot ask `vite build --watch` for a build, so it changes a file that Vite watches. */
+/**
+ * Returns a temporary file that is rewritten whenever the scripts or their errors change. A plugin
+ * cannot ask `vite build --watch` for a build, but it can make Vite watch this file.
+ */
 function rebuildTrigger(scripts: LiveScripts, failed: (error: unknown) => void): RebuildTrigger {
   const folder = mkdtempSync(join(tmpdir(), "aura-watch-"));
   const file = join(folder, "changes");
