@@ -8,7 +8,7 @@ import * as v from "valibot";
 import { acrossCopies } from "../../dsl/support/across-copies.ts";
 import { errorMessage } from "../../dsl/support/built-ins.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
-import { needed } from "../../runtime/platform/node-host.ts";
+import { requireNodeModule } from "../../runtime/platform/node-host.ts";
 import { SqliteProcess } from "./sqlite-process.ts";
 import { sqliteUri } from "./sqlite-uri.ts";
 
@@ -84,7 +84,7 @@ function firstChild(): SqliteProcess | "none" {
  * `import.meta.url` may be missing or refer to the build machine.
  */
 function driverPath(): string {
-  const { createRequire } = needed("node:module");
+  const { createRequire } = requireNodeModule("node:module");
   const loaded = Object.values(createRequire(process.execPath).cache);
   return (
     loaded.find((module) => module?.exports === Sqlite)?.filename ??

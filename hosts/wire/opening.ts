@@ -7,7 +7,7 @@ import { labelled } from "../../runtime/crypto/hash.ts";
 import { EVENT_LIMITS } from "../../runtime/event/envelope.ts";
 import type { Session } from "../../runtime/event/session.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
-import { openWired } from "../../runtime/origin/new-session.ts";
+import { openSessionFromWire } from "../../runtime/origin/new-session.ts";
 import { joinedParams, paramsToWire } from "../../runtime/origin/params.ts";
 import type { ScriptHead } from "../../runtime/origin/params.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
@@ -72,7 +72,11 @@ export function sessionOf(
     nonce: roster.nonce ?? labelled("aura/web/opening/v1", ...keys),
     sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
   };
-  return openWired(spec, decodeParams(roster.params), isJoined ? joinedParams : undefined);
+  return openSessionFromWire(
+    spec,
+    decodeParams(roster.params),
+    isJoined ? joinedParams : undefined,
+  );
 }
 
 export function scriptHeaderOf({ name, digest, scripts }: AnyProtocol): ScriptHead {

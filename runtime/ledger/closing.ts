@@ -1,14 +1,15 @@
 /**
- * Tracks the sessions that snapshots have closed, and which events each snapshot covers. A snapshot
- * holds only a Merkle root per session, so a replica has to work out the leaves, or learn them from
- * a peer, before it can drop the events.
+ * Tracks the sessions that snapshots have closed, so that their events can be dropped (compacted).
+ * A snapshot is a quorum's vote for one Merkle root per finished session, over leaves that each
+ * hold an event's hash and its predecessor's. A replica may hold more or fewer events than the
+ * voters did, so it must first work out the leaves, or learn them from a peer.
  */
 import type { AccountView } from "../account/state.ts";
 import { equalBytes } from "../crypto/hash.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { getOrMake } from "../get-or-make.ts";
 import type { SessionIndex } from "./session-index.ts";
-import { type ClosedSession, eventOfLeaf, keptOf, leafOf, rootOf } from "./snapshot.ts";
+import { type ClosedSession, eventOfLeaf, survivingEvents, leafOf, rootOf } from "./snapshot.ts";
 import { unknown } from "./author-chains.ts";
 
 /**
@@ -29,8 +30,12 @@ export interface UnclosedSession {
 }
 
 /** A session that a snapshot has closed, and whose events this replica has not dropped yet. */
-interface Due {
+interface UncompactedSession {
   readonly events: readonly SignedEvent[];
+  /**
+   * The events that no other author's event follows. Only these can have been written after the
+   * snapshot.
+   */
   readonly loose: readonly SignedEvent[];
   /**
    * Whether the leaves under the snapshot's root are known, and this replica has all their events.
@@ -54,25 +59,26 @@ const MAX_HASHED = 20_000;
 export class Closing {
   readonly #state: Pick<AccountView, "closedRoot">;
   /** Session id → its leaves, for sessions whose events were dropped. */
-  readonly #closed = new Map<string, ReadonlySet<string>>();
+  readonly #compacted = new Map<string, ReadonlySet<string>>();
   /** The event hashes of all compacted sessions. */
   readonly #dropped = new Set<string>();
   /**
    * Session id → its leaves, for closed sessions that are not compacted yet. They were computed
    * here or sent by a peer.
    */
-  readonly #known = new Map<string, ReadonlySet<string>>();
+  readonly #knownLeaves = new Map<string, ReadonlySet<string>>();
   /** Event hash → the hash of its author's previous event, for every known leaf. */
   readonly #previous = new Map<string, string | undefined>();
   /** Caches the last analysis of each closed session that is not compacted yet. */
-  readonly #due = new Map<string, Due>();
+  readonly #analyses = new Map<string, UncompactedSession>();
 
   constructor(state: Pick<AccountView, "closedRoot">) {
     this.#state = state;
   }
 
+  /** Whether the session is compacted on this replica. A snapshot alone does not make this true. */
   isClosed(session: string): boolean {
-    return this.#closed.has(session);
+    return this.#compacted.has(session);
   }
 
   /** Whether the event belonged to a compacted session. */
@@ -90,23 +96,24 @@ export class Closing {
 
   /** Whether the event's session is closed by a snapshot that is known not to cover the event. */
   isLate(event: SignedEvent): boolean {
-    const leaves = this.#closed.get(event.session) ?? this.#known.get(event.session);
+    const leaves = this.#compacted.get(event.session) ?? this.#knownLeaves.get(event.session);
     return leaves !== undefined && !leaves.has(leafOf(event));
   }
 
   /** Returns the leaves of a session whose events were dropped. */
   closed(session: string): ClosedSession | undefined {
-    return closedSession(session, this.#closed.get(session));
+    return closedSession(session, this.#compacted.get(session));
   }
 
   /** Returns the leaves that a closed session's snapshot covers, if this replica knows them. */
   leavesWhenClosed(session: string): ClosedSession | undefined {
-    return closedSession(session, this.#closed.get(session) ?? this.#known.get(session));
+    return closedSession(session, this.#compacted.get(session) ?? this.#knownLeaves.get(session));
   }
 
+  /** Records that a session is compacted, and keeps its leaves. */
   close({ session, leaves }: ClosedSession): void {
     this.forget(session);
-    this.#closed.set(session, new Set(leaves));
+    this.#compacted.set(session, new Set(leaves));
     for (const { hash, previous } of leaves.map(eventOfLeaf)) {
       this.#dropped.add(hash);
       this.#previous.set(hash, previous);
@@ -115,15 +122,15 @@ export class Closing {
 
   /** Invalidates the cached analysis of a session after its events have changed. */
   invalidate(session: string): void {
-    this.#due.delete(session);
+    this.#analyses.delete(session);
   }
 
   /** Discards the leaves learned for a session, after the snapshots that close it have changed. */
   forget(session: string): void {
-    this.#due.delete(session);
-    for (const leaf of this.#known.get(session) ?? [])
+    this.#analyses.delete(session);
+    for (const leaf of this.#knownLeaves.get(session) ?? [])
       this.#previous.delete(eventOfLeaf(leaf).hash);
-    this.#known.delete(session);
+    this.#knownLeaves.delete(session);
   }
 
   /**
@@ -135,7 +142,7 @@ export class Closing {
     const root = this.#state.closedRoot(session);
     const isWell = leaves.every((leaf) => LEAF.test(leaf));
     if (root === undefined || !isWell || !equalBytes(rootOf(leaves), root)) return false;
-    if (!this.isClosed(session)) this.#know(session, leaves);
+    if (!this.isClosed(session)) this.#rememberLeaves(session, leaves);
     this.invalidate(session);
     return true;
   }
@@ -144,28 +151,28 @@ export class Closing {
    * Compares a closed session's events with its snapshot. Returns `undefined` if the session is not
    * closed, or is already compacted.
    */
-  due(id: string, session: SessionIndex): Due | undefined {
+  due(id: string, session: SessionIndex): UncompactedSession | undefined {
     const root = this.#state.closedRoot(id);
     if (root === undefined || this.isClosed(id)) return undefined;
-    return getOrMake(this.#due, id, () => this.#analyse(id, session, root));
+    return getOrMake(this.#analyses, id, () => this.#analyse(id, session, root));
   }
 
-  #know(session: string, leaves: readonly string[]): void {
-    this.#known.set(session, new Set(leaves));
+  #rememberLeaves(session: string, leaves: readonly string[]): void {
+    this.#knownLeaves.set(session, new Set(leaves));
     for (const { hash, previous } of leaves.map(eventOfLeaf)) this.#previous.set(hash, previous);
   }
 
-  #analyse(id: string, session: SessionIndex, root: Uint8Array): Due {
+  #analyse(id: string, session: SessionIndex, root: Uint8Array): UncompactedSession {
     const events = session.candidates({ session: id });
     const loose = events.filter((event) => !session.isFollowed(event));
-    const found = this.#known.has(id) ? undefined : leavesUnder(events, loose, root);
-    if (found !== undefined) this.#know(id, found);
-    const known = this.#known.get(id);
+    const found = this.#knownLeaves.has(id) ? undefined : leavesUnder(events, loose, root);
+    if (found !== undefined) this.#rememberLeaves(id, found);
+    const known = this.#knownLeaves.get(id);
     if (known === undefined) return { events, loose, isWhole: false, kept: events };
     const here = events.filter((event) => known.has(leafOf(event)));
     const late = events.filter((event) => !known.has(leafOf(event)));
     const isWhole = here.length === known.size;
-    return { events, loose, isWhole, kept: [...keptOf(here), ...late] };
+    return { events, loose, isWhole, kept: [...survivingEvents(here), ...late] };
   }
 }
 

@@ -1,6 +1,13 @@
 /**
  * The core of a replica: admits, indexes and retracts events, and keeps the account's state up to
- * date.
+ * date. An offered event is in one of these states, or else refused for good:
+ *
+ * - admitted: it counts, and is in memory or in the archive on disk.
+ * - pending: it is refused for now, but a membership change may admit it. A retracted event becomes
+ *   pending.
+ * - late: a snapshot closed its session without it, so it does not count.
+ * - dropped (by compaction of its session) or expired (by age): it is deleted, and only its leaf
+ *   remains, which is its hash and its predecessor's.
  */
 
 import type { AccountFact } from "../account/events.ts";
@@ -22,11 +29,11 @@ import type { HashTree } from "./hash-tree.ts";
 import { Quarantine, type QuarantineReason } from "./quarantine.ts";
 import { SessionIndex } from "./session-index.ts";
 import { SharedSet } from "./shared-set.ts";
-import { type ClosedSession, eventOfLeaf, keptOf, leafOf } from "./snapshot.ts";
+import { type ClosedSession, eventOfLeaf, survivingEvents, leafOf } from "./snapshot.ts";
 import type { Change } from "./topics.ts";
 import { type PredecessorLookup, AuthorChains, rankedEnds, unknown } from "./author-chains.ts";
 import { History, type Link } from "./archive/history.ts";
-import { grouped } from "./grouped.ts";
+import { groupEvents } from "./grouped.ts";
 import type { Checkpoint } from "./archive/checkpoint.ts";
 import type { EventFilter } from "./filter.ts";
 import type { FormerMember } from "../account/constitution.ts";
@@ -52,17 +59,26 @@ export class EventIndex {
   readonly #late = new Set<string>();
   readonly #dependents = new DependentEvents();
   /** The pending events, which may be admitted later. */
-  readonly #waiting = new PendingEvents((candidate) => this.#dependents.delete(candidate));
+  readonly #pending = new PendingEvents((candidate) => this.#dependents.delete(candidate));
   readonly #chains: AuthorChains;
   readonly #sessions = new Map<string, SessionIndex>();
   readonly #closing: Closing;
+  /** The admissions and retractions that {@link drain} has not returned yet. */
   readonly #changes: Change[] = [];
   /** The queue of events whose admission must be checked again. */
   readonly #recheckQueue: Candidate[] = [];
   /** The highest epoch of any admitted event, or `undefined` if it must be recomputed. */
   #epoch: number | undefined = 0;
-  #shared: SharedSet | undefined;
+  #comparedSet: SharedSet | undefined;
+  /**
+   * Set when a removed member's hash chain may continue through archived or expired events to
+   * pending ones. {@link expire} then checks those again.
+   */
   #mayAdmitFormer = false;
+  /**
+   * Set when a membership change has recounted the votes, so that archived votes may determine a
+   * lock or counter again.
+   */
   #isRecounted = false;
 
   constructor(roster: AccountRoster) {
@@ -85,10 +101,10 @@ export class EventIndex {
     });
     this.#closing = new Closing(this.state);
     this.#chains = new AuthorChains(
-      this.#before,
+      this.#predecessorOf,
       (hash) => this.#has(hash),
       (author) => this.#dependents.on(author).flatMap(({ event }) => this.find(event.hash) ?? []),
-      (hash) => this.#undropped(hash),
+      (hash) => this.#skipDropped(hash),
     );
   }
 
@@ -123,7 +139,7 @@ export class EventIndex {
     if (this.#late.has(hash)) return this.#refuse(bytes, "Closed", hash);
     const admitted = this.#inMemory.get(hash)?.event;
     if (admitted !== undefined) return { status: "known", event: admitted };
-    const waiting = this.#waiting.get(hash)?.event;
+    const waiting = this.#pending.get(hash)?.event;
     const reading = waiting === undefined ? readEvent(bytes, EVENT_LIMITS, hash) : undefined;
     if (reading?.ok === false) return this.#refuse(bytes, reading.fault, reading.detail);
     const event = reading?.event ?? waiting;
@@ -136,7 +152,7 @@ export class EventIndex {
   withdraw({ hash }: SignedEvent): void {
     const candidate = this.#inMemory.get(hash);
     if (candidate === undefined) return;
-    this.#retract([candidate], (gone) => this.#drop(gone));
+    this.#retract([candidate], (gone) => this.#untrack(gone));
   }
 
   /** Returns the hashes of an author's last events, ordered by {@link rankedEnds}. */
@@ -146,7 +162,7 @@ export class EventIndex {
 
   /** Whether the event is unknown here: it is not admitted, pending, dropped or expired. */
   lacks(hash: string): boolean {
-    return !this.#has(hash) && !this.#waiting.has(hash);
+    return !this.#has(hash) && !this.#pending.has(hash);
   }
 
   #has(hash: string): boolean {
@@ -164,7 +180,7 @@ export class EventIndex {
 
   /** The buffer of pending events. The caller of `drain` trims it once the changes are stored. */
   get waiting(): PendingEvents {
-    return this.#waiting;
+    return this.#pending;
   }
 
   /** The events of a session; an empty index for a session without events. */
@@ -185,6 +201,10 @@ export class EventIndex {
     return [...this.#inMemory.values()].map(({ event }) => event);
   }
 
+  /**
+   * Returns the data from which {@link resume} restores this index without verifying its events
+   * again.
+   */
   checkpoint(): Checkpoint {
     const tree = this.shared();
     tree.digest();
@@ -194,7 +214,7 @@ export class EventIndex {
     return {
       constitution: this.state.constitution.hash,
       admitted: [...this.#inMemory.keys()],
-      waiting: this.#waiting.events().map(({ hash }) => hash),
+      waiting: this.#pending.events().map(({ hash }) => hash),
       succeeded: [...this.#chains.succeeded],
       lengths: [...this.#chains.lengths],
       depths: [...this.session(this.#account).depths()],
@@ -223,15 +243,16 @@ export class EventIndex {
       this.#chains.add(event);
     }
     for (const event of checkpoint.waiting.map(stored))
-      if (event !== undefined) this.#wait(this.#candidateOf(event));
+      if (event !== undefined) this.#addPending(this.#candidateOf(event));
     for (const [end, length] of checkpoint.lengths) this.#chains.lengths.set(end, length);
     for (const [prefix, digest] of checkpoint.digests) this.shared().digests.set(prefix, digest);
     return this.state.constitution.hash === checkpoint.constitution;
   }
 
   /**
-   * Applies approved manifests with {@link History.expire}. Their leaves add chain links, which may
-   * admit events of former members.
+   * Deletes the events of approved expiry lists, with {@link History.expire}. Their leaves fill
+   * gaps in hash chains, which may show that a removed member's pending events precede its removal.
+   * Returns whether any event may have been deleted or admitted.
    */
   expire(): boolean {
     const hasChanged = this.history.expire() || this.#mayAdmitFormer;
@@ -250,48 +271,61 @@ export class EventIndex {
     const candidate = this.#candidateOf(event);
     this.#inMemory.set(event.hash, candidate);
     this.#dependents.add(candidate);
-    this.#shared?.add(event.hash);
+    this.#comparedSet?.add(event.hash);
     this.#index(event);
     this.#apply(candidate, true);
   }
 
+  /**
+   * Adds an event to the account's state or removes it, without checking other events again. For
+   * events that only move into or out of memory.
+   */
   #apply({ event, fact }: Candidate, isAdded: boolean): void {
     if (fact === undefined) this.state.changeSession(event, isAdded);
     else this.state.change(event, fact, isAdded);
   }
 
+  /**
+   * Removes archived or expired events from memory, without reporting a retraction. Marks each
+   * predecessor as succeeded, so that it is not mistaken for its author's last event.
+   */
   #evict(links: readonly Link[]): void {
     const counted: SignedEvent[] = [];
     const ends = new Set(
-      [...grouped(this.inMemory(), ({ author }) => author).keys()].flatMap((id) =>
+      [...groupEvents(this.inMemory(), ({ author }) => author).keys()].flatMap((id) =>
         this.#chains.endsOf(id),
       ),
     );
     if (links.some(({ hash }) => ends.has(hash) || !this.#inMemory.has(hash)))
       this.#chains.relink();
-    // Newest first: the folds of the state remove from their end cheaply.
+    // Remove the newest first, because the state's ordered folds recompute everything after a
+    // removed item.
     for (const { hash, previous } of links.toReversed()) {
-      const before = this.#undropped(previous);
+      const before = this.#skipDropped(previous);
       if (before !== undefined && !this.history.has(before)) this.#chains.succeeded.add(before);
       this.#chains.succeeded.delete(hash);
-      this.#shared?.delete(hash);
-      const candidate = this.#inMemory.get(hash) ?? this.#waiting.get(hash);
+      this.#comparedSet?.delete(hash);
+      const candidate = this.#inMemory.get(hash) ?? this.#pending.get(hash);
       if (candidate === undefined) continue;
-      this.#drop(candidate);
+      this.#untrack(candidate);
       if (!this.#inMemory.delete(hash) || this.#late.delete(hash)) continue;
       this.#apply(candidate, false);
       counted.push(candidate.event);
     }
-    for (const [id, events] of grouped(counted, ({ session }) => session)) {
+    for (const [id, events] of groupEvents(counted, ({ session }) => session)) {
       this.#sessions.set(id, this.session(id).without(events));
       if (this.session(id).size === 0) this.#sessions.delete(id);
       this.#invalidateClosed(id);
     }
   }
 
+  /**
+   * Whether the author's previous event and, in a protocol session, all parents have arrived. Only
+   * such an event may be archived.
+   */
   #isLinked({ author, previous, parents, session }: SignedEvent): boolean {
     if (session !== this.#account && !parents.every((hash) => this.#has(hash))) return false;
-    const before = this.#undropped(previous);
+    const before = this.#skipDropped(previous);
     return (
       before === undefined ||
       this.#inMemory.get(before)?.event.author === author ||
@@ -299,7 +333,11 @@ export class EventIndex {
     );
   }
 
-  #undropped(from: string | undefined): string | undefined {
+  /**
+   * Follows an author's hash chain back from `from`, and returns the first event that compaction
+   * has not dropped.
+   */
+  #skipDropped(from: string | undefined): string | undefined {
     let hash: string | undefined | typeof unknown = from;
     while (typeof hash === "string" && this.#closing.hasDropped(hash) && !this.#inMemory.has(hash))
       hash = this.#closing.before(hash);
@@ -313,7 +351,7 @@ export class EventIndex {
 
   /** Returns the set of event hashes that replicas compare. It is built on first use. */
   shared(): HashTree {
-    this.#shared ??= new SharedSet(
+    this.#comparedSet ??= new SharedSet(
       {
         hashes: this.#inMemory.keys(),
         tables: [this.history.archive.events, this.history.expired],
@@ -322,7 +360,7 @@ export class EventIndex {
       },
       this.sessions.filter((id) => this.state.closedRoot(id) !== undefined),
     );
-    return this.#shared.tree();
+    return this.#comparedSet.tree();
   }
 
   /** Returns the leaves of a session whose events were dropped. */
@@ -342,6 +380,10 @@ export class EventIndex {
     return closed;
   }
 
+  /**
+   * Compacts a session if its snapshot's leaves are known and all their events have arrived.
+   * Returns whether it did.
+   */
   #compactOne(session: string): boolean {
     const known = this.#closing.isClosed(session) ? undefined : this.leavesWhenClosed(session);
     if (known === undefined) return false;
@@ -392,7 +434,7 @@ export class EventIndex {
     for (const member of this.state.constitution.former) {
       const waiting = this.#dependents
         .on(member.id)
-        .filter(({ event }) => this.#waiting.has(event.hash));
+        .filter(({ event }) => this.#pending.has(event.hash));
       this.#recheck(waiting.filter(({ event }) => this.#chains.counts(member, event.hash)));
     }
   }
@@ -403,20 +445,21 @@ export class EventIndex {
   close({ session: id, leaves }: ClosedSession): void {
     this.#closing.close({ session: id, leaves });
     this.#refuseLate({ session: id, leaves });
-    this.#dropRest(id);
+    this.#dropCompactedEvents(id);
   }
 
-  #dropRest(id: string): void {
+  /** Deletes a closed session's events, except those that survive compaction. */
+  #dropCompactedEvents(id: string): void {
     this.#chains.relink();
     const events = this.session(id).candidates({ session: id });
-    const kept = new Set(keptOf(events));
+    const kept = new Set(survivingEvents(events));
     const session = new SessionIndex();
     for (const event of kept) session.add(event);
     this.#sessions.set(id, session);
     for (const { hash } of events.filter((event) => !kept.has(event))) {
       const candidate = this.#inMemory.get(hash);
       this.#inMemory.delete(hash);
-      this.#shared?.delete(hash);
+      this.#comparedSet?.delete(hash);
       if (candidate !== undefined) this.#dependents.delete(candidate);
     }
   }
@@ -428,7 +471,7 @@ export class EventIndex {
     const late = events
       .filter((event) => !counted.has(leafOf(event)))
       .flatMap(({ hash }) => this.#inMemory.get(hash) ?? []);
-    if (late.length > 0) this.#retract(late, (gone) => this.#drop(gone));
+    if (late.length > 0) this.#retract(late, (gone) => this.#untrack(gone));
     for (const candidate of late) {
       this.#add(candidate);
       this.quarantine.add("Closed", candidate.event.hash, candidate.event.bytes);
@@ -443,7 +486,7 @@ export class EventIndex {
     const candidate: Candidate = { event, ...objection };
     const refusal = this.#refusalOf(candidate);
     if (refusal !== undefined) {
-      if (refusal.mayChange) this.#wait(candidate);
+      if (refusal.mayChange) this.#addPending(candidate);
       return this.#refuse(bytes, refusal.reason, refusal.detail);
     }
     this.#add(candidate);
@@ -453,16 +496,22 @@ export class EventIndex {
 
   #refusalOf(candidate: Candidate) {
     const { authority } = this.state;
-    return authorRefusal(candidate, authority, (member) => this.#counts(member, candidate.event));
+    return authorRefusal(candidate, authority, (member) =>
+      this.#countsAfterRemoval(member, candidate.event),
+    );
   }
 
-  #counts(member: FormerMember, event: SignedEvent): boolean {
+  /**
+   * Whether an event of a removed member still counts: it precedes the removal, or is part of an
+   * irreversible expiry.
+   */
+  #countsAfterRemoval(member: FormerMember, event: SignedEvent): boolean {
     return this.history.isPermanent(event) || this.#chains.counts(member, event.hash);
   }
 
   /** Looks up an event's `previous` hash, in the event itself or in its leaf. */
-  readonly #before: PredecessorLookup = (hash, author) => {
-    const event = this.find(hash) ?? this.#waiting.get(hash)?.event;
+  readonly #predecessorOf: PredecessorLookup = (hash, author) => {
+    const event = this.find(hash) ?? this.#pending.get(hash)?.event;
     if (event === undefined)
       return this.history.expired.has(hash)
         ? this.history.before(hash)
@@ -471,34 +520,39 @@ export class EventIndex {
     return event.author === author ? event.previous : undefined;
   };
 
-  #wait(candidate: Candidate): void {
+  #addPending(candidate: Candidate): void {
     this.#dependents.add(candidate);
-    this.#waiting.add(candidate);
+    this.#pending.add(candidate);
   }
 
   /**
    * Removes an event from the pending buffer and the dependency index, so that it is never
    * readmitted automatically.
    */
-  #drop(candidate: Candidate): void {
-    this.#waiting.delete(candidate.event.hash);
+  #untrack(candidate: Candidate): void {
+    this.#pending.delete(candidate.event.hash);
     this.#dependents.delete(candidate);
   }
 
+  /**
+   * Stores an event that has passed admission, as admitted or late, and checks its pending
+   * predecessor again.
+   */
   #add(candidate: Candidate): void {
     const { event } = candidate;
     this.history.unarchiveFor(event);
     this.#inMemory.set(event.hash, candidate);
-    this.#waiting.delete(event.hash);
+    this.#pending.delete(event.hash);
     this.#dependents.add(candidate);
-    this.#shared?.add(event.hash);
+    this.#comparedSet?.add(event.hash);
     this.#chains.add(event);
     if (this.#closing.isLate(event)) {
       this.#late.add(event.hash);
       this.#changes.push({ kind: "late", event });
-    } else this.#count(candidate);
-    // Admitting a removed member's event may also validate its pending predecessor.
-    const before = event.previous === undefined ? undefined : this.#waiting.get(event.previous);
+    } else this.#takeEffect(candidate);
+    // A removed member's events count only if a hash chain links them to its last valid one. This
+    // event may be the missing link for its pending predecessor.
+    const before = event.previous === undefined ? undefined : this.#pending.get(event.previous);
     if (before !== undefined) this.#recheck([before]);
     else if (this.history.bridges(event.previous) && this.state.member(event.author) === undefined)
       this.#mayAdmitFormer = true;
@@ -511,14 +565,17 @@ export class EventIndex {
     this.history.note(event);
   }
 
-  #count({ event, fact }: Candidate): void {
+  /**
+   * Makes an event take effect: indexes it, reports its admission and updates the account's state.
+   */
+  #takeEffect({ event, fact }: Candidate): void {
     this.#index(event);
     this.#changes.push({ kind: "admitted", event });
     if (fact === undefined) this.state.changeSession(event, true);
     else this.#changeAccount(event, fact, true);
     // The event was pending when its session was compacted, so compact again to decide whether it
     // stays.
-    if (this.#closing.isClosed(event.session)) this.#dropRest(event.session);
+    if (this.#closing.isClosed(event.session)) this.#dropCompactedEvents(event.session);
   }
 
   /**
@@ -531,7 +588,7 @@ export class EventIndex {
       const { event, fact } = candidate;
       this.#inMemory.delete(event.hash);
       leave(candidate);
-      this.#shared?.delete(event.hash);
+      this.#comparedSet?.delete(event.hash);
       this.#chains.takeBack(event.author);
       if (this.#late.delete(event.hash)) continue;
       const session = this.session(event.session);
@@ -554,11 +611,11 @@ export class EventIndex {
   #invalidateClosed(session: string): void {
     if (this.state.closedRoot(session) === undefined) return;
     this.#closing.invalidate(session);
-    this.#shared?.invalidate(session);
+    this.#comparedSet?.invalidate(session);
   }
 
   #changeAccount(event: SignedEvent, fact: AccountFact, isAdded: boolean): void {
-    this.#reconsider(this.state.change(event, fact, isAdded));
+    this.#recheckAffected(this.state.change(event, fact, isAdded));
   }
 
   /** Restarts from another roster of the same account. */
@@ -572,7 +629,7 @@ export class EventIndex {
         (id) => change.changedDependencies.includes(id) && this.state.member(id) !== undefined,
       );
     if (replaced.length > 0) this.history.unarchiveWhere(({ author }) => replaced.includes(author));
-    this.#reconsider(change);
+    this.#recheckAffected(change);
   }
 
   /**
@@ -590,25 +647,29 @@ export class EventIndex {
         .filter((id) => gone.includes(id))
         .some((id) => {
           const former = state.constitution.former.find((member) => member.id === id);
-          return former === undefined || !this.#counts(former, event);
+          return former === undefined || !this.#countsAfterRemoval(former, event);
         }),
     );
   }
 
-  #reconsider({ changedDependencies, closed, isRecounted }: AccountChange): void {
+  /**
+   * Handles the consequences of an account change: checks again the events that depend on a changed
+   * member or constitution, and the late events of sessions whose snapshot has changed.
+   */
+  #recheckAffected({ changedDependencies, closed, isRecounted }: AccountChange): void {
     this.#unarchiveRefused(changedDependencies);
     if (isRecounted === true) this.#isRecounted = true;
     // Check again every event that depends on a member or constitution whose status has changed.
     this.#recheck(changedDependencies.flatMap((dependency) => this.#dependents.on(dependency)));
     for (const session of closed) {
       this.history.unarchive(this.history.archive.segmentOf("sessions", session));
-      const manifest = this.#waiting.get(session);
-      if (manifest !== undefined) this.#recheck([manifest]);
+      const expiryList = this.#pending.get(session);
+      if (expiryList !== undefined) this.#recheck([expiryList]);
       this.#closing.forget(session);
-      this.#shared?.invalidate(session);
+      this.#comparedSet?.invalidate(session);
       const late = [...this.#late].flatMap((hash) => this.#inMemory.get(hash) ?? []);
       const again = late.filter((each) => each.event.session === session);
-      this.#retract(again, (taken) => this.#wait(taken));
+      this.#retract(again, (taken) => this.#addPending(taken));
       this.#recheck(again);
     }
   }
@@ -627,14 +688,18 @@ export class EventIndex {
     this.#isRecounted = false;
   }
 
+  /**
+   * Admits a pending event that has become valid, or retracts an admitted one that has become
+   * invalid.
+   */
   #recheckOne(candidate: Candidate): void {
     const { hash } = candidate.event;
     // An earlier check in the queue may already have admitted or dropped this event.
     const isAdmitted = this.#inMemory.has(hash);
-    if (!isAdmitted && !this.#waiting.has(hash)) return;
+    if (!isAdmitted && !this.#pending.has(hash)) return;
     const isGood = this.#refusalOf(candidate) === undefined;
     if (isGood && !isAdmitted) this.#add(candidate);
-    if (!isGood && isAdmitted) this.#retract([candidate], (taken) => this.#wait(taken));
+    if (!isGood && isAdmitted) this.#retract([candidate], (taken) => this.#addPending(taken));
   }
 
   #refuse(bytes: Uint8Array, reason: QuarantineReason, detail: string): Admission {

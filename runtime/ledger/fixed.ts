@@ -17,7 +17,7 @@ import { envelopeRefusal, memberRefusal, stepRefusal } from "./refusals.ts";
 import { type Fork, SessionIndex, type Slot } from "./session-index.ts";
 import { type EventListener, EventTopics, type Scope } from "./topics.ts";
 import { AuthorChains, rankedEnds } from "./author-chains.ts";
-import { unstored } from "./unstored.ts";
+import { notStoredError } from "./unstored.ts";
 
 export class FixedLedger implements Ledger {
   readonly account: string;
@@ -34,7 +34,7 @@ export class FixedLedger implements Ledger {
   readonly #sessions = new Map<string, SessionIndex>();
   readonly #quarantine = new Quarantine();
   readonly #topics = new EventTopics();
-  readonly #trails = new AuthorChains(
+  readonly #chains = new AuthorChains(
     (hash, author) => (this.get(hash)?.author === author ? this.get(hash)?.previous : undefined),
     (hash) => this.#events.has(hash),
     (author) => [...this.#events.values()].filter((event) => event.author === author),
@@ -77,7 +77,7 @@ export class FixedLedger implements Ledger {
       this.#sessions.delete(event.session);
       this.state.change(event, false);
     }
-    this.#trails.relink();
+    this.#chains.relink();
   }
 
   hasExpired(session: string): boolean {
@@ -119,7 +119,7 @@ export class FixedLedger implements Ledger {
         .filter((each) => each.author === author)
         .slice(-1)
         .map(({ hash }) => hash);
-    return rankedEnds(this.#trails.ends(author), (hash) => this.get(hash));
+    return rankedEnds(this.#chains.ends(author), (hash) => this.get(hash));
   }
 
   equivocation(slot: Slot): readonly string[] {
@@ -163,6 +163,10 @@ export class FixedLedger implements Ledger {
     return this.#sessions.get(id) ?? new SessionIndex();
   }
 
+  /**
+   * Checks an event, and if it is new and valid indexes it and pushes it onto `added`. It is not
+   * stored or published yet.
+   */
   #admit(bytes: Uint8Array, added: SignedEvent[], read?: SignedEvent): Admission {
     const refuse = (reason: QuarantineReason, detail: string): Admission => {
       this.#quarantine.add(reason, detail, bytes);
@@ -180,7 +184,7 @@ export class FixedLedger implements Ledger {
     const refusal = this.#refusal(event);
     if (refusal !== undefined) return refuse(refusal.reason, refusal.detail);
     this.#events.set(hash, event);
-    this.#trails.add(event);
+    this.#chains.add(event);
     getOrMake(this.#sessions, event.session, () => new SessionIndex()).add(event);
     this.state.change(event, true);
     added.push(event);
@@ -206,11 +210,11 @@ export class FixedLedger implements Ledger {
     } catch (cause) {
       for (const event of events.toReversed()) {
         this.#events.delete(event.hash);
-        this.#trails.takeBack(event.author);
+        this.#chains.takeBack(event.author);
         this.#session(event.session).remove(event);
         this.state.change(event, false);
       }
-      throw unstored(cause);
+      throw notStoredError(cause);
     }
     this.#topics.publish(events.map((event) => ({ kind: "admitted", event })));
   }

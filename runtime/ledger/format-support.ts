@@ -1,10 +1,13 @@
 /**
- * Which format each device of an account supports.
+ * Tracks which format (version of the wire and storage formats) each device of an account supports,
+ * so that no device writes what a peer cannot read.
  *
- * A device advertises its format with one signed event in a reserved session. To a format 1 device that is a step of a
- * session that nobody opened: it stores and forwards the event, computes the same state hash, and never compacts it.
+ * A device advertises its format with one signed event in a reserved session. A format 1 device
+ * treats that as a step of a session that nobody opened: it stores and forwards the event, computes
+ * the same state hash, and never compacts it.
  *
- * Advertisements reach replicas at different times. Use them to decide what to write, never to judge a peer's event.
+ * Advertisements reach replicas at different times. Use them to decide what to write, never to
+ * judge a peer's event.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { ErrorPlace } from "../../dsl/errors/errors.ts";
@@ -25,17 +28,17 @@ const TYPE = "SupportFormat";
  */
 const WITH_COMPUTED = "SupportFormat.computed";
 
-const uniform = new WeakSet<Ledger>();
+const singleProcessLedgers = new WeakSet<Ledger>();
 
 /** Declares that every device of the ledger's account runs in this process, so that none needs to advertise. */
 export function assumeCurrentFormat<Replica extends Ledger>(ledger: Replica): Replica {
-  uniform.add(ledger);
+  singleProcessLedgers.add(ledger);
   return ledger;
 }
 
 /** The newest format that the device has advertised to this replica; 1 if it has advertised none. */
 export function formatOf(ledger: Ledger, device: string): number {
-  if (uniform.has(ledger)) return FORMAT;
+  if (singleProcessLedgers.has(ledger)) return FORMAT;
   return ledger
     .events({ session: FORMAT_SESSION, type: TYPE, authors: [device] })
     .reduce((newest, { iteration }) => Math.max(newest, iteration), 1);
@@ -109,6 +112,9 @@ export function advertiseFormat(device: Device, ledger: Ledger, off?: AbortSigna
   const stop = ledger.subscribe(() => isDone() && stop());
 }
 
+/**
+ * Appends the advertisement unless it exists. Returns false if the attempt must be repeated later.
+ */
 function tryToAdvertise({ id, signing }: Device, ledger: Ledger): boolean {
   const member = ledger.state.member(id);
   if (member === undefined) return false;

@@ -2,7 +2,7 @@
 import type { SignedEvent } from "../event/envelope.ts";
 import { getOrMake } from "../get-or-make.ts";
 
-export function grouped(
+export function groupEvents(
   events: readonly SignedEvent[],
   keyOf: (event: SignedEvent) => string,
 ): ReadonlyMap<string, readonly SignedEvent[]> {

@@ -49,8 +49,8 @@ export class HashTree {
 
   /** Returns the number of hashes with this hex prefix. */
   size(prefix = ""): number {
-    const tree = this.#at(prefix);
-    const own = tree?.kind === "branch" ? tree.size : this.#own(prefix).length;
+    const tree = this.#subtreeAt(prefix);
+    const own = tree?.kind === "branch" ? tree.size : this.#hashesInTree(prefix).length;
     return this.#tables.reduce((sum, table) => sum + table.count(prefix), own);
   }
 
@@ -59,12 +59,12 @@ export class HashTree {
   }
 
   add(hash: string): void {
-    this.#root = added(this.#root, hash, 0) ?? this.#root;
+    this.#root = insertHash(this.#root, hash, 0) ?? this.#root;
     this.#invalidate(hash);
   }
 
   delete(hash: string): void {
-    if (this.#holds(hash)) this.#root = removed(this.#root, hash, 0);
+    if (this.#holds(hash)) this.#root = removeHash(this.#root, hash, 0);
     this.#invalidate(hash);
   }
 
@@ -73,7 +73,7 @@ export class HashTree {
    * hashed again.
    */
   digest(prefix = ""): Uint8Array {
-    const digest = this.#part(prefix);
+    const digest = this.#digestAt(prefix);
     if (this.digests.size > MAX_CACHED)
       for (const key of this.digests.keys()) if (key.length > 3) this.digests.delete(key);
     return digest.length === 0 ? leafDigest([]) : Uint8Array.from(digest);
@@ -81,21 +81,21 @@ export class HashTree {
 
   /** Returns the hashes with this hex prefix. */
   below(prefix: string): readonly string[] {
-    return [...this.#own(prefix), ...this.#tables.flatMap((table) => table.keys(prefix))];
+    return [...this.#hashesInTree(prefix), ...this.#tables.flatMap((table) => table.keys(prefix))];
   }
 
   #holds(hash: string): boolean {
-    const tree = this.#at(hash);
+    const tree = this.#subtreeAt(hash);
     return tree?.kind === "leaf" && tree.members.includes(hash);
   }
 
-  #own(prefix: string): readonly string[] {
-    const tree = this.#at(prefix);
+  #hashesInTree(prefix: string): readonly string[] {
+    const tree = this.#subtreeAt(prefix);
     return tree === undefined ? [] : membersOf(tree).filter((hash) => hash.startsWith(prefix));
   }
 
   /** Computes and caches the digest for a prefix. It is empty if no hash has that prefix. */
-  #part(prefix: string): Uint8Array {
+  #digestAt(prefix: string): Uint8Array {
     const cached = this.digests.get(prefix);
     if (cached !== undefined) return cached;
     const size = this.size(prefix);
@@ -103,7 +103,7 @@ export class HashTree {
     const digest =
       size <= MAX_LEAF
         ? leafDigest(this.below(prefix))
-        : labelled("aura/set/branch/v1", ...DIGITS.map((digit) => this.#part(prefix + digit)));
+        : labelled("aura/set/branch/v1", ...DIGITS.map((digit) => this.#digestAt(prefix + digit)));
     if (prefix.length <= CACHED_DEPTH) this.digests.set(prefix, digest);
     return digest;
   }
@@ -114,7 +114,7 @@ export class HashTree {
   }
 
   /** Returns the smallest subtree that contains all hashes with this prefix. */
-  #at(prefix: string): Subtree | undefined {
+  #subtreeAt(prefix: string): Subtree | undefined {
     let tree: Subtree | undefined = this.#root;
     for (let depth = 0; depth < prefix.length && tree?.kind === "branch"; depth += 1) {
       tree = tree.children.get(prefix.charAt(depth));
@@ -130,11 +130,11 @@ function leafOf(members: readonly string[]): Leaf {
 /**
  * Inserts a hash and returns the resulting subtree, or `undefined` if the hash was already present.
  */
-function added(tree: Subtree, hash: string, depth: number): Subtree | undefined {
+function insertHash(tree: Subtree, hash: string, depth: number): Subtree | undefined {
   if (tree.kind === "branch") {
     const digit = hash.charAt(depth);
     const child = tree.children.get(digit);
-    const grown = added(child ?? leafOf([]), hash, depth + 1);
+    const grown = insertHash(child ?? leafOf([]), hash, depth + 1);
     if (grown === undefined) return undefined;
     tree.size += 1;
     if (grown !== child) tree.children.set(digit, grown);
@@ -144,18 +144,18 @@ function added(tree: Subtree, hash: string, depth: number): Subtree | undefined 
   tree.members.push(hash);
   if (tree.members.length <= MAX_LEAF) return tree;
   const branch: Branch = { kind: "branch", children: new Map(), size: 0 };
-  for (const member of tree.members) added(branch, member, depth);
+  for (const member of tree.members) insertHash(branch, member, depth);
   return branch;
 }
 
-function removed(tree: Subtree, hash: string, depth: number): Subtree {
+function removeHash(tree: Subtree, hash: string, depth: number): Subtree {
   if (tree.kind === "leaf") {
     tree.members.splice(tree.members.indexOf(hash), 1);
     return tree;
   }
   const digit = hash.charAt(depth);
   const child = tree.children.get(digit);
-  if (child !== undefined) tree.children.set(digit, removed(child, hash, depth + 1));
+  if (child !== undefined) tree.children.set(digit, removeHash(child, hash, depth + 1));
   tree.size -= 1;
   return tree.size > MAX_LEAF ? tree : leafOf(membersOf(tree));
 }

@@ -1,7 +1,8 @@
 /**
- * Copies of notes that must outlast their author. A removal retracts each event of the removed
- * device that a replica cannot link to its last one, as after a long absence. A copy is signed by
- * the member that keeps it, so it is not retracted.
+ * Copies of notes (signed records outside any protocol session) that must outlast their author,
+ * such as those that a recovery needs. A removal retracts each event of the removed device that a
+ * replica cannot link to its last one, as after a long absence. A copy is signed by the member that
+ * keeps it, so it is not retracted.
  */
 import type { FormerMember, Member } from "../account/constitution.ts";
 import { EVENT_LIMITS, isSignedBy, readEvent } from "../event/envelope.ts";
@@ -45,7 +46,7 @@ const parsed = new WeakMap<SignedEvent, readonly Copied[]>();
  * Returns the current voters and the removed devices, whose notes and copies are trusted to
  * describe the account.
  */
-export function devicesEver({ state }: Ledger): readonly (Member | FormerMember)[] {
+export function currentAndFormerDevices({ state }: Ledger): readonly (Member | FormerMember)[] {
   const { voters, former } = state.constitution;
   return [...voters, ...former].filter(({ kind }) => kind === "device");
 }
@@ -55,7 +56,9 @@ export function keptNotes<Payload>(
   ledger: Ledger,
   type: NoteType<Payload>,
 ): readonly KeptNote<Payload>[] {
-  const keys = new Map(devicesEver(ledger).map(({ id, signingKey }) => [id, signingKey]));
+  const keys = new Map(
+    currentAndFormerDevices(ledger).map(({ id, signingKey }) => [id, signingKey]),
+  );
   const found = new Map<string, KeptNote<Payload> & { readonly keepers: string[] }>();
   for (const note of type.read(ledger))
     if (keys.has(note.author)) found.set(note.hash, { note, isAdmitted: true, keepers: [] });

@@ -17,7 +17,7 @@ import type { Ledger } from "./ledger.ts";
 import type { QuarantineReason, Quarantined } from "./quarantine.ts";
 import type { ClosedSession } from "./snapshot.ts";
 import { type Change, type EventListener, EventTopics, type Scope } from "./topics.ts";
-import { unstored } from "./unstored.ts";
+import { notStoredError } from "./unstored.ts";
 import type { History } from "./archive/history.ts";
 import type { SessionState } from "../account/sessions.ts";
 
@@ -298,6 +298,7 @@ export class MemoryLedger implements Ledger {
     this.#topics.publish(changes);
   }
 
+  /** Stores new events. If the write fails, undoes their admission and throws a `Storage` error. */
   #storeOrWithdraw(
     events: readonly SignedEvent[],
     changes: readonly Change[],
@@ -310,7 +311,7 @@ export class MemoryLedger implements Ledger {
         if (admission.status === "admitted") this.index.withdraw(admission.event);
       }
       this.#withdrawOthers(changes);
-      throw unstored(cause);
+      throw notStoredError(cause);
     }
   }
 

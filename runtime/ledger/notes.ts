@@ -1,6 +1,8 @@
 /**
- * Notes: signed events in a reserved session that nobody opens. Every release stores and forwards them without reading
- * them, and they are never compacted. A note of a later format gets a new type.
+ * Notes: signed records on the ledger that belong to no protocol session, such as a report of a
+ * lost device. Each is an event in a reserved session that nobody opens, so every release stores
+ * and forwards it even without knowing its type, and it is never compacted. A note of a later
+ * format gets a new type.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
@@ -34,7 +36,10 @@ export interface NoteType<Payload> {
   readonly read: (ledger: Ledger) => readonly Note<Payload>[];
   /** Signs a note without appending it. */
   readonly sign: (author: NoteAuthor, payload: Payload) => SignedEvent;
-  /** @throws ProtocolError `NotAdmitted` if the device is not a member */
+  /**
+   * Signs a note and appends it to the ledger.
+   * @throws ProtocolError `NotAdmitted` if the device is not a member
+   */
   readonly write: (author: NoteAuthor, payload: Payload) => SignedEvent;
 }
 

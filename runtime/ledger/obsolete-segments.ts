@@ -1,13 +1,17 @@
-/** Finds the segments of streams that no device needs any more. A ledger without an archive forgets them. */
+/**
+ * Finds the old events of unbounded loops, so that a ledger without an archive can forget them.
+ * Such a loop, a stream, runs as a series of nested sessions called segments, of 64 iterations
+ * each.
+ */
 import { sessionOutcome } from "../account/outcome.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { abortedStep, completedStep, readRecord } from "../event/record.ts";
 import { callerOf, castOf, membersOf } from "../event/session.ts";
-import { grouped } from "./grouped.ts";
+import { groupEvents } from "./grouped.ts";
 
 /**
- * A segment is dropped once one this many later has completed, even if an optional device has not
- * finished it.
+ * A segment is dropped once the segment this many places later has completed, even if an optional
+ * device has not finished it.
  */
 export const WINDOW = 16;
 
@@ -17,7 +21,7 @@ export const WINDOW = 16;
  * later one.
  */
 export function obsoleteSessions(events: readonly SignedEvent[]): ReadonlySet<string> {
-  const bySession = grouped(events, ({ session }) => session);
+  const bySession = groupEvents(events, ({ session }) => session);
   const has = (session: string, step: string, author: string): boolean =>
     bySession.get(session)?.some((each) => each.step === step && each.author === author) === true;
   const opened = events.map(readRecord).filter((record) => record.kind === "opened");
@@ -38,14 +42,14 @@ export function obsoleteSessions(events: readonly SignedEvent[]): ReadonlySet<st
     const stream = JSON.stringify([segment.of, segment.loop, deciders, cast]);
     return { id, stream, index: segment.index, isEnded, isCompleted: status === "completed" };
   });
-  const passed = new Set<string>();
+  const obsolete = new Set<string>();
   for (const { id, stream, index, isEnded } of segments) {
     const later = segments.filter((other) => other.stream === stream && other.index > index);
     const isFar = later.some((other) => other.isCompleted && other.index >= index + WINDOW);
-    if (isFar || (isEnded && later.some((other) => other.isEnded))) passed.add(id);
+    if (isFar || (isEnded && later.some((other) => other.isEnded))) obsolete.add(id);
   }
   const calls = opened.map(({ session, origin }) => [session.id, callerOf(origin)] as const);
-  for (const id of passed)
-    for (const [callee, caller] of calls) if (caller === id) passed.add(callee);
-  return passed;
+  for (const id of obsolete)
+    for (const [callee, caller] of calls) if (caller === id) obsolete.add(callee);
+  return obsolete;
 }

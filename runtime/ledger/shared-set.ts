@@ -1,6 +1,7 @@
 /**
- * The set of event hashes that two replicas compare. For a closed session it holds only the events
- * that survive compaction, so that replicas agree whether or not they have compacted it.
+ * The set of event hashes that two replicas compare during replication. A session that a snapshot
+ * has closed may be compacted on one replica and not yet on another. The set therefore holds only
+ * those of its events that survive compaction, so that both replicas agree.
  */
 
 import type { SignedEvent } from "../event/envelope.ts";
@@ -50,6 +51,7 @@ export class SharedSet {
     this.#stale.add(session);
   }
 
+  /** Brings the hashes of stale sessions up to date, and returns the set as a Merkle tree. */
   tree(): HashTree {
     for (const session of this.#stale) {
       const events = this.#options.eventsOf(session);

@@ -82,7 +82,7 @@ export function rootOf(leaves: readonly string[]): Uint8Array {
  * cite, and each author's last event, on which the account's epoch depends. At least one step is
  * kept if there was any, so that the session still counts as begun.
  */
-export function keptOf(events: readonly SignedEvent[]): readonly SignedEvent[] {
+export function survivingEvents(events: readonly SignedEvent[]): readonly SignedEvent[] {
   const read = events.map((event) => ({ event, record: readRecord(event) }));
   const latest = new Map<string, SignedEvent>();
   for (const event of events) {

@@ -2,7 +2,7 @@
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { fileFault, remedyOf } from "../../dsl/errors/file-error.ts";
 
-export function unstored(cause: unknown): ProtocolError {
+export function notStoredError(cause: unknown): ProtocolError {
   if (cause instanceof ProtocolError && cause.code === "Storage") return cause;
   const fault = fileFault(cause);
   return new ProtocolError({

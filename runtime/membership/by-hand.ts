@@ -1,7 +1,9 @@
 /**
- * Manual overrides of the membership, for an account that has lost its quorum, and the codes by
- * which users verify a roster or key that they carry between devices. No device adopts an override
- * automatically.
+ * Manual overrides of the membership, for an account that has lost too many devices to reach a
+ * quorum. A device's roster is the membership configuration (constitution) that it trusts without
+ * seeing votes for it. An override builds a new roster, which the user carries to each remaining
+ * device; none adopts it automatically. The codes let the user check that a roster or key arrived
+ * unchanged.
  */
 import type { AccountRoster } from "../account/authority.ts";
 import { amendConstitution } from "../account/amendment.ts";
@@ -22,7 +24,7 @@ export function changedByHand(
 ): AccountRoster {
   const { roster } = ledger.state;
   const constitution = amendConstitution(roster.constitution, change, (id) => ledger.ends(id));
-  return withEarlier(roster, constitution);
+  return rosterWithOverride(roster, constitution);
 }
 
 /**
@@ -35,8 +37,12 @@ export function changedBack({ account, earlier }: AccountRoster): AccountRoster 
   return constitution && Object.freeze({ account, constitution, earlier: earlier.slice(0, -1) });
 }
 
-/** The roster after a successor that no quorum has voted for. */
-export function withEarlier(
+/**
+ * Returns a roster that trusts `constitution` without a vote. The roster's previous constitution
+ * moves to `earlier`, so that the votes cast under it are still admitted and the override can be
+ * undone.
+ */
+export function rosterWithOverride(
   { account, constitution: before, earlier }: AccountRoster,
   constitution: AccountRoster["constitution"],
 ): AccountRoster {
@@ -50,7 +56,7 @@ export function withEarlier(
  * @tier advanced
  */
 export function codeOf({ account, constitution }: AccountRoster): string {
-  return digitsOf(labelled("aura/roster/code/v2", account, constitution.hash));
+  return formatCode(labelled("aura/roster/code/v2", account, constitution.hash));
 }
 
 /**
@@ -59,10 +65,11 @@ export function codeOf({ account, constitution }: AccountRoster): string {
  * @tier everyday
  */
 export function keyFingerprint({ signingKey }: Pick<Member, "signingKey">): string {
-  return digitsOf(labelled("aura/member/fingerprint/v1", signingKey));
+  return formatCode(labelled("aura/member/fingerprint/v1", signingKey));
 }
 
-function digitsOf(hash: Uint8Array): string {
+/** Reduces a hash to 20 decimal digits, in groups of five. */
+function formatCode(hash: Uint8Array): string {
   const digits = (BigInt(`0x${toHex(hash)}`) % 10n ** 20n).toString().padStart(20, "0");
   return digits.replaceAll(/(\d{5})(?=\d)/g, "$1 ");
 }

@@ -1,10 +1,12 @@
 /**
- * Consensus on the successor of a constitution, so that honest votes never conflict.
+ * Consensus on the next constitution (membership configuration). A device can vote only once per
+ * constitution, so votes split between two proposals would block the account for good. Devices
+ * therefore agree before they vote.
  *
  * Each device announces the proposals that its user wants. Those that a quorum wants are considered
  * one per round: a device approves or not, becomes ready once a quorum approves, and votes once a
  * quorum is ready. If any device may have been ready for a proposal, the next round keeps it, and
- * dissenters defer to the quorum. A split therefore never blocks the account.
+ * dissenters defer to the quorum.
  */
 import type { Constitution } from "../account/constitution.ts";
 import type { ConstitutionSupport } from "../account/events.ts";
@@ -85,6 +87,7 @@ class StageTally {
     }
   }
 
+  /** The number of devices that sent a message in this stage, for any proposal or none. */
   get speakers(): number {
     return new Set([...this.#by.values()].flatMap((devices) => [...devices])).size;
   }
@@ -94,10 +97,12 @@ class StageTally {
     return [...this.#by.keys()].filter((choice) => choice !== undefined).sort();
   }
 
+  /** Whether the device sent any message in this stage. */
   speaks(device: string): boolean {
     return [...this.#by.values()].some((devices) => devices.has(device));
   }
 
+  /** Whether the device named this proposal. */
   says(device: string, choice: string): boolean {
     return this.#by.get(choice)?.has(device) ?? false;
   }
@@ -131,7 +136,11 @@ class Round {
     return this.#approved.speaks(device);
   }
 
-  /** @param choice the hash of the proposal that this device approves, if any */
+  /**
+   * Returns this device's next message in the round: `approved` first, and `ready` once a quorum
+   * has sent `approved`. Returns `undefined` if it must wait.
+   * @param choice the hash of the proposal that this device approves, if any
+   */
   next(choice: string | undefined): ConsensusMove | undefined {
     const { self, quorum } = this.#deliberation;
     if (!this.#approved.speaks(self)) {

@@ -1,7 +1,7 @@
 /**
- * Guardians' endorsements of a recovery, which changes the account without its devices' votes. Each
- * endorsement proves possession of a share of one of the account's keys, so a third party can
- * verify both the guardians and their threshold.
+ * Guardians' endorsements of a recovery, which changes the account without its devices' votes.
+ * Guardians are members that hold recovery shares of the account's keys. Each endorsement proves
+ * possession of a share, so a third party can verify both the guardians and their threshold.
  */
 import type { RandomBytes } from "../../dsl/model/action.ts";
 import { proveFactor, provesFactor } from "../crypto/factor-proof.ts";
@@ -23,7 +23,10 @@ interface Endorsement {
   /** Hashes of the constitutions before and after the recovery. */
   readonly base: string;
   readonly recovered: string;
-  /** The guardians' package, and the number of the author's share in it. */
+  /**
+   * The Feldman commitments of the guardians' sharing. Their count is the threshold, and `number`
+   * is the number of the author's share.
+   */
   readonly commitments: readonly Uint8Array[];
   readonly number: number;
   readonly proof: Uint8Array;

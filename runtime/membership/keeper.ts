@@ -88,6 +88,7 @@ const MAX_QUESTIONS = 64;
 export class AccountKeeper {
   readonly #options: KeeperOptions;
   readonly #memory: VotingMemory;
+  /** Hashes of the proposed constitutions that this device's user has agreed to. */
   readonly #wanted = new Set<string>();
   /** Hashes of the proposal events that need no further question. */
   readonly #asked = new Set<string>();
@@ -127,7 +128,7 @@ export class AccountKeeper {
     const before = ledger.state.constitution;
     if (before.voters.length === 0) throw noVotersError();
     const next = amendConstitution(before, change, (id) => ledger.ends(id));
-    if (options.signal?.aborted === true) throw withdrawn([], options);
+    if (options.signal?.aborted === true) throw withdrawnError([], options);
     const proposal = successorPayload(before, next);
     requireSuccessorSupport(ledger, proposal);
     this.#wanted.add(next.hash);
@@ -148,8 +149,8 @@ export class AccountKeeper {
       withdrawals.write(this.#options, { event });
       const refusers = blockedBy(ledger, event);
       throw refusers.length > 0
-        ? refused(refusers, reasonsFor(ledger, event, refusers))
-        : withdrawn(notAgreed(ledger, next.hash), options);
+        ? refusedError(refusers, reasonsFor(ledger, event, refusers))
+        : withdrawnError(notAgreed(ledger, next.hash), options);
     }
     throw new ProtocolError({
       code: "Aborted",
@@ -177,7 +178,7 @@ export class AccountKeeper {
   async vote(choose: () => Motion | undefined): Promise<SignedEvent | undefined> {
     return this.#serially(async () => {
       const { ledger, device, time } = this.#options;
-      const secret = await this.#secretForNow();
+      const secret = await this.#usableVotingSecret();
       const motion = secret === undefined ? undefined : choose();
       if (secret === undefined || motion === undefined) return undefined;
       const voter = { id: device.id, voting: secret };
@@ -267,7 +268,7 @@ export class AccountKeeper {
    * Returns the voting secret, if the device has a vote at the current height and its ledger has
    * all of its earlier votes.
    */
-  async #secretForNow(): Promise<VotingSecret | undefined> {
+  async #usableVotingSecret(): Promise<VotingSecret | undefined> {
     const { ledger, device, onError } = this.#options;
     const { voters, height } = ledger.state.constitution;
     if (this.#closing.signal.aborted || !voters.some(({ id }) => id === device.id))
@@ -301,6 +302,11 @@ export class AccountKeeper {
     onError(error);
   }
 
+  /**
+   * Takes this device's next step in a membership change: erases used voting keys, asks the user
+   * about new proposals, and then writes one consensus message or casts its vote. Runs after each
+   * relevant event.
+   */
   async #evaluate(): Promise<void> {
     this.#isScheduled = false;
     const { ledger, device, time } = this.#options;
@@ -317,7 +323,7 @@ export class AccountKeeper {
     if (kept?.vote !== undefined) ledger.append(kept.vote);
     if (kept === undefined || kept.secret.height > on.height) return;
     const all = proposalEventsIn(ledger);
-    this.#withdrawOrphans(all);
+    this.#withdrawAbandoned(all);
     const open = stillOpen(ledger, all, time.epoch());
     const hashes = new Set(open.map(({ proposal }) => proposal.next.hash));
     for (const [hash, question] of this.#asking) if (!hashes.has(hash)) question.abort();
@@ -326,7 +332,7 @@ export class AccountKeeper {
     if (!on.voters.some(({ id }) => id === device.id)) return;
     const isWanted = ({ hash }: Constitution): boolean => this.#wanted.has(hash);
     const proposals = all.map(({ proposal }) => proposal);
-    const closed = this.#withdrawn(all, open);
+    const closed = this.#withdrawnProposals(all, open);
     const isWithdrawn = (hash: string): boolean => closed.has(hash);
     const move = nextMoveIn(ledger, device.id, proposals, isWanted, isWithdrawn);
     if (move === undefined) return;
@@ -345,10 +351,14 @@ export class AccountKeeper {
   }
 
   /**
-   * Hashes of the proposed constitutions that count as withdrawn. One that is proposed again needs a quorum's new
-   * agreement, since a device that agreed the first time may be offline now.
+   * Returns the hashes of the proposed constitutions that count as withdrawn. One that is proposed
+   * again needs a quorum's new agreement, since a device that agreed the first time may be offline
+   * now. Also writes this device's new agreement, if its user has given it.
    */
-  #withdrawn(all: readonly ProposalEvent[], open: readonly ProposalEvent[]): ReadonlySet<string> {
+  #withdrawnProposals(
+    all: readonly ProposalEvent[],
+    open: readonly ProposalEvent[],
+  ): ReadonlySet<string> {
     const { ledger, device } = this.#options;
     const isOpen = new Set(open);
     const closed = new Set(
@@ -369,12 +379,12 @@ export class AccountKeeper {
   }
 
   /** Withdraws the expiring proposals that this device made before it restarted, unless their caller resumes. */
-  #withdrawOrphans(all: readonly ProposalEvent[]): void {
+  #withdrawAbandoned(all: readonly ProposalEvent[]): void {
     const { ledger, device, time } = this.#options;
-    const orphans = all.filter(
+    const abandoned = all.filter(
       ({ event, proposal }) => proposal.from === device.id && !this.#proposed.has(event),
     );
-    for (const { event } of stillOpen(ledger, orphans, time.epoch()))
+    for (const { event } of stillOpen(ledger, abandoned, time.epoch()))
       if (
         expiries
           .read(ledger)
@@ -402,6 +412,10 @@ export class AccountKeeper {
     }
   }
 
+  /**
+   * Asks the user about a proposal. Agreement lets the consensus continue, and a refusal is written
+   * to the ledger.
+   */
   async #askAbout(proposal: Proposal): Promise<void> {
     const { ledger, device, approve } = this.#options;
     const { hash } = proposal.next;
@@ -433,7 +447,7 @@ export class AccountKeeper {
   }
 }
 
-function refused(devices: readonly string[], reasons: string): ProtocolError {
+function refusedError(devices: readonly string[], reasons: string): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
     reason: "Declined",
@@ -442,7 +456,7 @@ function refused(devices: readonly string[], reasons: string): ProtocolError {
   });
 }
 
-function withdrawn(missing: readonly string[], { signal }: ChangeOptions): ProtocolError {
+function withdrawnError(missing: readonly string[], { signal }: ChangeOptions): ProtocolError {
   const waiting = missing.length === 0 ? "" : ` while waiting for ${missing.join(", ")}`;
   return new ProtocolError({
     code: "Aborted",
@@ -453,7 +467,10 @@ function withdrawn(missing: readonly string[], { signal }: ChangeOptions): Proto
   });
 }
 
-/** Nobody could ever change it. */
+/**
+ * Returns the error for an account in which no device has a vote, so that no change can ever be
+ * adopted.
+ */
 function noVotersError(): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",

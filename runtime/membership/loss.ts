@@ -22,7 +22,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { noteType } from "../ledger/notes.ts";
 import { bytes, deviceId, fits, list, record, text } from "../schema.ts";
-import { withEarlier } from "./by-hand.ts";
+import { rosterWithOverride } from "./by-hand.ts";
 import { votedBy } from "./proceedings.ts";
 
 interface LossSignature extends HeightKey {
@@ -88,9 +88,9 @@ export function lossesIn(ledger: Ledger): readonly Loss[] {
       .filter((note) => note.payload.report === report);
     const witnessed = signedBy(ledger, witness, { report, lost });
     const next =
-      common(signedBy(ledger, reporter, { report, lost }), witnessed) ??
+      commonSuccessor(signedBy(ledger, reporter, { report, lost }), witnessed) ??
       // The device was lost during a vote. That change is decided and has used up the survivors' keys, so it comes first.
-      common(votedBy(ledger, reporter), votedBy(ledger, witness));
+      commonSuccessor(votedBy(ledger, reporter), votedBy(ledger, witness));
     return {
       report,
       reportedAt: epoch,
@@ -100,14 +100,15 @@ export function lossesIn(ledger: Ledger): readonly Loss[] {
       isWithdrawn: cancelled.some(({ author }) => author === reporter),
       isRefused: cancelled.some(({ author }) => author === witness),
       witnessed: witnessed[0],
-      outcome: next && withEarlier(ledger.state.roster, next),
+      outcome: next && rosterWithOverride(ledger.state.roster, next),
     };
   });
 }
 
 /**
- * Whether the device is a witness whose reporter may still sign. It must not vote until then: its vote and the lost
- * device's would pass for a change that was interrupted by the loss of the reporter.
+ * Whether the device is a witness that has signed, and whose reporter may still sign. Such a
+ * witness must not vote. Otherwise the lost device could cast the same vote, report the reporter as
+ * lost, and so have a rival change adopted by two votes.
  */
 export function awaitsReporter(ledger: Ledger, device: string): boolean {
   return lossesIn(ledger).some(
@@ -127,9 +128,16 @@ export function signLoss(
 ): LossSignature {
   const { key, path, secretKey } = heightKey(secret, next.height - 1);
   const last = next.former.find(({ id }) => id === lost)?.last ?? [];
-  return { report, last, key, path, signature: signatures.sign(secretKey, message(report, next)) };
+  return {
+    report,
+    last,
+    key,
+    path,
+    signature: signatures.sign(secretKey, lossMessage(report, next)),
+  };
 }
 
+/** Returns the successors that `signer` has validly signed for this loss report. */
 function signedBy(
   ledger: Ledger,
   signer: string,
@@ -153,7 +161,7 @@ function isValid(
   return (
     voter !== undefined &&
     isHeightKey(voter.votingKey, on.height, signed) &&
-    signatures.verify(signed.key, message(signed.report, next), signed.signature)
+    signatures.verify(signed.key, lossMessage(signed.report, next), signed.signature)
   );
 }
 
@@ -195,13 +203,13 @@ export function lossProof(
   return [];
 }
 
-function common(
+function commonSuccessor(
   some: readonly Constitution[],
   others: readonly Constitution[],
 ): Constitution | undefined {
   return some.find((one) => others.some((other) => other.hash === one.hash));
 }
 
-function message(report: string, next: Constitution): Uint8Array {
+function lossMessage(report: string, next: Constitution): Uint8Array {
   return labelled("aura/loss/v1", report, next.hash);
 }

@@ -1,6 +1,8 @@
 /**
- * Refusal, withdrawal and expiry of proposals. Each refers to one `ProposeConstitution` event, so the same change can be
- * proposed again. They only make a device abstain, which is always safe, so devices that ignore them cause no split.
+ * The ledger records that refuse, withdraw or expire a proposed membership change. Each refers to
+ * one `ProposeConstitution` event, so the same change can be proposed again. They only make a
+ * device abstain from the consensus, which is always safe, so devices that ignore them cause no
+ * split.
  */
 import { peerText } from "../event/peer-text.ts";
 import { formatOf } from "../ledger/format-support.ts";
@@ -68,7 +70,7 @@ export function blockedBy(ledger: Ledger, event: string): readonly string[] {
  * Formats the reason for a refusal in parentheses, or returns an empty string. It is quoted, since
  * another device wrote it.
  */
-export function because(reason: string | undefined): string {
+export function quotedReason(reason: string | undefined): string {
   return reason === undefined ? "" : ` (${JSON.stringify(peerText(reason))})`;
 }
 

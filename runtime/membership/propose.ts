@@ -34,7 +34,7 @@ export function factEvent<Name extends AccountEventName>(
 ): SignedEvent {
   const body: EventBody = {
     ...bodyOf(ledger, "device", type, payload),
-    ...authorOf(ledger, device.id, type),
+    ...authorFields(ledger, device.id, type),
     parents: ledger.heads(ledger.account).slice(0, MAX_PARENTS),
     epoch,
     authorization: { kind: ledger.state.member(device.id)?.kind ?? "device" },
@@ -61,7 +61,7 @@ export function voteEvent<Name extends AccountEventName>(
   requirePathSupport(ledger, path);
   const body: EventBody = {
     ...bodyOf(ledger, "vote", type, payload),
-    ...authorOf(ledger, voter.id, type),
+    ...authorFields(ledger, voter.id, type),
     parents: [],
     epoch,
     authorization: { kind: "vote", constitution: hash, key, path },
@@ -69,7 +69,7 @@ export function voteEvent<Name extends AccountEventName>(
   return signEvent(body, secretKey);
 }
 
-function authorOf(ledger: Ledger, author: string, type: AccountEventName) {
+function authorFields(ledger: Ledger, author: string, type: AccountEventName) {
   const [previous] = ledger.ends(author);
   const nonce = ledger.nextNonce(author, ledger.account);
   requireNonceSupport(ledger, nonce, type);
@@ -83,14 +83,15 @@ function bodyOf(
   payload: unknown,
 ) {
   const fact = readFact(type, payload);
-  if (typeof fact === "string") throw unfit(type, `invalid payload for ${type} (${fact})`);
+  if (typeof fact === "string")
+    throw invalidEventError(type, `invalid payload for ${type} (${fact})`);
   if (authorizationOf(type) !== kind)
-    throw unfit(type, `${type} needs ${authorizationOf(type)} authorization`);
+    throw invalidEventError(type, `${type} needs ${authorizationOf(type)} authorization`);
   const [step, iteration] = slotOf(fact);
   return { version: 1, account, session: account, step, iteration, type, payload } as const;
 }
 
-function unfit(step: string, what: string): ProtocolError {
+function invalidEventError(step: string, what: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
     what,

@@ -1,18 +1,25 @@
 /**
- * Diagnoses which rule an out-of-place event broke. It only chooses the code and message: the
- * monitor has already found the violation.
+ * Diagnoses which rule an out-of-place event broke. The monitor has already found that the author's
+ * script could not have reached this write. This module repeats that search with obstacles ignored,
+ * and reports the first obstacle on a path that does reach it.
  */
 import type { SignedEvent } from "../event/envelope.ts";
 import { recordStep } from "../event/record.ts";
-import { reach } from "./local-state.ts";
-import type { Passed, LocalState, World, WriteInstruction } from "./local-state.ts";
+import { reachableStates } from "./local-state.ts";
+import type {
+  SkippedInstruction,
+  LocalState,
+  WaitOracle,
+  WriteInstruction,
+} from "./local-state.ts";
 import type { SeenWorld } from "./seen-world.ts";
 import type { Breach } from "./rules.ts";
 
-export interface Misplaced {
+export interface MisplacedEvent {
   readonly event: SignedEvent;
   /** The states that the author's role may have been in before the event. */
   readonly from: readonly LocalState[];
+  /** The events that the author had seen. */
   readonly world: SeenWorld;
   readonly isWriteOf: (write: WriteInstruction, event: SignedEvent) => boolean;
 }
@@ -27,33 +34,35 @@ const MAX_STEPS = 200;
  * Finds the rule by relaxing the search in stages: first ignoring time, then skipping unmet waits,
  * then skipping unwritten steps.
  */
-export function explain({ event, from, world, isWriteOf }: Misplaced): Breach {
+export function explain({ event, from, world, isWriteOf }: MisplacedEvent): Breach {
   const record = recordStep(event.step)?.kind;
   const isAtEnd = record === "completed" || record === "confirmed";
-  const isThere = ({ step: { instruction } }: LocalState): boolean =>
+  const canWriteEvent = ({ step: { instruction } }: LocalState): boolean =>
     instruction.kind === "WriteToLedger"
       ? isWriteOf(instruction, event)
       : instruction.kind === "Return" && isAtEnd;
-  const search = (passes: World["passes"]): LocalState | undefined => {
-    const found = singles(reach(from, { ...world, passes }, MAX_STEPS).states).filter(isThere);
+  const search = (passes: WaitOracle["passes"]): LocalState | undefined => {
+    const found = flattenForks(
+      reachableStates(from, { ...world, passes }, MAX_STEPS).states,
+    ).filter(canWriteEvent);
     return found.find(({ passed }) => passed === undefined) ?? found[0];
   };
-  const inTime = search(() => false);
-  if (inTime !== undefined) {
-    const what = `it is dated epoch ${event.epoch}, but its author could not reach this step before ${inTime.since}`;
+  const ignoringTime = search(() => false);
+  if (ignoringTime !== undefined) {
+    const what = `it is dated epoch ${event.epoch}, but its author could not reach this step before ${ignoringTime.since}`;
     return { code: "BeforeDeadline", what };
   }
-  const waited = search(({ kind }) => kind !== "WriteToLedger")?.passed;
-  if (waited !== undefined) return unmetWait(waited, world);
-  const wrote = search(() => true)?.passed;
-  if (wrote !== undefined) {
-    return wrote.kind === "WriteToLedger"
-      ? { code: "Skipped", what: `its author has not written '${wrote.label}' before it` }
-      : unmetWait(wrote, world);
+  const skippedWait = search(({ kind }) => kind !== "WriteToLedger")?.passed;
+  if (skippedWait !== undefined) return unmetWait(skippedWait, world);
+  const skippedStep = search(() => true)?.passed;
+  if (skippedStep !== undefined) {
+    return skippedStep.kind === "WriteToLedger"
+      ? { code: "Skipped", what: `its author has not written '${skippedStep.label}' before it` }
+      : unmetWait(skippedStep, world);
   }
-  const { states, isCut } = reach(from, { ...world, passes: () => true }, MAX_STEPS);
+  const { states, isCut } = reachableStates(from, { ...world, passes: () => true }, MAX_STEPS);
   if (isCut) return { code: "Skipped", what: "its author has not reached this step" };
-  const isOver = singles(states).some(({ step }) => step.instruction.kind === "Abort");
+  const isOver = flattenForks(states).some(({ step }) => step.instruction.kind === "Abort");
   if (isOver && event.iteration > 0) {
     return {
       code: "TooManyTurns",
@@ -64,7 +73,8 @@ export function explain({ event, from, world, isWriteOf }: Misplaced): Breach {
   return { code: "WrongBranch", what };
 }
 
-function unmetWait(missing: Passed, { tally, witness }: SeenWorld): Breach {
+/** Describes the violation for an instruction that the search had to skip. */
+function unmetWait(missing: SkippedInstruction, { tally, witness }: SeenWorld): Breach {
   if (missing.kind === "AwaitBranch") {
     const other = missing.alternatives.flatMap(({ wanted }) => witness(wanted) ?? []);
     if (other.length > 0) {
@@ -84,8 +94,8 @@ function unmetWait(missing: Passed, { tally, witness }: SeenWorld): Breach {
 }
 
 /** Flattens states into those of single blocks, looking inside forks. */
-export function singles(states: readonly LocalState[]): readonly LocalState[] {
+export function flattenForks(states: readonly LocalState[]): readonly LocalState[] {
   return states.flatMap((place) =>
-    place.kind === "forked" ? singles(place.blocks.flat()) : [place],
+    place.kind === "forked" ? flattenForks(place.blocks.flat()) : [place],
   );
 }

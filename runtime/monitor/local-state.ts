@@ -1,7 +1,9 @@
 /**
  * Computes the interpreter states that a peer's role can be in, given the events that it has
- * written and seen. The search runs the interpreter itself, so the monitor and the runtime cannot
- * disagree about a script.
+ * written and seen. The monitor cannot see the peer's decisions, so it tracks a set of states, as
+ * for a nondeterministic automaton: `reachableStates` follows all steps that write nothing, and
+ * `statesAfterWrite` consumes one event. A fork here is a set of parallel blocks. The search runs
+ * the interpreter itself, so the monitor and the runtime cannot disagree about a script.
  */
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { ScriptBody, Stream } from "../../dsl/projection/script.ts";
@@ -26,15 +28,18 @@ export type LocalState = Single | Forked;
 interface Single {
   readonly kind: "single";
   readonly step: Step;
-  /** A lower bound on the role's own clock in this state. */
+  /** A lower bound on the role's own clock in this state, in epochs. */
   readonly since: number;
-  /** The value of `since` when the role reached the collect to which it has just contributed. */
+  /**
+   * The value of `since` when the role reached the collect to which it has just contributed. The
+   * collect's deadline counts from then.
+   */
   readonly cameAt?: number;
   /**
    * The first instruction that a relaxed search skipped, although the role could not have passed
    * it.
    */
-  readonly passed?: Passed;
+  readonly passed?: SkippedInstruction;
 }
 
 /** A role's state inside a fork. The blocks share no label, so each has its own set of states. */
@@ -42,7 +47,7 @@ interface Forked {
   readonly kind: "forked";
   readonly step: Step;
   readonly since: number;
-  readonly passed?: Passed;
+  readonly passed?: SkippedInstruction;
   readonly blocks: readonly (readonly LocalState[])[];
 }
 
@@ -54,17 +59,17 @@ type AwaitInstruction = Extract<
 export type WriteInstruction = Extract<Instruction, { readonly kind: "WriteToLedger" }>;
 
 /** A wait or write that blocks a role, and that a relaxed search can skip. */
-export type Passed = AwaitInstruction | WriteInstruction;
+export type SkippedInstruction = AwaitInstruction | WriteInstruction;
 
 /** Tells the state search which outcomes of waits, choices and races were possible for the role. */
-export interface World {
+export interface WaitOracle {
   /** Returns the branches of a choice that the role can have taken, possibly none. */
   readonly branches: (
     offer: Extract<Instruction, { readonly kind: "AwaitBranch" }>,
   ) => readonly string[];
   /**
-   * How the wait can have ended: `"met"` or `"short"` as in `waitStatus`, `"late"` only at its deadline, or `"missing"`
-   * not at all.
+   * How the wait can have ended: `"met"` with enough events, `"short"` early because enough can no
+   * longer arrive, `"late"` only at its deadline, or `"missing"` not at all.
    */
   readonly awaited: (wait: EventsWait) => "met" | "short" | "late" | "missing";
   /** Returns the blocks that the role can have been told won the race. */
@@ -78,7 +83,7 @@ export interface World {
    * Whether the search may skip a wait or write that blocks the role. Used only to diagnose a
    * violation.
    */
-  readonly passes: (instruction: Passed) => boolean;
+  readonly passes: (instruction: SkippedInstruction) => boolean;
 }
 
 export interface Reached {
@@ -90,7 +95,7 @@ export interface Reached {
 /** The maximum number of interpreter steps in one search. */
 const MAX_STEPS = 2000;
 
-export function localState(step: Step, since: number, passed?: Passed): LocalState {
+export function localState(step: Step, since: number, passed?: SkippedInstruction): LocalState {
   const more = passed && { passed };
   if (step.instruction.kind !== "Fork") return { kind: "single", step, since, ...more };
   const blocks = step.instruction.blocks.map((block) => [localState(block, since, passed)]);
@@ -101,36 +106,41 @@ export function localState(step: Step, since: number, passed?: Passed): LocalSta
  * Returns the states that a role can reach without writing an event, including the starting states.
  * @param maxSteps the number of interpreter steps after which the search is cut short
  */
-export function reach(from: readonly LocalState[], world: World, maxSteps = MAX_STEPS): Reached {
+export function reachableStates(
+  from: readonly LocalState[],
+  world: WaitOracle,
+  maxSteps = MAX_STEPS,
+): Reached {
   const search = new Search(world, maxSteps);
   return { states: search.reach(from), isCut: search.isCut };
 }
 
+/** One depth-first search over interpreter states, with a budget of steps. */
 class Search {
-  readonly #world: World;
-  #left: number;
+  readonly #world: WaitOracle;
+  #stepsLeft: number;
 
-  constructor(world: World, maxSteps: number) {
+  constructor(world: WaitOracle, maxSteps: number) {
     this.#world = world;
-    this.#left = maxSteps;
+    this.#stepsLeft = maxSteps;
   }
 
   get isCut(): boolean {
-    return this.#left < 0;
+    return this.#stepsLeft < 0;
   }
 
   reach(from: readonly LocalState[]): readonly LocalState[] {
     const found = new DistinctStates();
     const open = [...from];
-    for (let at = open.pop(); at !== undefined && this.#left >= 0; at = open.pop()) {
-      const here = at.kind === "forked" ? this.#within(at) : at;
+    for (let at = open.pop(); at !== undefined && this.#stepsLeft >= 0; at = open.pop()) {
+      const here = at.kind === "forked" ? this.#expandBlocks(at) : at;
       if (!found.add(here)) continue;
-      open.push(...(here.kind === "forked" ? this.#afterFork(here) : this.#next(here)));
+      open.push(...(here.kind === "forked" ? this.#afterFork(here) : this.#successors(here)));
     }
     return found.all();
   }
 
-  #within(here: Forked): Forked {
+  #expandBlocks(here: Forked): Forked {
     return { ...here, blocks: here.blocks.map((block) => this.reach(block)) };
   }
 
@@ -140,26 +150,26 @@ class Search {
    */
   #afterFork(here: Forked): readonly LocalState[] {
     const race = raceAt(here);
-    if (race === undefined) return this.#joined(here);
+    if (race === undefined) return this.#joinBlocks(here);
     const wait = { kind: "AwaitEvent", wanted: race.wanted, within: 0 } as const;
     const told = this.#world.winners(race);
     const isPassed = told.length === 0 && this.#world.passes(wait);
     const from = isPassed ? { ...here, passed: here.passed ?? wait } : here;
     return (isPassed ? blocksOf(race.node.label) : told).flatMap((winner) =>
-      this.#joined({ ...from, blocks: partIn(here, race, winner) }, winner),
+      this.#joinBlocks({ ...from, blocks: partIn(here, race, winner) }, winner),
     );
   }
 
   /** Returns the states after a fork, for each combination of its blocks' end states. */
-  #joined({ step, since, passed, blocks }: Forked, winner?: string): readonly LocalState[] {
+  #joinBlocks({ step, since, passed, blocks }: Forked, winner?: string): readonly LocalState[] {
     let paths: readonly Joining[] = [{ states: [], since, ...(passed && { passed }) }];
     for (const block of blocks) {
       const ends = block.flatMap((end) =>
         end.kind === "single" && end.step.instruction.kind === "EndOfBlock" ? [end] : [],
       );
       paths = paths.flatMap((path) => ends.map((end) => joinedWith(path, end)));
-      this.#left -= paths.length;
-      if (this.#left < 0) return [];
+      this.#stepsLeft -= paths.length;
+      if (this.#stepsLeft < 0) return [];
     }
     return paths.flatMap(({ states, ...path }) =>
       this.#answer(
@@ -169,7 +179,11 @@ class Search {
     );
   }
 
-  #next(here: Single): readonly LocalState[] {
+  /**
+   * Returns the states after one instruction, for each result that it can have had. A write has
+   * none, unless a relaxed search skips it.
+   */
+  #successors(here: Single): readonly LocalState[] {
     const { instruction, state } = here.step;
     switch (instruction.kind) {
       case "Compute": {
@@ -190,11 +204,11 @@ class Search {
       case "GetCurrentEpoch":
         return this.#answer(here, { kind: "CurrentEpoch", epoch: 0 });
       case "WaitEpochs": {
-        const since = Math.max(here.since + instruction.epochs, dateOf(here));
+        const since = Math.max(here.since + instruction.epochs, untilEpoch(here));
         return this.#answer({ ...here, since }, { kind: "Acknowledged" });
       }
       case "CheckForEvent":
-        return this.#answer(here, nothingFor(instruction.collected === true));
+        return this.#answer(here, emptyResult(instruction.collected === true));
       case "RunSubProtocol":
         return this.#answer(here, { kind: "SubProtocol", result: undefined });
       case "AwaitEvent":
@@ -219,13 +233,13 @@ class Search {
 
   #await(here: Single, wait: EventsWait): readonly LocalState[] {
     const answer: InstructionResult =
-      wait.kind === "AwaitThreshold" ? { kind: "CollectedEvents", events: [] } : something;
+      wait.kind === "AwaitThreshold" ? { kind: "CollectedEvents", events: [] } : placeholderEvent;
     switch (this.#world.awaited(wait)) {
       case "met":
       case "short":
         return this.#answer(here, answer);
       case "late": {
-        const deadline = Math.max((here.cameAt ?? here.since) + wait.within, dateOf(here));
+        const deadline = Math.max((here.cameAt ?? here.since) + wait.within, untilEpoch(here));
         return this.#answer({ ...here, since: Math.max(here.since, deadline) }, answer);
       }
       case "missing":
@@ -233,6 +247,10 @@ class Search {
     }
   }
 
+  /**
+   * Returns the states after another role's choice, one for each branch that this role can have
+   * seen.
+   */
   #offer(
     here: Single,
     offer: Extract<AwaitInstruction, { readonly kind: "AwaitBranch" }>,
@@ -252,26 +270,26 @@ class Search {
   }
 
   #after({ step, since, passed }: Single, result: InstructionResult): LocalState {
-    this.#left -= 1;
+    this.#stepsLeft -= 1;
     return localState(proceed(step.state, result), since, passed);
   }
 }
 
 /** Returns the states after the role has written a matching event at this epoch. */
-export function written(
+export function statesAfterWrite(
   states: readonly LocalState[],
-  isIt: (instruction: WriteInstruction, since: number) => boolean,
+  matchesEvent: (instruction: WriteInstruction, since: number) => boolean,
   epoch: number,
 ): readonly LocalState[] {
   const all: LocalState[] = [];
   for (const here of states) {
     if (here.kind === "forked") {
-      all.push(...writtenInBlocks(here, isIt, epoch));
+      all.push(...statesAfterWriteInFork(here, matchesEvent, epoch));
       continue;
     }
     const { step, since, passed } = here;
     const { instruction, state } = step;
-    if (instruction.kind !== "WriteToLedger" || !isIt(instruction, since)) continue;
+    if (instruction.kind !== "WriteToLedger" || !matchesEvent(instruction, since)) continue;
     const next = localState(proceed(state, { kind: "Written", payload: undefined }), epoch, passed);
     const after = next.step.instruction;
     const isOwn = after.kind === "AwaitThreshold" && after.wanted.label === instruction.label;
@@ -280,13 +298,13 @@ export function written(
   return all;
 }
 
-function writtenInBlocks(
+function statesAfterWriteInFork(
   here: Forked,
-  isIt: Parameters<typeof written>[1],
+  matchesEvent: Parameters<typeof statesAfterWrite>[1],
   epoch: number,
 ): readonly LocalState[] {
   return here.blocks.flatMap((block, index) => {
-    const after = written(block, isIt, epoch);
+    const after = statesAfterWrite(block, matchesEvent, epoch);
     if (after.length === 0) return [];
     const first = after.find((each) => each.passed !== undefined)?.passed ?? here.passed;
     const isFree = after.some((each) => each.passed === undefined);
@@ -295,15 +313,21 @@ function writtenInBlocks(
   });
 }
 
-/** The states after the role has left a segment: its script, or its parallel block, continues in another session. */
-export function continued(states: readonly LocalState[], stream: Stream): readonly LocalState[] {
+/**
+ * Returns the states after the role has left a segment, one of the nested sessions in which an
+ * unbounded loop runs. Its script, or its parallel block, continues in the next session.
+ */
+export function statesAfterSegment(
+  states: readonly LocalState[],
+  stream: Stream,
+): readonly LocalState[] {
   return states.flatMap((here): readonly LocalState[] => {
     const { state } = here.step;
     if (isEntry(state.frames, stream))
       return [localState({ state, instruction: { kind: "EndOfBlock" } }, here.since)];
     if (here.kind === "single") return [];
     return here.blocks.flatMap((block, index) => {
-      const after = continued(block, stream);
+      const after = statesAfterSegment(block, stream);
       return after.length === 0 ? [] : [{ ...here, blocks: here.blocks.with(index, after) }];
     });
   });
@@ -313,6 +337,9 @@ function raceAt({ step: { instruction } }: Forked): RaceRun | undefined {
   return instruction.kind === "Fork" ? instruction.race : undefined;
 }
 
+/**
+ * Returns the role's states in the named block of a race; empty if it has no part in that block.
+ */
 function partIn({ blocks }: Forked, { node }: RaceRun, block: string): Forked["blocks"] {
   return blocks.filter((_, at) => Object.keys(node.blocks)[at] === block);
 }
@@ -336,7 +363,7 @@ export function statesInBlock(
 interface Joining {
   readonly states: readonly InterpreterState[];
   readonly since: number;
-  readonly passed?: Passed;
+  readonly passed?: SkippedInstruction;
 }
 
 function joinedWith(path: Joining, end: Single): Joining {
@@ -348,8 +375,11 @@ function joinedWith(path: Joining, end: Single): Joining {
   };
 }
 
-/** The date of the current step, if it has one that follows from the params alone. */
-function dateOf({ step: { state } }: Single): number {
+/**
+ * Returns the epoch that the current step waits for (its `until`), if that follows from the params
+ * alone, and otherwise 0.
+ */
+function untilEpoch({ step: { state } }: Single): number {
   const node = nodeOf(state.frames);
   return node !== undefined && "until" in node ? certainDate(node.until, state) : 0;
 }
@@ -358,16 +388,16 @@ function dateOf({ step: { state } }: Single): number {
  * Marks a state as reached by skipping an instruction. Only the first skipped one is kept, for the
  * diagnosis.
  */
-function withSkipped(here: Single, by: Passed): Single {
+function withSkipped(here: Single, by: SkippedInstruction): Single {
   return { ...here, passed: here.passed ?? by };
 }
 
-const something: InstructionResult = {
+const placeholderEvent: InstructionResult = {
   kind: "Event",
   event: { author: "", payload: undefined, hash: "" },
 };
 
-function nothingFor(isCollected: boolean): InstructionResult {
+function emptyResult(isCollected: boolean): InstructionResult {
   return isCollected
     ? { kind: "CollectedEvents", events: [] }
     : { kind: "Event", event: undefined };
@@ -427,14 +457,14 @@ interface AtInstruction {
 const names = new WeakMap<ScriptBody, number>();
 let named = 0;
 
-function nameOf(body: ScriptBody): number {
+function bodyId(body: ScriptBody): number {
   const name = names.get(body) ?? (named += 1);
   names.set(body, name);
   return name;
 }
 
 function keyOf({ step: { state, instruction }, ...here }: LocalState): string {
-  const frames = state.frames.map(({ body, index }) => `${nameOf(body)}:${index}`);
+  const frames = state.frames.map(({ body, index }) => `${bodyId(body)}:${index}`);
   const performed = Object.entries(state.performed).map(([label, count]) => `${label}:${count}`);
   const blocks =
     here.kind === "forked"

@@ -75,34 +75,39 @@ export function calledScripts(scripts: ScriptsByRole, label: string): ScriptsByR
   return protocolFacts(scripts).callees.get(label) ?? {};
 }
 
-/** Whether these are a contract's scripts, to which a role may add private checks and `undo`. */
+/**
+ * Whether a step of these scripts leaves its code to the role that runs it, as a contract's steps
+ * do. That role may add private checks and `undo`, which the scripts do not show.
+ */
 export function hasPassedSteps(scripts: readonly Script[]): boolean {
   return scripts.some(hasPassedStep);
 }
 
-const hasPassedStep = having((node) => Object.values(node).some(isPassed));
+const hasPassedStep = cachedNodeTest((node) => Object.values(node).some(isPassed));
 
 /** Whether a step of the script, or of one that it calls, has an `undo`. */
-export const hasUndoSteps: (script: Script) => boolean = having((node) => "undo" in node);
+export const hasUndoSteps: (script: Script) => boolean = cachedNodeTest((node) => "undo" in node);
 
 /** Whether the script, or one that it calls, sends a commit point. */
-export const hasCommitPoint: (script: Script) => boolean = having((node) => "commits" in node);
+export const hasCommitPoint: (script: Script) => boolean = cachedNodeTest(
+  (node) => "commits" in node,
+);
 
 /** Whether the script, or one that it calls, takes part in a loop that runs until it is cancelled. */
 export function hasStream(script: Script): boolean {
   return script.streams !== undefined || hasInnerStream(script);
 }
 
-export const hasRace: (script: Script) => boolean = /* @__PURE__ */ having(isRaceNode);
+export const hasRace: (script: Script) => boolean = /* @__PURE__ */ cachedNodeTest(isRaceNode);
 
-const hasInnerStream = having((node) =>
+const hasInnerStream = cachedNodeTest((node) =>
   node.instruction === "Loop"
     ? node.atMost === UNTIL_CANCELLED
     : "script" in node && "streams" in node.script,
 );
 
 /** Returns a cached test for whether a script, or one that it calls, has a matching node. */
-export function having(test: (node: ScriptNode) => boolean): (script: Script) => boolean {
+export function cachedNodeTest(test: (node: ScriptNode) => boolean): (script: Script) => boolean {
   const known = new WeakMap<Script, boolean>();
   return (script) => getOrMake(known, script, () => scriptFacts(script).withCalled.some(test));
 }

@@ -1,7 +1,9 @@
 /**
- * The run-time monitor of a session. It checks each event against the local types of its author's
- * roles, given what the author had seen. A verdict depends only on the event and its causal past,
- * so all devices reach the same one, whatever the order of arrival.
+ * The run-time monitor of a session. It checks each event against the scripts (local types) of its
+ * author's roles, given what the author had seen. For each role it tracks the interpreter states
+ * that the role may be in, and an event conforms if one of them can write it. A verdict depends
+ * only on the event and its causal past, so all devices reach the same one, whatever the order of
+ * arrival.
  *
  * Some facts are unobservable: the author's `accept` results and asynchronous schemas, a decision
  * that led to no event, a nested session's outcome, and when a role began to wait. The monitor
@@ -37,18 +39,23 @@ import { enterSegment, entriesOf } from "../interpreter/segment.ts";
 import { isRefused } from "../value/parse.ts";
 import { awaitedIn } from "./awaited.ts";
 import { explain } from "./explain.ts";
-import { continued, localState, reach, written } from "./local-state.ts";
+import {
+  statesAfterSegment,
+  localState,
+  reachableStates,
+  statesAfterWrite,
+} from "./local-state.ts";
 import type { LocalState, WriteInstruction } from "./local-state.ts";
 import { localTypes } from "./local-types.ts";
 import type { LocalTypes, ScriptsByRole, WriteStep } from "./local-types.ts";
 import { pinBreach } from "./pins.ts";
 import { violation } from "./rules.ts";
 import type { Breach, Conformance } from "./rules.ts";
-import { worldOf } from "./seen-world.ts";
-import { follow, inSlot, slotKey, mergeSeen, unseen } from "./seen.ts";
-import type { Mark, Point, Seen } from "./seen.ts";
+import { seenWorldOf } from "./seen-world.ts";
+import { nextPosition, inSlot, slotKey, mergeSeen, unseen } from "./seen.ts";
+import type { AuthorEntry, ChainPosition, Seen } from "./seen.ts";
 import type { Parser } from "../value/parse.ts";
-import { earlyWin, raceOf, rulingBreach } from "./rulings.ts";
+import { prematureWinBreach, raceOf, rulingBreach } from "./rulings.ts";
 import type { SeenWorld } from "./seen-world.ts";
 
 /** @tier advanced */
@@ -104,7 +111,7 @@ export class SessionMonitor {
   /** The verdicts so far, by event hash. Only events whose causal past is complete have one. */
   readonly #judged = new Map<string, Judged>();
   /** Each author's progress after each of its events, by chain and nonce. */
-  readonly #progress = new WeakMap<Point["line"], Map<number, ProgressByRole>>();
+  readonly #progress = new WeakMap<ChainPosition["line"], Map<number, ProgressByRole>>();
 
   constructor(options: MonitorOptions) {
     this.#options = options;
@@ -119,7 +126,7 @@ export class SessionMonitor {
     const open = [event];
     for (let next = open.at(-1); next !== undefined; next = open.at(-1)) {
       const known = this.#judged.get(next.hash);
-      const missing = known === undefined ? this.#unjudged(next) : [];
+      const missing = known === undefined ? this.#unjudgedParents(next) : [];
       if (missing === undefined) return waiting;
       if (missing.length > 0) {
         open.push(...missing);
@@ -127,8 +134,8 @@ export class SessionMonitor {
       }
       const judged = known ?? this.#judge(next);
       if (open.length === 1) {
-        // Cache the verdict only for an event that is on the ledger. Any other, such as a draft, is
-        // in no event's past.
+        // Cache the verdict only for an event that is on the ledger. Any other, such as one that a
+        // group is asked to sign, is in no event's past.
         if (this.#options.get(event.hash) !== undefined) this.#judged.set(event.hash, judged);
         return judged.conformance;
       }
@@ -139,9 +146,9 @@ export class SessionMonitor {
   }
 
   /**
-   * Whether the first event's causal past has the second as the version of its slot, so that its
-   * author cannot have counted another. Also true if the first's author has broken a rule or the
-   * second's has forked, since nothing more can be learned then.
+   * Whether the author of `event` had seen the second event as the one in its slot, and so cannot
+   * have used a conflicting version. Also true if the author of `event` has broken a rule, or the
+   * second event's author has forked, because nothing more can be learned then.
    */
   hasCounted(event: SignedEvent, { author, step, iteration, hash }: SignedEvent): boolean {
     if (this.judge(event).status === "waiting") return false;
@@ -189,7 +196,7 @@ export class SessionMonitor {
   }
 
   /** Returns the parents that must be judged first, or `undefined` if one is missing. */
-  #unjudged({ parents }: SignedEvent): readonly SignedEvent[] | undefined {
+  #unjudgedParents({ parents }: SignedEvent): readonly SignedEvent[] | undefined {
     const missing: SignedEvent[] = [];
     for (const hash of parents) {
       if (this.#judged.has(hash)) continue;
@@ -205,22 +212,22 @@ export class SessionMonitor {
     const { author, nonce, parents } = event;
     const seen = mergeSeen(parents.map((hash) => this.#judged.get(hash)?.known));
     const own = seen.get(author) ?? unseen;
-    const misplaced = misplacement(own, nonce);
+    const misplaced = sequenceFault(own, nonce);
     if (misplaced !== undefined) {
       seen.set(author, { ...own, faulty: true });
       return { known: seen, conformance: violation(event, misplaced) };
     }
     const before = this.#progressAt(author, own.point);
     const isOwn = author === this.#options.self;
-    const result = isOwn ? before : this.#follow(event, before, seen, own);
+    const result = isOwn ? before : this.#advanceAuthor(event, before, seen, own);
     const isFault = "code" in result;
-    const point = follow(own.point);
+    const point = nextPosition(own.point);
     const { line } = point;
     const after = this.#progress.get(line) ?? new Map<number, ProgressByRole>();
     this.#progress.set(line, after.set(point.nonce, isFault ? before : result));
     const slot = slotKey(event.step, event.iteration);
-    // Record only the first event in a slot, so that a peer that saw only that one gets the same
-    // verdict in any order of judging.
+    // Record only the first event in a slot. If a second replaced it, the verdict on a peer that
+    // saw only the first would depend on the order of judging.
     if (!isFault && inSlot(point, slot) === undefined) {
       line.slots.set(slot, { nonce, hash: event.hash });
     }
@@ -228,18 +235,25 @@ export class SessionMonitor {
     return { known: seen, conformance: isFault ? violation(event, result) : conforms };
   }
 
-  #progressAt(author: string, point: Point | undefined): ProgressByRole {
+  /**
+   * Returns the progress of the author's roles after its event at `point`, or at their start if it
+   * has written nothing.
+   */
+  #progressAt(author: string, point: ChainPosition | undefined): ProgressByRole {
     const known =
       point === undefined ? undefined : this.#progress.get(point.line)?.get(point.nonce);
     return (
       known ??
       new Map(
-        this.#types.of(author).map(({ role, script }) => [role, this.#beginning(script, author)]),
+        this.#types
+          .of(author)
+          .map(({ role, script }) => [role, this.#initialProgress(script, author)]),
       )
     );
   }
 
-  #beginning(script: Script, self: string): Progress {
+  /** Returns a role's possible states before its first event in this session. */
+  #initialProgress(script: Script, self: string): Progress {
     // Without the params, a third party cannot tell how many events or epochs a wait needed.
     if (this.#options.lacksParams === true && usesParams(script)) return { states: undefined };
     const { segment } = this.#options.session;
@@ -257,22 +271,22 @@ export class SessionMonitor {
   }
 
   /** Returns the author's progress after the event, or the rule that the event breaks. */
-  #follow(
+  #advanceAuthor(
     event: SignedEvent,
     before: ProgressByRole,
     seen: Seen,
-    own: Mark,
+    own: AuthorEntry,
   ): ProgressByRole | Breach {
     if (event.step === openedStep) return openingFault(event) ?? before;
     if (isComputedStep(event.step)) return this.#computedFault(event) ?? before;
-    if (isRuling(event.step)) return this.#rulingFault(event, before, seen) ?? before;
+    if (isRuling(event.step)) return this.#raceRecordFault(event, before, seen) ?? before;
     const voted = votedLabel(event.step);
     if (voted !== undefined) return this.#voteFault(event, voted) ?? before;
     const record = this.#recordOf(event);
     if (record !== undefined) {
-      return "code" in record ? record : this.#end(event, record.role, before, seen);
+      return "code" in record ? record : this.#endRole(event, record.role, before, seen);
     }
-    const left = event.type === CONTINUED ? this.#leave(event, before, seen) : undefined;
+    const left = event.type === CONTINUED ? this.#leaveSegment(event, before, seen) : undefined;
     if (left !== undefined) return left;
     const label = labelOf(event.step);
     const writers = this.#types.of(event.author).filter(({ writes }) => writes.has(label));
@@ -283,7 +297,7 @@ export class SessionMonitor {
     }
     const nodes: WriteStep[] = [];
     for (const { writes } of writers) nodes.push(...(writes.get(label) ?? []));
-    const malformed = this.#malformed(event, label, nodes);
+    const malformed = this.#contentFault(event, label, nodes);
     if (malformed !== undefined) return malformed;
     const earlier = inSlot(own.point, slotKey(event.step, event.iteration));
     if (earlier !== undefined) {
@@ -294,9 +308,9 @@ export class SessionMonitor {
     const taken: string[] = [];
     let breach: Breach | undefined;
     for (const { role, script } of writers) {
-      const next = this.#step(
+      const next = this.#advanceRole(
         event,
-        before.get(role) ?? this.#beginning(script, event.author),
+        before.get(role) ?? this.#initialProgress(script, event.author),
         seen,
       );
       if ("code" in next) {
@@ -314,7 +328,7 @@ export class SessionMonitor {
 
   #worldOf(author: string, seen: Seen): SeenWorld {
     const { session, get, narrow } = this.#options;
-    const world = worldOf({ session, seen, author, types: this.#types, get });
+    const world = seenWorldOf({ session, seen, author, types: this.#types, get });
     return narrow?.(world) ?? world;
   }
 
@@ -322,7 +336,7 @@ export class SessionMonitor {
    * Checks a race arbiter's record. The record does not change the role's states: the search reads
    * it from the causal past.
    */
-  #rulingFault(event: SignedEvent, before: ProgressByRole, seen: Seen): Breach | undefined {
+  #raceRecordFault(event: SignedEvent, before: ProgressByRole, seen: Seen): Breach | undefined {
     const { author } = event;
     const race = raceOf(
       event,
@@ -336,7 +350,7 @@ export class SessionMonitor {
     if (ended !== undefined) return afterEnd(ended);
     return (
       rulingBreach(event, race, seen.get(author)?.point) ??
-      (states && earlyWin(event, race, states, this.#worldOf(author, seen)))
+      (states && prematureWinBreach(event, race, states, this.#worldOf(author, seen)))
     );
   }
 
@@ -366,10 +380,11 @@ export class SessionMonitor {
   }
 
   /**
-   * Checks the record by which a role leaves a stream's segment. It must come between two
-   * iterations, and no step of the stream may follow it in that segment.
+   * Checks the record by which a role leaves a segment, one of the nested sessions in which an
+   * unbounded loop runs. It must come between two iterations, and no step of the loop may follow it
+   * in that segment. Returns `undefined` if the event is no such record.
    */
-  #leave(
+  #leaveSegment(
     event: SignedEvent,
     before: ProgressByRole,
     seen: Seen,
@@ -378,34 +393,50 @@ export class SessionMonitor {
       const stream = script.streams?.find(({ loop }) => continuedStep(role, loop) === event.step);
       const progress = before.get(role);
       if (stream === undefined || progress === undefined) continue;
-      const next = this.#step(event, progress, seen, stream);
+      const next = this.#advanceRole(event, progress, seen, stream);
       return "code" in next ? next : new Map([...before, [role, next]]);
     }
     return undefined;
   }
 
-  /** @param left the stream, if the event is the record that the role leaves its segment */
-  #step(event: SignedEvent, progress: Progress, seen: Seen, left?: Stream): Progress | Breach {
+  /**
+   * Advances one role past an event. Returns the states that it may be in afterwards, or the broken
+   * rule if none of its states can write the event.
+   * @param left the unbounded loop, if the event is the record that the role leaves its current
+   * segment
+   */
+  #advanceRole(
+    event: SignedEvent,
+    progress: Progress,
+    seen: Seen,
+    left?: Stream,
+  ): Progress | Breach {
     if (progress.ended !== undefined) return afterEnd(progress.ended);
     if (progress.states === undefined) return progress;
     const world = this.#worldOf(event.author, seen);
-    const { states, isCut } = reach(progress.states, world, this.#options.searchSteps?.());
+    const { states, isCut } = reachableStates(
+      progress.states,
+      world,
+      this.#options.searchSteps?.(),
+    );
     if (isCut) return { states: undefined };
-    const misnamed: Breach[] = [];
-    const isIt = (write: WriteInstruction, since: number) => {
+    const pinFaults: Breach[] = [];
+    const matchesEvent = (write: WriteInstruction, since: number) => {
       if (!isWriteOf(write, event) || since > event.epoch) return false;
       const pins =
         write.pins &&
         pinBreach(event, write.pins, { judge: (each) => this.judge(each), ...this.#options });
-      if (pins !== undefined) misnamed.push(pins);
+      if (pins !== undefined) pinFaults.push(pins);
       return pins === undefined;
     };
-    const after = left ? continued(states, left) : written(states, isIt, event.epoch);
+    const after = left
+      ? statesAfterSegment(states, left)
+      : statesAfterWrite(states, matchesEvent, event.epoch);
     if (after.length > 0) {
       this.#options.onStep?.(event, states);
       return { states: after };
     }
-    const [breach] = misnamed;
+    const [breach] = pinFaults;
     return breach ?? explain({ event, from: progress.states, world, isWriteOf });
   }
 
@@ -451,7 +482,7 @@ export class SessionMonitor {
    * and completes only at the end of its script. It may still complete after an abort, if
    * everything that it waited for arrived after all.
    */
-  #end(
+  #endRole(
     event: SignedEvent,
     role: string,
     before: ProgressByRole,
@@ -468,7 +499,7 @@ export class SessionMonitor {
     const after = isOver ? new Map([...before, [role, { ...progress, ended: hash }]]) : before;
     if (step === abortedStep(role) || progress.states === undefined) return after;
     const world = this.#worldOf(author, seen);
-    const { states, isCut } = reach(progress.states, world);
+    const { states, isCut } = reachableStates(progress.states, world);
     const isDone = states.some(
       ({ step: { instruction }, since }) =>
         (instruction.kind === "Return" || instruction.kind === "EndOfBlock") &&
@@ -478,7 +509,15 @@ export class SessionMonitor {
     return explain({ event, from: progress.states, world, isWriteOf });
   }
 
-  #malformed(event: SignedEvent, label: string, nodes: readonly WriteStep[]): Breach | undefined {
+  /**
+   * Checks an event's type, receiver, payload and group signature against the nodes that write its
+   * label. Returns a violation unless one of them accepts it.
+   */
+  #contentFault(
+    event: SignedEvent,
+    label: string,
+    nodes: readonly WriteStep[],
+  ): Breach | undefined {
     const { participants, groupKey } = this.#options.session;
     const typed = nodes.filter((node) => node.event.name === event.type);
     if (typed.length === 0) {
@@ -506,7 +545,7 @@ export class SessionMonitor {
 }
 
 /** Returns the violation if an event does not directly follow its author's last one. */
-function misplacement({ point, forked }: Mark, nonce: number): Breach | undefined {
+function sequenceFault({ point, forked }: AuthorEntry, nonce: number): Breach | undefined {
   if (forked)
     return {
       code: "Forked",

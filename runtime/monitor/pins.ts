@@ -1,6 +1,7 @@
 /**
- * Validates pins, the events that fix which contributions to a collect count. A verdict depends
- * only on the pin and its causal past, so all devices agree.
+ * Validates pins. In a `collect`, each receiver may see a different subset of the members'
+ * contributions, so one role broadcasts a pin: the hashes of those that count for everyone. A
+ * verdict depends only on the pin and its causal past, so all devices agree.
  */
 import { Pinned } from "../../dsl/model/pinned.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -31,7 +32,7 @@ export function pinBreach(
   { session, get, judge, parserOf }: PinContext,
 ): Breach | undefined {
   const hashes = hashesIn(pin.payload);
-  const seen = seenOf(pin, new Set(hashes), get);
+  const seen = findInCausalPast(pin, new Set(hashes), get);
   const members = membersOf(session.participants, collect.from);
   const authors = new Set<string>();
   for (const hash of hashes) {
@@ -87,7 +88,7 @@ function isContribution(
  * Finds the given hashes in a pin's causal past. It searches breadth first, because a pin closely
  * follows the events that it names.
  */
-function seenOf(
+function findInCausalPast(
   { parents }: SignedEvent,
   hashes: ReadonlySet<string>,
   get: PinContext["get"],

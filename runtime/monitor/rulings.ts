@@ -1,6 +1,7 @@
 /**
- * Checks the records of a race's arbiter. Only the arbiter knows which of two blocks ended first
- * and when one timed out, so those claims are not checked.
+ * Checks the records that decide a race, in which several blocks of steps run concurrently and one
+ * role, the arbiter, records which ended first. Only the arbiter knows that order and when a block
+ * timed out, so those claims are not checked.
  */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { RaceNode, Script } from "../../dsl/projection/script.ts";
@@ -15,11 +16,11 @@ import {
   RaceWon,
   wonStep,
 } from "../event/race.ts";
-import { reach, statesInBlock } from "./local-state.ts";
-import type { LocalState, World } from "./local-state.ts";
+import { reachableStates, statesInBlock } from "./local-state.ts";
+import type { LocalState, WaitOracle } from "./local-state.ts";
 import type { Breach } from "./rules.ts";
 import { inSlot, slotKey } from "./seen.ts";
-import type { Point } from "./seen.ts";
+import type { ChainPosition } from "./seen.ts";
 
 /** Returns the race that an arbiter's record belongs to, if one of these roles is its arbiter. */
 export function raceOf({ step }: SignedEvent, scripts: readonly Script[]): RaceNode | undefined {
@@ -32,11 +33,15 @@ export function raceOf({ step }: SignedEvent, scripts: readonly Script[]): RaceN
     .find(({ label }) => isRulingOf(step, label));
 }
 
-/** @param before the arbiter's last event before this one */
+/**
+ * Checks that an arbiter's record is well formed, and does not contradict its earlier records on
+ * the same run of the race.
+ * @param before the arbiter's last event before this one
+ */
 export function rulingBreach(
   { step, type, payload, iteration }: SignedEvent,
   { label }: RaceNode,
-  before: Point | undefined,
+  before: ChainPosition | undefined,
 ): Breach | undefined {
   const { name } = step === wonStep(label) ? RaceWon : RaceLost;
   if (type !== name) return { code: "WrongEvent", what: `it is a ${type}, not a ${name}` };
@@ -54,15 +59,15 @@ export function rulingBreach(
 }
 
 /** Returns a violation if the arbiter names a winning block whose end it cannot have seen. */
-export function earlyWin(
+export function prematureWinBreach(
   { type, payload, iteration, epoch }: SignedEvent,
   race: RaceNode,
   from: readonly LocalState[],
-  world: World,
+  world: WaitOracle,
 ): Breach | undefined {
   if (type !== RaceWon.name) return undefined;
   const block = blockIn(payload) ?? "";
-  const { states, isCut } = reach(from, world);
+  const { states, isCut } = reachableStates(from, world);
   const ends = statesInBlock(states, { race: race.label, block, iteration }).filter(
     ({ step }) => step.instruction.kind === "EndOfBlock",
   );

@@ -5,12 +5,12 @@
  */
 
 /** A chain of one author's consecutive events. A fork starts another chain. */
-interface Line {
+interface Chain {
   /**
    * The event from which this chain branches, or `undefined` if it begins with the author's first
    * event.
    */
-  readonly before: Point | undefined;
+  readonly before: ChainPosition | undefined;
   /** Nonce of the last event. */
   last: number;
   /** The slots that this chain's valid events fill, with each event's nonce and hash. */
@@ -18,18 +18,18 @@ interface Line {
 }
 
 /** The position of one event in its author's chains. */
-export interface Point {
-  readonly line: Line;
+export interface ChainPosition {
+  readonly line: Chain;
   readonly nonce: number;
 }
 
 /** One author's entry in a causal past. */
-export interface Mark {
+export interface AuthorEntry {
   /**
    * The author's last event, which follows all of its earlier ones. `undefined` if it has none, or
    * has forked.
    */
-  readonly point: Point | undefined;
+  readonly point: ChainPosition | undefined;
   /** Whether the past has two events of the author, neither of which follows the other. */
   readonly forked: boolean;
   /** Whether the past has an event of the author that breaks a rule. */
@@ -37,15 +37,19 @@ export interface Mark {
 }
 
 /** A causal past, summarised per author. */
-export type Seen = ReadonlyMap<string, Mark>;
+export type Seen = ReadonlyMap<string, AuthorEntry>;
 
-export const unseen: Mark = Object.freeze({ point: undefined, forked: false, faulty: false });
+export const unseen: AuthorEntry = Object.freeze({
+  point: undefined,
+  forked: false,
+  faulty: false,
+});
 
 /**
  * Returns the position after `before`: on the same chain, or on a new one if another event already
  * follows it.
  */
-export function follow(before: Point | undefined): Point {
+export function nextPosition(before: ChainPosition | undefined): ChainPosition {
   const nonce = before === undefined ? 0 : before.nonce + 1;
   if (before !== undefined && before.line.last === before.nonce) {
     before.line.last = nonce;
@@ -55,18 +59,18 @@ export function follow(before: Point | undefined): Point {
 }
 
 /** Merges several causal pasts into their union. */
-export function mergeSeen(all: readonly (Seen | undefined)[]): Map<string, Mark> {
-  const joined = new Map<string, Mark>();
+export function mergeSeen(all: readonly (Seen | undefined)[]): Map<string, AuthorEntry> {
+  const joined = new Map<string, AuthorEntry>();
   for (const seen of all) {
     seen?.forEach((mark, author) => {
       const other = joined.get(author);
-      joined.set(author, other === undefined ? mark : both(other, mark));
+      joined.set(author, other === undefined ? mark : mergeEntries(other, mark));
     });
   }
   return joined;
 }
 
-function both(a: Mark, b: Mark): Mark {
+function mergeEntries(a: AuthorEntry, b: AuthorEntry): AuthorEntry {
   if (a === b) return a;
   const point = later(a.point, b.point);
   const forked = a.forked || b.forked || point === "apart";
@@ -77,22 +81,29 @@ function both(a: Mark, b: Mark): Mark {
   };
 }
 
-function later(a: Point | undefined, b: Point | undefined): Point | undefined | "apart" {
+/**
+ * Returns the later of two positions, or `"apart"` if neither follows the other, which shows a
+ * fork.
+ */
+function later(
+  a: ChainPosition | undefined,
+  b: ChainPosition | undefined,
+): ChainPosition | undefined | "apart" {
   if (a === undefined || b === undefined) return a ?? b;
   if (isUpTo(a, b)) return b;
   return isUpTo(b, a) ? a : "apart";
 }
 
 /** Whether `second` is the same event as `first`, or follows it. */
-function isUpTo(first: Point, second: Point): boolean {
-  for (let at: Point | undefined = second; at !== undefined; at = at.line.before) {
+function isUpTo(first: ChainPosition, second: ChainPosition): boolean {
+  for (let at: ChainPosition | undefined = second; at !== undefined; at = at.line.before) {
     if (at.line === first.line) return first.nonce <= at.nonce;
   }
   return false;
 }
 
 /** Returns the hash of the event with which the author filled a slot, at or before `point`. */
-export function inSlot(point: Point | undefined, slot: string): string | undefined {
+export function inSlot(point: ChainPosition | undefined, slot: string): string | undefined {
   for (let at = point; at !== undefined; at = at.line.before) {
     const filled = at.line.slots.get(slot);
     if (filled !== undefined && filled.nonce <= at.nonce) return filled.hash;

@@ -30,11 +30,11 @@ export interface Calling {
  * @throws ProtocolError `InvalidState` if a role has no device, or a family plays a single-device role
  */
 export function childSession(parent: Session, calling: Calling): Session {
-  return wiredChild(parent, calling, paramsToWire(calling.script, calling.params, true));
+  return childSessionFromWire(parent, calling, paramsToWire(calling.script, calling.params, true));
 }
 
 /** Like {@link childSession}, with the params in their wire form. */
-export function wiredChild(
+export function childSessionFromWire(
   parent: Session,
   calling: Calling,
   wire: unknown,

@@ -42,11 +42,11 @@ export interface SessionSpec {
  *   encoded
  */
 export function openSession(spec: SessionSpec): Session {
-  return openWired(spec, paramsToWire(spec.script, spec.params));
+  return openSessionFromWire(spec, paramsToWire(spec.script, spec.params));
 }
 
 /** Like {@link openSession}, with the params in their wire form. */
-export function openWired(
+export function openSessionFromWire(
   spec: Omit<SessionSpec, "params">,
   wire: CborValue,
   parser?: Parser,

@@ -20,6 +20,7 @@ import { secretsIn } from "../value/secret.ts";
 export type ScriptHead = Pick<Script, "protocol" | "digest" | "legacyDigest" | "format" | "params">;
 
 /**
+ * Validates a session's params, and encodes them for the ledger.
  * @param isShared whether every device computes the params, as those of a call
  * @throws ProtocolError `InvalidInput` for params that the schema refuses or that cannot be sent
  */

@@ -6,9 +6,9 @@ import type { NodeModules } from "./node-module.ts";
 
 export const OWNER_ONLY = 0o600;
 
-export const fs = (): NodeModules["node:fs"] => needed("node:fs");
+export const fs = (): NodeModules["node:fs"] => requireNodeModule("node:fs");
 
-export function needed<Name extends keyof NodeModules>(name: Name): NodeModules[Name] {
+export function requireNodeModule<Name extends keyof NodeModules>(name: Name): NodeModules[Name] {
   return nodeModule(name) ?? noFileSystem();
 }
 

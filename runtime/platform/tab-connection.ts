@@ -21,7 +21,7 @@ const UNUSED_NAME = "aura-probe";
 /** Opens the database. Resolves to `undefined` if it does not exist and may not be created. */
 export function openConnection(name: string, mayCreate: boolean): Promise<IDBDatabase | undefined> {
   return new Promise((resolve, reject) => {
-    if (typeof indexedDB === "undefined") throw lacking("IndexedDB");
+    if (typeof indexedDB === "undefined") throw missingApiError("IndexedDB");
     const opening = indexedDB.open(name, 1);
     // A request cannot be withdrawn, so an abandoned one must leave nothing behind.
     let isAbandoned = false;
@@ -46,7 +46,7 @@ export function openConnection(name: string, mayCreate: boolean): Promise<IDBDat
     opening.addEventListener("error", (event) => {
       // Firefox would also report it to `window.onerror`.
       event.preventDefault();
-      reject(opening.error?.name === "VersionError" ? upgraded(name) : errorOf(opening));
+      reject(opening.error?.name === "VersionError" ? newerDatabaseError(name) : errorOf(opening));
     });
   });
 }
@@ -80,7 +80,7 @@ export function afterDelay(ms: number, then: () => void): () => void {
   return clock.at(clock.epoch() + ms, then);
 }
 
-export function upgraded(name: string): ProtocolError {
+export function newerDatabaseError(name: string): ProtocolError {
   return newerFormat(`the browser database "${name}"`);
 }
 
@@ -92,7 +92,7 @@ export function errorOf({ error }: IDBRequest | IDBTransaction): Error {
  * Returns the error for a missing browser API. Browsers hide some APIs from pages served over plain
  * HTTP.
  */
-export function lacking(api: string): ProtocolError {
+export function missingApiError(api: string): ProtocolError {
   return "isSecureContext" in globalThis && !isSecureContext
     ? storageFailure("the page is not on https or localhost", "Serve the page over https")
     : storageFailure(

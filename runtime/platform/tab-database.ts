@@ -9,7 +9,7 @@ import {
   errorOf,
   openConnection,
   storageFailure,
-  upgraded,
+  newerDatabaseError,
 } from "./tab-connection.ts";
 
 /** A chunk of a file. Each append is stored as a new chunk, so no bytes are written twice. */
@@ -79,7 +79,7 @@ export class TabDatabase {
       parts.getAll(),
     );
     if (v.is(kept, result)) return result;
-    throw upgraded(this.#name);
+    throw newerDatabaseError(this.#name);
   }
 
   async isEmpty(): Promise<boolean> {
@@ -112,6 +112,10 @@ export class TabDatabase {
     return result;
   }
 
+  /**
+   * Runs a transaction, and reconnects and retries if the browser has closed the connection. Fails
+   * for good if data that existed earlier has disappeared.
+   */
   async #attempt<Result>(mode: IDBTransactionMode, work: Work<Result>): Promise<Result> {
     let expectsParts = this.#seen === "parts";
     for (let failures = 0; ; failures += 1) {
@@ -120,7 +124,8 @@ export class TabDatabase {
         const { result, first } = await transact(connection, mode, (parts) => {
           if (expectsParts) this.#abortIfEmptied(parts);
           const requests = { result: work(parts), first: this.#firstKey(parts) };
-          // A transaction that removes the last part may commit and still report a failure.
+          // A transaction that removes the last chunk may commit and still report a failure. Its
+          // retry must not mistake the empty store for a deletion.
           requests.first.addEventListener("success", () => {
             expectsParts &&= requests.first.result !== undefined;
           });
@@ -151,7 +156,7 @@ export class TabDatabase {
     // A deletion or an upgrade waits until every connection has closed, and all later openings wait behind it.
     connection.addEventListener("versionchange", ({ newVersion }) => {
       const lose = (): void =>
-        void this.#lose((newVersion === null ? deleted : upgraded)(this.#name));
+        void this.#lose((newVersion === null ? deleted : newerDatabaseError)(this.#name));
       if (this.#listener.isClosing?.() === true) afterDelay(CLOSING_MS, lose);
       else lose();
     });
@@ -173,6 +178,10 @@ export class TabDatabase {
     });
   }
 
+  /**
+   * Marks the database as deleted or upgraded: disconnects, notifies the listener once, and returns
+   * the error for all further transactions.
+   */
   #lose(error: ProtocolError): ProtocolError {
     this.#disconnect();
     if (this.#end !== undefined) return this.#end;

@@ -4,7 +4,7 @@
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { DiskAccess } from "./files.ts";
-import { lacking } from "./tab-connection.ts";
+import { missingApiError } from "./tab-connection.ts";
 
 type Unlock = () => Promise<void>;
 
@@ -17,7 +17,7 @@ const heldHere = new Set<string>();
  */
 export async function lock(name: string, access: DiskAccess): Promise<Unlock> {
   if (typeof navigator === "undefined" || !("locks" in navigator))
-    throw lacking("the Web Locks API");
+    throw missingApiError("the Web Locks API");
   const { ifOpen, signal, onAsked } = access;
   const waiting = ifOpen === undefined ? { ifAvailable: true } : signal ? { signal } : {};
   const place = ifOpen === "take-over" ? { steal: true } : waiting;

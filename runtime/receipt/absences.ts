@@ -1,8 +1,8 @@
 /**
  * Adds warnings (`doubts`) to the receipt of a completed session in which some participants did not
- * complete. That matters because families do not decide the outcome, and the opener chooses which
- * roles are families. Released verifiers refuse unknown doubts, so these are added only when a
- * receipt is checked.
+ * complete. A role with several devices, a family, does not decide the outcome. The opener chooses
+ * which roles are families, and so could complete a session that the others never agreed to.
+ * Released verifiers refuse unknown warnings, so these are added only when a receipt is checked.
  */
 import { abortedStep, completedStep } from "../event/record.ts";
 import { membersOf } from "../event/session.ts";
@@ -14,6 +14,7 @@ export function hasCompleted({ events }: Receipt, role: string, device: string):
 }
 
 /**
+ * Returns the receipt with a warning for each participant that did not complete.
  * @param scope `"roles"` warns only of a family whose members all signed nothing or aborted,
  * because an honest receipt is often made before the members' completions have arrived. `"devices"`
  * warns of every device that did not complete

@@ -1,10 +1,14 @@
-/** Membership changes as a receipt lists them. `history.ts` checks their votes. */
+/**
+ * Describes membership changes for a receipt, the transcript of a session that a third party can
+ * verify. `history.ts` checks their votes.
+ */
 import type { AccountRoster } from "../account/authority.ts";
 import type { Constitution } from "../account/constitution.ts";
 
 /** One change of an account's members or keys, as a receipt lists it. @tier advanced */
 export interface AccountChange {
   readonly height: number;
+  /** The change in words, such as "laptop joins". */
   readonly says: string;
   /**
    * Ids of the members that authorised the change. Empty for the account's creation, and for a

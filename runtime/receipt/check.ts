@@ -31,7 +31,7 @@ const shape = v.object({
  * @tier advanced
  */
 export function checkReceipt(text: string): Receipt {
-  return verified(text).receipt;
+  return verifyReceipt(text).receipt;
 }
 
 /**
@@ -41,12 +41,12 @@ export function checkReceipt(text: string): Receipt {
  * @tier advanced
  */
 export function upgradeReceipt(text: string): Receipt {
-  const { receipt, proof } = verified(text);
+  const { receipt, proof } = verifyReceipt(text);
   if (receipt.version === currentWording.version) return receipt;
   return withCheckedDoubts(receiptOf(proof), proof.events);
 }
 
-function verified(text: string): { readonly receipt: Receipt; readonly proof: Proof } {
+function verifyReceipt(text: string): { readonly receipt: Receipt; readonly proof: Proof } {
   const given = parsed(text);
   refuseNewer("the receipt", given, currentWording.version);
   const reading = v.safeParse(shape, given);
@@ -69,7 +69,10 @@ function verified(text: string): { readonly receipt: Receipt; readonly proof: Pr
   throw invalidReceipt(`the field ${place.join(" ")} does not match the signed events`);
 }
 
-/** Adds the doubts that a check reports and a receipt's file lacks. */
+/**
+ * Adds the warnings that only a check reports: calls that the receipt leaves out, and roles that
+ * did not take part.
+ */
 function withCheckedDoubts(receipt: Receipt, events: readonly SignedEvent[]): Receipt {
   return withAbsences(withMissingCalls(receipt, events), "roles");
 }

@@ -25,7 +25,10 @@ export interface ReceiptFault {
 type Events = readonly SignedEvent[];
 type Numbers = ReadonlyMap<string, number>;
 
-/** @param prefix the path that precedes step names in the session of a call */
+/**
+ * Returns the faults in one session's events.
+ * @param prefix the path that precedes step names in the session of a call
+ */
 export function faultsOf(
   index: SessionIndex,
   events: Events,

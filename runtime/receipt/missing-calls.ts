@@ -1,8 +1,9 @@
 /**
- * Adds warnings (`doubts`) about calls that a receipt leaves out. No event names a parent in
- * another session, so each role counts its completed calls in a record before its own completion.
- * Earlier releases make receipts without calls, so these warnings are added only when a receipt is
- * checked.
+ * Adds warnings (`doubts`) about sub-protocol calls that a receipt leaves out. No event names a
+ * parent in another session, so an omitted call leaves no gap in the causal graph. Each role
+ * therefore records how many calls it completed, and this module compares those counts with the
+ * receipt. Earlier releases make receipts without calls, so the warnings are added only when a
+ * receipt is checked.
  */
 import { callsStep, isComputedPayload } from "../event/computed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -12,7 +13,10 @@ import { getOrMake } from "../get-or-make.ts";
 import type { Receipt } from "./receipt.ts";
 import { openedBy } from "./sessions.ts";
 
-/** @param events the signed events of the receipt's proof */
+/**
+ * Returns the receipt with a warning for each step of which it lacks completed calls.
+ * @param events the signed events of the receipt's proof
+ */
 export function withMissingCalls(receipt: Receipt, events: readonly SignedEvent[]): Receipt {
   const sessions = new Map(openedBy(events).map((session) => [session.id, session]));
   const paths = new Map(receipt.calls?.map(({ session, step }) => [session, `${step}.`]));

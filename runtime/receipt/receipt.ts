@@ -1,6 +1,7 @@
 /**
- * Builds a receipt: a session's transcript, outcome and faults. Every field is derived from the
- * signed events in its proof, so a verifier can rebuild it.
+ * Builds a receipt: a session's transcript, outcome and faults, with warnings (`doubts`) about
+ * anything that it cannot prove. Every field is derived from the signed events in its proof, so a
+ * verifier can rebuild it.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
@@ -157,7 +158,7 @@ export function receiptWith(
   const numbers = new Map(ordered.map(({ hash }, at) => [hash, at + 1]));
   const parts = partsOf(tree, ordered);
   for (const { id: session, events: own } of parts)
-    for (const event of own) check(event, { account, session, constitution, numbers });
+    for (const event of own) verifyEvent(event, { account, session, constitution, numbers });
   const [root, ...calls] = parts;
   const { id, protocol, digest, params, participants, expires, site } = root;
   const named = devicesIn(participants, ordered);
@@ -172,7 +173,7 @@ export function receiptWith(
   const said = ordered.map((event) => {
     const { call, prefix = "" } = places.get(event.session) ?? {};
     return {
-      ...inReceipt(event, numbers, wording),
+      ...toReceiptEvent(event, numbers, wording),
       step: prefix + event.step,
       ...present({ call }),
     };
@@ -183,7 +184,7 @@ export function receiptWith(
     version: wording.version,
     account,
     history,
-    members: members.map(inMembers),
+    members: members.map(toReceiptMember),
     session: id,
     ...present({ calledBy: site?.parent }),
     protocol,
@@ -191,7 +192,7 @@ export function receiptWith(
     params: valueInWords(params, wording),
     participants,
     ...present({ expires }),
-    ...(calls.length > 0 && { calls: calls.map((call) => inCalls(call, wording)) }),
+    ...(calls.length > 0 && { calls: calls.map((call) => toReceiptCall(call, wording)) }),
     events: said,
     outcome: outcomeOf(sessionOutcome(root.events, participants, () => true)),
     faults: parts.flatMap((part) =>
@@ -203,11 +204,11 @@ export function receiptWith(
       ...parts.flatMap((part) => doubtsOnPart(part, numbers, wording)),
     ],
     unproved,
-    proof: inHex({ roster, votes, events: ordered }),
+    proof: encodeProof({ roster, votes, events: ordered }),
   };
 }
 
-function inHex({ roster, votes, events }: Proof): Receipt["proof"] {
+function encodeProof({ roster, votes, events }: Proof): Receipt["proof"] {
   return {
     roster: toHex(encodeRoster(roster)),
     votes: votes.map(({ bytes }) => toHex(bytes)),
@@ -227,7 +228,7 @@ export function devicesIn(participants: Participants, events: readonly SignedEve
   return [...new Set([...players, ...events.map(({ author }) => author)])].toSorted();
 }
 
-function inMembers({
+function toReceiptMember({
   id,
   kind,
   signingKey,
@@ -235,7 +236,7 @@ function inMembers({
   return { id, kind, key: toHex(signingKey) };
 }
 
-function inReceipt(
+function toReceiptEvent(
   event: SignedEvent,
   numbers: ReadonlyMap<string, number>,
   wording: Wording,
@@ -344,7 +345,7 @@ function partsOf(
   ];
 }
 
-function inCalls(
+function toReceiptCall(
   { path, site, id, protocol, digest, params, participants, events }: Part,
   wording: Wording,
 ): ReceiptCall {
@@ -375,7 +376,7 @@ function doubtsOnPart(
   wording: Wording,
 ): readonly string[] {
   const { events, participants, path } = part;
-  const said = events.map((event) => inReceipt(event, numbers, wording));
+  const said = events.map((event) => toReceiptEvent(event, numbers, wording));
   const place = path.length === 0 ? "" : ` (in the call ${printable(path.join("."))})`;
   return [
     ...doubtsOnEvents(said, participants, wording),
@@ -383,16 +384,16 @@ function doubtsOnPart(
   ].map((doubt) => doubt + place);
 }
 
-interface Surroundings {
+interface EventContext {
   readonly account: string;
   readonly session: string;
   readonly constitution: Constitution;
   readonly numbers: ReadonlyMap<string, number>;
 }
 
-function check(
+function verifyEvent(
   event: SignedEvent,
-  { account, session, constitution, numbers }: Surroundings,
+  { account, session, constitution, numbers }: EventContext,
 ): void {
   const { author, hash } = event;
   const name = `event ${numbers.get(hash) ?? 0}, of ${author},`;

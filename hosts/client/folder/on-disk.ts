@@ -5,7 +5,7 @@
 import { fileError } from "../../../dsl/errors/file-error.ts";
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { RecordFile } from "../../../runtime/ledger/store/record-file.ts";
-import { fs, needed } from "../../../runtime/platform/node-host.ts";
+import { fs, requireNodeModule } from "../../../runtime/platform/node-host.ts";
 import { encodeRecord } from "../../../runtime/ledger/store/record.ts";
 import { lockFolder, nodeFileAccess as files } from "../../../runtime/platform/node/index.ts";
 import { UNUSED_MS, alreadyOpen, damaged } from "./log.ts";
@@ -36,7 +36,7 @@ function unusable(folder: string, error: unknown): Error {
 }
 
 async function openDiskLog(given: string, key: string): Promise<SessionLog> {
-  const folder = needed("node:path").resolve(given);
+  const folder = requireNodeModule("node:path").resolve(given);
   const own = `${folder}/${key}`;
   let unlock: (() => void) | undefined;
   try {

@@ -22,7 +22,7 @@ import { equalBytes, labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { membersOf, rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { show } from "../../../runtime/event/show.ts";
-import { devicesEver } from "../../../runtime/ledger/kept-notes.ts";
+import { currentAndFormerDevices } from "../../../runtime/ledger/kept-notes.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
 import { bytes, deviceId, integer, list, record } from "../../../runtime/schema.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
@@ -213,7 +213,7 @@ export class Packages {
    * replaced key the certificate is not enough, since the key's thief can certify any package.
    */
   #isVouched({ recordedBy, certificate }: GuardianPackage): boolean {
-    const devices = idsOf(devicesEver(this.#context.ledger));
+    const devices = idsOf(currentAndFormerDevices(this.#context.ledger));
     if (devices.some((id) => recordedBy.has(id))) return true;
     const session = this.resharings.get(certificate.session);
     const dealt =

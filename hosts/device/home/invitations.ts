@@ -9,7 +9,7 @@ import { recoveringRoster } from "../../../protocols/recovery/account.ts";
 import type { Member, VotingKey } from "../../../runtime/index.ts";
 import { changedByHand } from "../../../runtime/membership/by-hand.ts";
 import { lossesIn } from "../../../runtime/membership/loss.ts";
-import { because } from "../../../runtime/membership/proposal-notes.ts";
+import { quotedReason } from "../../../runtime/membership/proposal-notes.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import { nowOf } from "../../../runtime/time/time-source.ts";
 import { askWhileWanted } from "../account/asking.ts";
@@ -190,7 +190,7 @@ export class DeviceInvitations {
     throw new ProtocolError({
       code: "NotAdmitted",
       reason: "Declined",
-      what: `the user of ${device.id} refused ${member.id}${because(verdict?.reason)}`,
+      what: `the user of ${device.id} refused ${member.id}${quotedReason(verdict?.reason)}`,
       todo:
         options.policy?.change === undefined
           ? "Pass policy.change to Home.open on each device, and invite again"

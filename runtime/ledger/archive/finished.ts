@@ -12,7 +12,7 @@ import { CONTINUED } from "../../event/continued.ts";
 import { EVENT_HASH, MAX_COUNT, type SignedEvent } from "../../event/envelope.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
 import { callerOf } from "../../event/session.ts";
-import { grouped } from "../grouped.ts";
+import { groupEvents } from "../grouped.ts";
 import { expiryListVotedFor } from "./expiry.ts";
 
 /**
@@ -105,10 +105,10 @@ function hashesToKeep({ events, ends }: Replica): ReadonlySet<string> {
   const account = events.filter(isOfAccount);
   return new Set([
     ...[...new Set(events.map(({ author }) => author))].flatMap(ends),
-    ...[...grouped(events, signer).values()].flatMap((group) => highest(group, "epoch", 1)),
-    ...[...grouped(account, signer).values()].flatMap((group) => highest(group, "nonce", 1)),
-    ...[...grouped(account, ({ author, step }) => `${author} ${step}`).values()].flatMap((group) =>
-      highest(group, "iteration", LATEST),
+    ...[...groupEvents(events, signer).values()].flatMap((group) => highest(group, "epoch", 1)),
+    ...[...groupEvents(account, signer).values()].flatMap((group) => highest(group, "nonce", 1)),
+    ...[...groupEvents(account, ({ author, step }) => `${author} ${step}`).values()].flatMap(
+      (group) => highest(group, "iteration", LATEST),
     ),
   ]);
 }
@@ -121,7 +121,7 @@ function sessionUnits(
   { state, events: all, isExpired }: Replica,
   { keepsSession }: KeepPolicy,
 ): readonly EventUnit[] {
-  const sessions = grouped(
+  const sessions = groupEvents(
     all.filter((event) => !isOfAccount(event)),
     ({ session }) => session,
   );
@@ -155,13 +155,13 @@ function sessionUnits(
  */
 function accountUnits(replica: Replica, policy: KeepPolicy): readonly EventUnit[] {
   const { state } = replica;
-  const groups = grouped(
+  const groups = groupEvents(
     replica.events.filter(isOfAccount),
     ({ step, iteration, hash }) => `${stepsInSameUnit(step)[0] ?? hash} ${iteration}`,
   );
   return [...groups.values()].flatMap((events) => {
     if (!events.every((event) => hasLapsed(event, events, replica, policy))) return [];
-    const votes = grouped(events, ({ authorization: by }) =>
+    const votes = groupEvents(events, ({ authorization: by }) =>
       by.kind === "vote" ? by.constitution : "",
     );
     const hasQuorum = [...votes].some(

@@ -1,4 +1,7 @@
-/** The archive's segments and the checkpoint in a ledger's folder. */
+/**
+ * Reads and writes the archive in a ledger's folder: the segments, which are immutable files of
+ * finished events, and the checkpoint, which indexes them.
+ */
 import { isError } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { joinBytes } from "../../crypto/hash.ts";

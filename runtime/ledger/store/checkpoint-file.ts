@@ -1,4 +1,8 @@
-/** The checkpoint file: a header record, then the tables in pieces. All of it can be rebuilt from the other files. */
+/**
+ * Encodes and decodes the checkpoint, the saved index that lets a ledger reopen without verifying
+ * every event. The file is a header record, then the index tables in pieces. All of it can be
+ * rebuilt from the other files.
+ */
 import * as v from "valibot";
 import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { joinBytes } from "../../crypto/hash.ts";

@@ -1,13 +1,14 @@
 /**
- * Decides when a checkpoint is worth its cost, which grows with the events in memory and with the
- * archive's index.
+ * Decides when to write a checkpoint, the saved index that makes a ledger quick to reopen. Its cost
+ * grows with the events in memory and with the archive's index, so the number of new events that it
+ * waits for grows too.
  */
 import type { Checkpoint } from "../archive/checkpoint.ts";
 import type { StoredLedger } from "./stored-ledger.ts";
 import { LEAF_BYTES } from "../archive/expiry.ts";
 
-const WHILE_OPEN = 512;
-const ON_CLOSE = 128;
+const MIN_EVENTS_WHILE_OPEN = 512;
+const MIN_EVENTS_ON_CLOSE = 128;
 
 export class CheckpointSchedule {
   readonly #ledger: StoredLedger;
@@ -32,7 +33,12 @@ export class CheckpointSchedule {
     if (history.archive.segments.size > 0 && state.constitution.hash !== this.#constitution)
       return true;
     const added = this.#countInMemory() - this.#inMemory;
-    return added >= (isClosing ? ON_CLOSE : Math.max(WHILE_OPEN, this.#inMemory / 2, total / 256));
+    return (
+      added >=
+      (isClosing
+        ? MIN_EVENTS_ON_CLOSE
+        : Math.max(MIN_EVENTS_WHILE_OPEN, this.#inMemory / 2, total / 256))
+    );
   }
 
   /**

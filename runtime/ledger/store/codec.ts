@@ -45,7 +45,10 @@ export class RecordCodec {
     );
   }
 
-  /** @throws ProtocolError `Storage` for a record under an unknown key, `Outdated` for a newer one */
+  /**
+   * Reads and decrypts the records in a file's bytes.
+   * @throws ProtocolError `Storage` for a record under an unknown key, `Outdated` for a newer one
+   */
   read(path: string, bytes: Uint8Array): RecordReading {
     const reading = readRecords(bytes);
     if ((reading.damaged > 0 || reading.torn?.hasZeros === true) && hasNewerRecord(bytes))

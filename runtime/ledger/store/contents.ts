@@ -63,7 +63,12 @@ interface FileReading {
   readonly problem?: Omit<FileProblem, "file"> | undefined;
 }
 
-/** @throws ProtocolError `Outdated` for a folder of another format */
+/**
+ * Reads every file of a ledger folder, and lists the problems found. Bytes after the recorded
+ * length of a failed write are ignored, and the state file reveals files that are missing or
+ * shorter than they were.
+ * @throws ProtocolError `Outdated` for a folder of another format
+ */
 export function readFolder(
   files: Files,
   folder: string,
@@ -93,7 +98,7 @@ export function readFolder(
   }
   const events = readings.flatMap((reading) => reading.events ?? []);
   const documents = readings.flatMap((reading) => reading.document ?? []);
-  for (const file of missing(state, events, names)) {
+  for (const file of missingFiles(state, events, names)) {
     problems.push({
       file,
       fault: "Missing",
@@ -124,7 +129,7 @@ const FAILED_WRITE = { fault: "Torn", detail: "a failed write, which is ignored"
  * Returns the files that should exist but do not: those that the state file lists, or the state
  * file itself if any event was stored.
  */
-function missing(
+function missingFiles(
   state: StoredState | undefined,
   events: readonly EventsFile[],
   names: readonly string[],

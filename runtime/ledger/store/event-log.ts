@@ -39,8 +39,8 @@ export class EventLog {
   #closed = false;
 
   /**
-   * Creates the log of one incarnation. It never appends to the files of an earlier one, whose ends
-   * may be torn.
+   * Creates the log of one incarnation, which is one opening of the ledger. It never appends to the
+   * files of an earlier one, whose ends may be torn.
    */
   constructor(files: Files, folder: string, origin: LogOrigin, codec: RecordCodec) {
     this.#codec = codec;
@@ -72,7 +72,7 @@ export class EventLog {
     this.#append(joinBytes(closed.map((each) => this.#codec.encode("closed", encodeClosed(each)))));
   }
 
-  /** Begins a file whose origin has this roster. If that throws, the next write tries again. */
+  /** Begins a file whose header has this roster. If that throws, the next write tries again. */
   adopt(roster: AccountRoster): void {
     this.#origin = plainOrigin({ ...this.#origin, ...roster });
     this.rotate();

@@ -1,6 +1,8 @@
 /**
  * Opens a ledger that is stored in a folder: loads and repairs it, logs new events, and writes
- * checkpoints.
+ * checkpoints. The folder holds append-only logs, an Automerge copy of each session for repairs,
+ * archive segments of finished events, a checkpoint that indexes them, and a state file by which
+ * losses are noticed. Each opening is called an incarnation, and writes its own logs.
  */
 
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -80,7 +82,7 @@ export interface OpenLedger {
 }
 
 /** Options that enable checkpoints, the archive and encryption. */
-interface Upkeep {
+interface MaintenanceOptions {
   /** Returns the encryption keys. Called once the folder is locked. */
   readonly keys: () => LedgerKeys;
   /** Called once the folder is known to be readable. It must lock out releases that would take these files for damage. */
@@ -117,7 +119,7 @@ export function openFolder(
   files: Files,
   folder: string,
   options: OpenLedgerOptions,
-  upkeep?: Upkeep,
+  maintenance?: MaintenanceOptions,
 ): OpenFolder {
   const { device } = options;
   if (!DEVICE_ID.test(device)) {
@@ -132,13 +134,13 @@ export function openFolder(
   let unlock: (() => void) | undefined;
   try {
     unlock = files.lock(folder);
-    const opened = new FolderLedger(folder, options, files, unlock, upkeep);
+    const opened = new FolderLedger(folder, options, files, unlock, maintenance);
     const { ledger, report } = opened;
     const saving = (save: () => void) => () => {
       try {
         save();
       } catch (error) {
-        throw failed(folder, "cannot be saved", error);
+        throw folderError(folder, "cannot be saved", error);
       }
     };
     // Return closures instead of methods, so that callers can destructure the result.
@@ -152,14 +154,18 @@ export function openFolder(
     });
   } catch (error) {
     unlock?.();
-    throw failed(folder, "cannot be opened", error);
+    throw folderError(folder, "cannot be opened", error);
   }
 }
 
-function failed(folder: string, what: string, cause: unknown): ProtocolError {
+function folderError(folder: string, what: string, cause: unknown): ProtocolError {
   return fileError("Storage", `the ledger in ${folder} ${what}, but nothing is lost`, cause);
 }
 
+/**
+ * Keeps a locked folder in step with its in-memory ledger. The constructor loads the folder and
+ * repairs any damage.
+ */
 class FolderLedger {
   readonly ledger: StoredLedger;
   readonly report: OpenReport;
@@ -169,12 +175,12 @@ class FolderLedger {
   readonly #log: EventLog;
   readonly #device: string;
   /** The log files of earlier incarnations that are still in use. */
-  #kept: readonly FileLength[];
+  #earlierLogs: readonly FileLength[];
   /** The sessions whose Automerge copies are out of date. */
-  readonly #uncopied = new Set<string>();
+  readonly #staleCopies = new Set<string>();
   /** Hashes of the events of closed sessions. */
   readonly #dropped: ReadonlySet<string>;
-  readonly #upkeep: Upkeep | undefined;
+  readonly #maintenance: MaintenanceOptions | undefined;
   readonly #codec: RecordCodec;
   readonly #archive: ArchiveFiles;
   readonly #schedule: CheckpointSchedule;
@@ -190,16 +196,16 @@ class FolderLedger {
     options: OpenLedgerOptions,
     files: Files,
     unlock: () => void,
-    upkeep?: Upkeep,
+    maintenance?: MaintenanceOptions,
   ) {
     const { roster, device } = options;
     this.#folder = folder;
     this.#files = files;
     this.#unlock = unlock;
     this.#device = device;
-    this.#upkeep = upkeep;
-    const codec = (this.#codec = new RecordCodec(upkeep?.keys()));
-    const contents = ownContents(folder, options, readFolder(files, folder, codec));
+    this.#maintenance = maintenance;
+    const codec = (this.#codec = new RecordCodec(maintenance?.keys()));
+    const contents = checkOwnership(folder, options, readFolder(files, folder, codec));
     const incarnation = contents.incarnation + 1;
     this.#log = new EventLog(files, folder, { ...roster, incarnation, device }, codec);
     const archive = (this.#archive = new ArchiveFiles(files, folder, codec));
@@ -214,7 +220,7 @@ class FolderLedger {
     this.ledger = ledger;
     this.#unadmitted = found.unadmitted ?? [];
     this.#schedule = new CheckpointSchedule(ledger, resumed);
-    ledger.onRetract(({ session }) => void this.#uncopied.add(session));
+    ledger.onRetract(({ session }) => void this.#staleCopies.add(session));
     ledger.onCompact = (ids) => this.#compacted(ids);
     ledger.onAdopt = (next) => this.#reporting(() => this.#log.adopt(next));
     refuseDowngrade(folder, this.ledger, device);
@@ -232,14 +238,14 @@ class FolderLedger {
       lost: found.lost,
       problems: [...contents.problems, ...archive.problems],
     });
-    upkeep?.beforeWriting();
-    this.#kept = this.#tidy(contents, [...found.recovered, ...found.admitted]);
+    maintenance?.beforeWriting();
+    this.#earlierLogs = this.#repairAndMerge(contents, [...found.recovered, ...found.admitted]);
     archive.onDamage = (error) =>
       this.#later(() => {
-        upkeep?.onError(error);
+        maintenance?.onError(error);
         archive.discardCheckpoint();
       });
-    const isUntidy =
+    const needsRewrite =
       codec.hasReadStale ||
       this.#staleSegments().length > 0 ||
       archive.problems.length > 0 ||
@@ -250,7 +256,7 @@ class FolderLedger {
           ),
         )) ||
       archive.ids().length !== ledger.history.archive.segments.size;
-    this.#reporting(() => (isUntidy ? this.#rewrite() : this.#checkpointIfDue(false)));
+    this.#reporting(() => (needsRewrite ? this.#rewrite() : this.#checkpointIfDue(false)));
   }
 
   rekey(keys: LedgerKeys): void {
@@ -259,7 +265,7 @@ class FolderLedger {
   }
 
   flush(): void {
-    for (const session of this.#uncopied) {
+    for (const session of this.#staleCopies) {
       const events = this.ledger.recentEvents({ session });
       const file = documentFile(session);
       const copy = (): Uint8Array =>
@@ -268,9 +274,9 @@ class FolderLedger {
           : this.#codec.encode("copy", documentOf(events));
       if (events.length > 0) writeWhole(this.#files, this.#folder, file, copy());
       else if (this.#has(file)) this.#files.remove(`${this.#folder}/${file}`);
-      this.#uncopied.delete(session);
+      this.#staleCopies.delete(session);
     }
-    this.#writeState(this.#kept);
+    this.#writeState(this.#earlierLogs);
   }
 
   #store(events: readonly SignedEvent[]): void {
@@ -279,13 +285,13 @@ class FolderLedger {
     } catch (error) {
       throw fileError("Storage", `the event could not be stored in ${this.#folder}`, error);
     }
-    for (const { session } of events) this.#uncopied.add(session);
-    if (this.#upkeep !== undefined) this.#later(() => this.#checkpointIfDue(false));
+    for (const { session } of events) this.#staleCopies.add(session);
+    if (this.#maintenance !== undefined) this.#later(() => this.#checkpointIfDue(false));
   }
 
   #compacted(ids: readonly string[]): void {
     this.#log.appendClosed(ids.flatMap((id) => this.ledger.closed(id) ?? []));
-    for (const id of ids) this.#uncopied.add(id);
+    for (const id of ids) this.#staleCopies.add(id);
     this.#closedSessions.push(...ids);
     if (ids.length > 0) this.#later(() => this.#checkpoint());
   }
@@ -295,11 +301,12 @@ class FolderLedger {
     void Promise.resolve().then(() => this.#closed || this.#reporting(work));
   }
 
+  /** Runs maintenance work, and passes its error to `onError` instead of throwing. */
   #reporting(work: () => void): void {
     try {
       work();
     } catch (error) {
-      this.#upkeep?.onError(error);
+      this.#maintenance?.onError(error);
     }
   }
 
@@ -307,6 +314,7 @@ class FolderLedger {
     if (this.#archive.damage === undefined && this.#schedule.isDue(isClosing)) this.#checkpoint();
   }
 
+  /** Returns the archive segments that are not encrypted with the current key. */
   #staleSegments() {
     const from = this.#archive.keyFrom();
     return [...this.ledger.history.archive.segments.values()].filter(({ id }) => id < from);
@@ -314,8 +322,8 @@ class FolderLedger {
 
   /** Rewrites the whole folder, so that nothing stays encrypted with an earlier key. */
   #rewrite(): void {
-    if (this.#upkeep === undefined) return;
-    for (const id of this.ledger.sessionsInMemory()) this.#uncopied.add(id);
+    if (this.#maintenance === undefined) return;
+    for (const id of this.ledger.sessionsInMemory()) this.#staleCopies.add(id);
     do {
       for (const segment of this.#staleSegments().slice(0, REKEYED_AT_ONCE))
         this.ledger.history.unarchive(segment);
@@ -323,14 +331,15 @@ class FolderLedger {
     } while (this.#staleSegments().length > 0);
   }
 
+  /** Archives the finished events, and then replaces the logs and the checkpoint. */
   #checkpoint(): void {
-    if (this.#upkeep === undefined) return;
+    if (this.#maintenance === undefined) return;
     try {
-      archiveFinished(this.ledger.history, this.#upkeep.policy(this.ledger));
+      archiveFinished(this.ledger.history, this.#maintenance.policy(this.ledger));
       if (this.#archive.damage !== undefined) throw this.#archive.damage;
       this.#replaceLog();
     } catch (cause) {
-      throw failed(this.#folder, "could not be rewritten", cause);
+      throw folderError(this.#folder, "could not be rewritten", cause);
     } finally {
       this.#schedule.reset();
     }
@@ -344,24 +353,26 @@ class FolderLedger {
     const { ledger } = this;
     const names = this.#files.list(this.#folder);
     const live = new Set(ledger.sessionsInMemory());
-    for (const id of this.#uncopied) if (!live.has(id)) this.#uncopied.delete(id);
+    for (const id of this.#staleCopies) if (!live.has(id)) this.#staleCopies.delete(id);
     // Rewrite the Automerge copies that may hold events which have since expired.
     for (const id of live)
-      if (id === ledger.account || ledger.hasExpired(id)) this.#uncopied.add(id);
+      if (id === ledger.account || ledger.hasExpired(id)) this.#staleCopies.add(id);
     const isOutdated = (id: string | undefined): boolean =>
-      id !== undefined && (!live.has(id) || this.#uncopied.has(id));
-    const going = names.filter((file) => kindOf(file) === "events" || isOutdated(sessionOf(file)));
+      id !== undefined && (!live.has(id) || this.#staleCopies.has(id));
+    const toRemove = names.filter(
+      (file) => kindOf(file) === "events" || isOutdated(sessionOf(file)),
+    );
     this.#log.rotate();
     this.#log.appendClosed(this.#closedSessions.flatMap((id) => ledger.closed(id) ?? []));
     this.#log.append([
       ...ledger.inMemory().map(({ bytes }) => bytes),
       ...this.#unadmitted.filter((bytes) => ledger.lacks(eventHash(bytes))),
     ]);
-    this.#log.forget(going);
-    this.#kept = [];
-    this.#writeState([], new Set(going));
+    this.#log.forget(toRemove);
+    this.#earlierLogs = [];
+    this.#writeState([], new Set(toRemove));
     this.#archive.commit(ledger.checkpoint());
-    for (const file of going) this.#files.remove(`${this.#folder}/${file}`);
+    for (const file of toRemove) this.#files.remove(`${this.#folder}/${file}`);
     this.#files.syncFolder(this.#folder);
   }
 
@@ -382,7 +393,7 @@ class FolderLedger {
    * Starts this incarnation's log, copies into it the events of damaged or merged files, and then
    * removes those files. The incarnation number is on disk before anything is written under it.
    */
-  #tidy(contents: FolderContents, recovered: readonly Uint8Array[]) {
+  #repairAndMerge(contents: FolderContents, recovered: readonly Uint8Array[]) {
     const files = this.#files;
     const at = (file: string): string => `${this.#folder}/${file}`;
     const faulty = contents.problems.filter(
@@ -390,21 +401,21 @@ class FolderLedger {
     );
     const leaves = new Set(faulty.map(({ file }) => file));
     const merged = contents.events.length >= MANY_FILES;
-    const going = contents.events.filter(
+    const toRemove = contents.events.filter(
       ({ file, events }) =>
         merged || leaves.has(file) || events.some((bytes) => this.#isDropped(bytes)),
     );
     const events = new Map<string, Uint8Array>();
-    for (const bytes of [...going.flatMap((file) => file.events), ...recovered]) {
+    for (const bytes of [...toRemove.flatMap((file) => file.events), ...recovered]) {
       const event = this.ledger.find(eventHash(bytes));
       if (event !== undefined) events.set(event.hash, bytes);
     }
     // Merging intact files loses no record, not even one that this release does not admit.
-    for (const bytes of going.flatMap((file) => (leaves.has(file.file) ? [] : file.events))) {
+    for (const bytes of toRemove.flatMap((file) => (leaves.has(file.file) ? [] : file.events))) {
       const hash = eventHash(bytes);
       if (this.ledger.lacks(hash)) events.set(hash, bytes);
     }
-    this.#log.appendClosed(going.flatMap(({ closed }) => closed));
+    this.#log.appendClosed(toRemove.flatMap(({ closed }) => closed));
     this.#log.append([...events.values()]);
     for (const { file, fault } of faulty) {
       if (fault === "Torn") files.remove(at(file));
@@ -413,15 +424,15 @@ class FolderLedger {
       // may be removed next.
       files.syncFolder(this.#folder);
     }
-    for (const { file } of going) if (!leaves.has(file)) files.remove(at(file));
+    for (const { file } of toRemove) if (!leaves.has(file)) files.remove(at(file));
     for (const file of files.list(this.#folder)) {
       if (file.endsWith(TEMPORARY)) files.remove(at(file));
     }
     const kept = contents.events
-      .filter((file) => !going.includes(file))
+      .filter((file) => !toRemove.includes(file))
       .map(({ file, bytes }) => ({ file, bytes }));
     const copied = new Set(files.list(this.#folder).map(sessionOf));
-    for (const id of this.ledger.sessionsInMemory()) if (!copied.has(id)) this.#uncopied.add(id);
+    for (const id of this.ledger.sessionsInMemory()) if (!copied.has(id)) this.#staleCopies.add(id);
     this.#writeState(kept);
     return kept;
   }
@@ -436,10 +447,10 @@ class FolderLedger {
     return this.#dropped.has(hash) && this.ledger.get(hash) === undefined;
   }
 
-  #writeState(kept: readonly FileLength[], going: ReadonlySet<string> = new Set()): void {
+  #writeState(kept: readonly FileLength[], toRemove: ReadonlySet<string> = new Set()): void {
     const copies = this.#files
       .list(this.#folder)
-      .filter((file) => kindOf(file) === "document" && !going.has(file));
+      .filter((file) => kindOf(file) === "document" && !toRemove.has(file));
     const state = encodeState({
       account: this.ledger.account,
       device: this.#device,
@@ -474,7 +485,7 @@ function checkReadable(folder: string, { problems }: FolderContents): void {
  * Checks that the folder belongs to this account and device. If the state file confirms that,
  * foreign files are only reported as problems. Without a state file, any foreign file is an error.
  */
-function ownContents(
+function checkOwnership(
   folder: string,
   { roster, device }: OpenLedgerOptions,
   contents: FolderContents,

@@ -28,7 +28,9 @@ export interface Recovered {
 }
 
 /**
- * @param archived events of the segments that no checkpoint covers
+ * Restores the stored events into `ledger`, and counts those that were refused, recovered from
+ * copies or lost.
+ * @param archived events of the archive files that no checkpoint covers
  * @throws ProtocolError `Outdated` for an event of a newer format
  */
 export function recover(

@@ -23,7 +23,9 @@ const deviceId = v.pipe(v.string(), v.regex(DEVICE_ID));
 /** The header of a log file. It identifies the account, the device and the file itself. */
 export interface Origin {
   readonly account: string;
+  /** The number of times that the ledger had been opened when this file was begun. */
   readonly incarnation: number;
+  /** The file's number among the logs of that opening, from 0. */
   readonly part: number;
   readonly device: string;
   /**

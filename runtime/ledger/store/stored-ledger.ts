@@ -60,6 +60,10 @@ export class StoredLedger extends MemoryLedger {
     return this.index.checkpoint();
   }
 
+  /**
+   * Restores the index from a checkpoint and the logged events. Returns false if they do not match,
+   * and the ledger must then be discarded.
+   */
   resume(checkpoint: Checkpoint, { events, state }: FolderContents): boolean {
     const all = [...events.flatMap((file) => file.events), ...(state?.waiting ?? [])];
     const byHash = new Map(all.map((bytes) => [eventHash(bytes), bytes]));
@@ -94,7 +98,8 @@ export function loadLedger(loading: Loading): Loaded {
   const again = (): Loaded => loadLedger({ ...loading, checkpoint: undefined });
   if (checkpoint !== undefined && !ledger.resume(checkpoint, contents)) return again();
   const uncovered = archive.ids().filter((id) => !ledger.history.archive.segments.has(id));
-  // Newest first: an event of a former member waits in a bounded queue until its successor is admitted.
+  // Restore the newest first. A removed member's event is admitted only after its successor, and
+  // until then it waits in a bounded buffer, which could overflow.
   const archived = uncovered.flatMap((id) => archive.salvage(id)).toReversed();
   const found = recover(folder, contents, archived, ledger);
   ledger.restoreQuarantine(contents.state?.refusals ?? []);

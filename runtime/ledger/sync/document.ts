@@ -112,7 +112,7 @@ function changeOf(event: Uint8Array): Uint8Array {
     [0x15, Uint8Array.of(ONE, 64, ...utf8ToBytes(toHex(hash)))], // Column: the map key.
     [0x34, Uint8Array.of(1)], // Column: the insert flag, false.
     [0x42, Uint8Array.of(ONE, 1)], // Column: the action, "set".
-    [0x56, Uint8Array.of(ONE, ...unsigned(event.length * 16 + BYTES))],
+    [0x56, Uint8Array.of(ONE, ...encodeLeb128(event.length * 16 + BYTES))],
     [0x57, event],
     [0x70, Uint8Array.of(ONE, 0)], // Column: the number of overwritten operations, 0.
   ] as const;
@@ -121,10 +121,10 @@ function changeOf(event: Uint8Array): Uint8Array {
     // The change's header: no dependencies, the actor, sequence number 1, first operation 1, and no
     // time, message or other actors.
     Uint8Array.of(0, ACTOR_BYTES, ...actor, 1, 1, 0, 0, 0, columns.length),
-    Uint8Array.from(columns.flatMap(([name, { length }]) => [name, ...unsigned(length)])),
+    Uint8Array.from(columns.flatMap(([name, { length }]) => [name, ...encodeLeb128(length)])),
     ...columns.map(([, data]) => data),
   );
-  const hashed = concatBytes(Uint8Array.of(CHANGE_CHUNK, ...unsigned(body.length)), body);
+  const hashed = concatBytes(Uint8Array.of(CHANGE_CHUNK, ...encodeLeb128(body.length)), body);
   return concatBytes(MAGIC, sha256(hashed).subarray(0, CHECKSUM_BYTES), hashed);
 }
 
@@ -133,7 +133,7 @@ function changeOf(event: Uint8Array): Uint8Array {
  * encoding.
  */
 function eventOf(change: Uint8Array, body: number): Uint8Array | undefined {
-  const length = unsignedAt(change, body + LENGTH_AT)?.value;
+  const length = readLeb128(change, body + LENGTH_AT)?.value;
   if (length === undefined || length + AFTER > change.length) return undefined;
   const event = change.slice(change.length - AFTER - length, -AFTER);
   return equalBytes(changeOf(event), change) ? event : undefined;
@@ -151,7 +151,7 @@ interface Chunk {
  */
 function chunkAt(bytes: Uint8Array, at: number): Chunk | undefined {
   const start = at + MAGIC.length + CHECKSUM_BYTES;
-  const length = unsignedAt(bytes, start + 1);
+  const length = readLeb128(bytes, start + 1);
   if (length === undefined || !equalBytes(bytes.subarray(at, at + MAGIC.length), MAGIC)) {
     return undefined;
   }
@@ -173,11 +173,13 @@ function nextChunk(bytes: Uint8Array, from: number): number {
 }
 
 /** Encodes an integer as unsigned LEB128. */
-function unsigned(value: number): readonly number[] {
-  return value < 0x80 ? [value] : [(value % 0x80) + 0x80, ...unsigned(Math.floor(value / 0x80))];
+function encodeLeb128(value: number): readonly number[] {
+  return value < 0x80
+    ? [value]
+    : [(value % 0x80) + 0x80, ...encodeLeb128(Math.floor(value / 0x80))];
 }
 
-function unsignedAt(bytes: Uint8Array, at: number) {
+function readLeb128(bytes: Uint8Array, at: number) {
   let value = 0;
   for (let place = 0; place < 5; place += 1) {
     const byte = bytes[at + place];

@@ -51,7 +51,10 @@ export class Inbox {
     else if (this.#hasCapacity()) this.#kept.push(message);
   }
 
-  /** @throws ProtocolError `Aborted` if the inbox is closed and no buffered message is left */
+  /**
+   * Resolves with the next message.
+   * @throws ProtocolError `Aborted` if the inbox is closed and no buffered message is left
+   */
   next(): Promise<Uint8Array> {
     const message = this.#kept.shift();
     if (message !== undefined) return Promise.resolve(message);

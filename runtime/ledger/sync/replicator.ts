@@ -111,7 +111,7 @@ class PeerReplicator implements Replicator {
    * deferred only once.
    */
   readonly #deferred = new Set<string>();
-  readonly #group: Set<Requests>;
+  readonly #allRequests: Set<Requests>;
   readonly #stops: (() => void)[];
   #cancelTimer: () => void = () => undefined;
 
@@ -125,10 +125,10 @@ class PeerReplicator implements Replicator {
     this.#channel = channel;
     this.#peer = peer;
     const requests = { peer, wanted: this.#wanted };
-    this.#group =
+    this.#allRequests =
       every === undefined ? new Set() : getOrMake(repeating, ledger, () => new Set()).add(requests);
     this.#stops = [
-      () => this.#group.delete(requests),
+      () => this.#allRequests.delete(requests),
       channel.onMessage((bytes) => this.#receive(bytes)),
       ledger.connect({ id: peer, send: (events, sentTo) => this.#sendEvents(events, sentTo) }),
     ];
@@ -209,13 +209,17 @@ class PeerReplicator implements Replicator {
    */
   #receiveEvents({ events, sentTo }: Extract<Frame, { readonly kind: "events" }>): void {
     const isHistory = sentTo.length === 0 && this.#wanted.size > CATCHING_UP;
-    const skipped = isHistory ? [...this.#group].map(({ peer }) => peer) : [];
+    const skipped = isHistory ? [...this.#allRequests].map(({ peer }) => peer) : [];
     this.#ledger.receive(events, [this.#peer, ...sentTo, ...skipped]);
   }
 
-  #leavesToOther(hash: string): boolean {
+  /**
+   * Whether to skip requesting an event, because a large download from another peer already
+   * includes it. An event is skipped only once, in case that peer never sends it.
+   */
+  #deferToOtherPeer(hash: string): boolean {
     if (this.#deferred.delete(hash) || this.#deferred.size >= MAX_WANTED) return false;
-    const isComing = [...this.#group].some(
+    const isComing = [...this.#allRequests].some(
       ({ wanted }) => wanted.size > CATCHING_UP && wanted.has(hash),
     );
     if (isComing) this.#deferred.add(hash);
@@ -260,11 +264,15 @@ class PeerReplicator implements Replicator {
     );
   }
 
+  /**
+   * Handles a peer's lists of hashes: requests the events that this replica lacks and, unless the
+   * lists are an answer, replies for the prefixes where it may have more.
+   */
   #compareLists({ parts: lists, isAnswer }: Extract<Frame, { readonly kind: "have" }>): void {
     const ledger = this.#ledger;
     const theirs = new Set(lists.flatMap(({ hashes }) => unpackHashes(hashes)));
     const missing = [...theirs].filter((hash) => ledger.lacks(hash) && !this.#wanted.has(hash));
-    const asked = missing.filter((hash) => !this.#leavesToOther(hash));
+    const asked = missing.filter((hash) => !this.#deferToOtherPeer(hash));
     if (this.#wanted.size > MAX_WANTED) this.#wanted.clear();
     for (const hash of missing) this.#wanted.add(hash);
     for (const some of batches(asked, MAX_HASHES)) {

@@ -2,7 +2,7 @@
 
 import { fileError, makeFolders } from "../../../dsl/errors/file-error.ts";
 import type { FileAccess } from "../files.ts";
-import { OWNER_ONLY, errorCode, fs, needed } from "../node-host.ts";
+import { OWNER_ONLY, errorCode, fs, requireNodeModule } from "../node-host.ts";
 
 export const nodeFileAccess: FileAccess = Object.freeze({
   makeFolder,
@@ -73,7 +73,7 @@ function syncFolder(folder: string): void {
 }
 
 function makeFolder(path: string): void {
-  const paths = needed("node:path");
+  const paths = requireNodeModule("node:path");
   try {
     const first = makeFolders(fs().mkdirSync, path, 0o700);
     if (first === undefined) return;

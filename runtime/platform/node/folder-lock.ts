@@ -5,7 +5,7 @@
 import type Database from "libsql";
 import { isError } from "../../../dsl/support/built-ins.ts";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
-import { OWNER_ONLY, errorCode, fs, needed } from "../node-host.ts";
+import { OWNER_ONLY, errorCode, fs, requireNodeModule } from "../node-host.ts";
 
 type Unlock = () => void;
 /**
@@ -79,7 +79,7 @@ function lockOpened(folder: string, file: number, inUse: () => Error): Unlock {
  * program and ends when the file is closed.
  */
 function lockWithProgram(file: number): Attempt {
-  const { status, error, stderr } = needed("node:child_process").spawnSync(
+  const { status, error, stderr } = requireNodeModule("node:child_process").spawnSync(
     "flock",
     ["-n", "-x", "3"],
     {
@@ -94,10 +94,10 @@ function lockWithProgram(file: number): Attempt {
 function lockWithSqlite(path: string): Attempt {
   let database: Database.Database | undefined;
   try {
-    const load: (name: "libsql") => typeof Database = needed("node:module").createRequire(
-      import.meta.url,
-    );
-    database = new (load("libsql"))(needed("node:path").resolve(path), { timeout: 20 });
+    const load: (name: "libsql") => typeof Database = requireNodeModule(
+      "node:module",
+    ).createRequire(import.meta.url);
+    database = new (load("libsql"))(requireNodeModule("node:path").resolve(path), { timeout: 20 });
     fs().chmodSync(path, OWNER_ONLY);
     // The transaction never commits, so the file stays empty.
     database.exec("PRAGMA journal_mode = OFF; BEGIN IMMEDIATE");
@@ -131,7 +131,7 @@ function holderHasItOpen(folder: string, file: number): boolean {
 }
 
 function ownName(): string {
-  return `process ${process.pid} on ${needed("node:os").hostname()}`;
+  return `process ${process.pid} on ${requireNodeModule("node:os").hostname()}`;
 }
 
 function ledgerInUse(holder: string, folder: string): ProtocolError {

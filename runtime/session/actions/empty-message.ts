@@ -6,7 +6,7 @@ import { isPassed } from "../../../dsl/model/contract.ts";
 import type { AnyEvent } from "../../../dsl/model/event.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { scriptFacts } from "../../interpreter/script-facts.ts";
-import { hasPassedSteps, having } from "../../monitor/local-types.ts";
+import { hasPassedSteps, cachedNodeTest } from "../../monitor/local-types.ts";
 
 /**
  * Recognises the schema `nothing` by its shape, so that one from another copy of this package
@@ -38,7 +38,7 @@ export function takesOptionalAction(node: ScriptNode, scripts: readonly Script[]
   return isEmptyWrite(node) && !scripts.some((each) => scriptFacts(each).nodes.some(needsAction));
 }
 
-const hasEmptyWrite = /* @__PURE__ */ having(isEmptyWrite);
+const hasEmptyWrite = /* @__PURE__ */ cachedNodeTest(isEmptyWrite);
 
 /** Checks whether a role can pass any action to these scripts, and so also an `undo`. */
 export function takesActions(scripts: readonly Script[]): boolean {

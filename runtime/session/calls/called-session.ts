@@ -3,7 +3,7 @@
  * replay gets the same session.
  */
 import type { Session } from "../../event/session.ts";
-import { childSession, wiredChild } from "../../origin/child-session.ts";
+import { childSession, childSessionFromWire } from "../../origin/child-session.ts";
 import type { Calling } from "../../origin/child-session.ts";
 import { paramsToWire } from "../../origin/params.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
@@ -22,7 +22,7 @@ export function calledSession({ session, secret, readings }: RoleEnv, call: Call
   const key = `params ${session.id} ${step} ${iteration} ${author}`;
   const entry = replayOf(secret) && secret.journal.recovered(key);
   const wire = entry === undefined ? paramsToWire(script, call.params, true) : restore(entry);
-  const child = wiredChild(session, call, wire, readings.at({ author, step, iteration }));
+  const child = childSessionFromWire(session, call, wire, readings.at({ author, step, iteration }));
   const snapshot = snapshotOf(wire);
   if (typeof snapshot === "string") secret.journal.record(key, snapshot);
   return child;

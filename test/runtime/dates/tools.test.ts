@@ -5,8 +5,8 @@ import { drawSequence } from "../../../codegen/draw/sequence.ts";
 import { allSteps } from "../../../dsl/model/global.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { start } from "../../../runtime/interpreter/interpreter.ts";
-import { localState, reach } from "../../../runtime/monitor/local-state.ts";
-import type { World } from "../../../runtime/monitor/local-state.ts";
+import { localState, reachableStates } from "../../../runtime/monitor/local-state.ts";
+import type { WaitOracle } from "../../../runtime/monitor/local-state.ts";
 import { attack, trialOf } from "../../../runtime/simulator/index.ts";
 import { verify } from "../../../runtime/verify/verify.ts";
 import * as contracts from "../../contracts/dates/choreography.ts";
@@ -17,7 +17,7 @@ import { reservation } from "../../contracts/dates/generated/reservation.protoco
 
 const DAY = 86_400_000;
 
-const world: World = {
+const world: WaitOracle = {
   branches: () => [],
   awaited: ({ onTimeout }) => (onTimeout === undefined ? "met" : "late"),
   winners: () => [],
@@ -27,7 +27,10 @@ const world: World = {
 /** The earliest epoch at which a monitor lets the role write its next event. */
 function earliestWrite(script: Script, params: object) {
   const participants = { guest: "guest", host: "host", platform: "platform" };
-  const { states } = reach([localState(start(script, { params, participants }), 0)], world);
+  const { states } = reachableStates(
+    [localState(start(script, { params, participants }), 0)],
+    world,
+  );
   return states.find(({ step }) => step.instruction.kind === "WriteToLedger")?.since;
 }
 

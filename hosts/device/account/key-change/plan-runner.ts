@@ -7,7 +7,7 @@ import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { KeyChangeDevice, KeyPlan } from "../../../../protocols/key-change/context.ts";
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { isHeld } from "../../../../runtime/account/locks.ts";
-import { because } from "../../../../runtime/membership/proposal-notes.ts";
+import { quotedReason } from "../../../../runtime/membership/proposal-notes.ts";
 import { requirePace } from "../../../../runtime/session/open/arguments.ts";
 import { onlineMembers } from "../context.ts";
 import type { KeyChangeOptions } from "../options.ts";
@@ -324,7 +324,7 @@ export class PlanRunner {
   #requireUnrefused(plan: Plan): void {
     const answers = answersTo(this.#context, plan);
     const refusers = refusersOf(this.#context, plan).map(
-      (id) => id + because(answers.get(id)?.reason),
+      (id) => id + quotedReason(answers.get(id)?.reason),
     );
     if (refusers.length === 0) return;
     throw new ProtocolError({

@@ -3,7 +3,7 @@
  * they get their shares later.
  */
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
-import { devicesEver } from "../../../../runtime/ledger/kept-notes.ts";
+import { currentAndFormerDevices } from "../../../../runtime/ledger/kept-notes.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { bytes, deviceId, list, record } from "../../../../runtime/schema.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
@@ -42,7 +42,7 @@ export function endPostponement(context: KeyContext, keyset: string): void {
 }
 
 function postponedFor({ ledger }: KeyContext, groupKey: Uint8Array): readonly string[] {
-  const devices = idsOf(devicesEver(ledger));
+  const devices = idsOf(currentAndFormerDevices(ledger));
   const lists = notes
     .read(ledger)
     .filter(({ author }) => devices.includes(author))

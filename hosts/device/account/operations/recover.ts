@@ -19,7 +19,7 @@ import { abortReasons } from "../../../../protocols/recovery/account.ts";
 import { votingKeyMade } from "../../../../runtime/index.ts";
 import type { Invitation, SessionRun } from "../../../../runtime/index.ts";
 import { lossReports } from "../../../../runtime/membership/loss.ts";
-import { because } from "../../../../runtime/membership/proposal-notes.ts";
+import { quotedReason } from "../../../../runtime/membership/proposal-notes.ts";
 import { readAbort } from "../../../../runtime/session/role/abort-record.ts";
 import { cancelRun } from "../../../../runtime/session/run/cancel.ts";
 import { askWhileWanted } from "../asking.ts";
@@ -139,7 +139,7 @@ export class Recoveries {
         cancelRun(
           run,
           "Vetoed",
-          `the user of ${abortedBy(ledger, attempt, "owner").join(", ")} rejected the recovery${because(abortReasons(ledger, attempt, "owner")[0])}`,
+          `the user of ${abortedBy(ledger, attempt, "owner").join(", ")} rejected the recovery${quotedReason(abortReasons(ledger, attempt, "owner")[0])}`,
         );
       else if (refusers.length > 0)
         cancelRun(

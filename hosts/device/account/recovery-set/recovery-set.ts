@@ -12,7 +12,11 @@ import { encode } from "../../../../runtime/value/cbor.ts";
 import { EVENT_HASH } from "../../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { SignedEvent } from "../../../../runtime/index.ts";
-import { copies, devicesEver, keptNotes } from "../../../../runtime/ledger/kept-notes.ts";
+import {
+  copies,
+  currentAndFormerDevices,
+  keptNotes,
+} from "../../../../runtime/ledger/kept-notes.ts";
 import type { KeptNote } from "../../../../runtime/ledger/kept-notes.ts";
 import type { Note, NoteType } from "../../../../runtime/ledger/notes.ts";
 import { batches } from "../../../../runtime/ledger/sync/batches.ts";
@@ -171,7 +175,7 @@ export class RecoverySet {
   #trusted<Payload>(type: NoteType<Payload>): readonly KeptNote<Payload>[] {
     const { ledger } = this.#context;
     const { keys } = ledger.state.constitution;
-    const devices = idsOf(devicesEver(ledger));
+    const devices = idsOf(currentAndFormerDevices(ledger));
     const guardians = guardiansOf(ledger);
     const areEnough = (keepers: readonly string[]): boolean =>
       keys.some(

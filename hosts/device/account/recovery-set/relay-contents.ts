@@ -6,7 +6,7 @@
 import { skipNotes } from "../../../../protocols/ballot/high-marks.ts";
 import { FORMAT_SESSION } from "../../../../runtime/ledger/format-support.ts";
 import type { Ledger, SignedEvent } from "../../../../runtime/index.ts";
-import { grouped } from "../../../../runtime/ledger/grouped.ts";
+import { groupEvents } from "../../../../runtime/ledger/grouped.ts";
 import { copies } from "../../../../runtime/ledger/kept-notes.ts";
 import { recentEvents } from "../../../../runtime/ledger/live.ts";
 import { PACKAGES_SESSION } from "../packages.ts";
@@ -73,8 +73,9 @@ export function uploadDelayAfter(
 
 /** Returns each author's last event of each step. */
 function latestPerAuthorAndStep(events: readonly SignedEvent[]): readonly SignedEvent[] {
-  return [...grouped(events, ({ author, step }) => `${author} ${step}`).values()].flatMap((group) =>
-    group.toSorted((a, b) => b.iteration - a.iteration || (a.hash < b.hash ? -1 : 1)).slice(0, 1),
+  return [...groupEvents(events, ({ author, step }) => `${author} ${step}`).values()].flatMap(
+    (group) =>
+      group.toSorted((a, b) => b.iteration - a.iteration || (a.hash < b.hash ? -1 : 1)).slice(0, 1),
   );
 }
 
@@ -82,5 +83,5 @@ function recentCounterAndLockVotes(ledger: Ledger): readonly SignedEvent[] {
   const newestFirst = latestPerAuthorAndStep(counterAndLockVotes(ledger)).toSorted(
     (a, b) => b.epoch - a.epoch || (a.hash < b.hash ? -1 : 1),
   );
-  return [...grouped(newestFirst, ({ step }) => step).values()].slice(0, MAX_NAMES).flat();
+  return [...groupEvents(newestFirst, ({ step }) => step).values()].slice(0, MAX_NAMES).flat();
 }
