@@ -8,11 +8,12 @@ export const SERVER = "server";
 export type RolesOf<Who> = (keyof Who & string) | readonly (keyof Who & string)[];
 
 /**
- * Infers `Role` from the `role` option, to type that side's `actions`. It applies only to a
- * protocol generated for the specific roles `Own`.
+ * Infers `Role` from the `role` option, to type that side's `actions`. It checks the option only
+ * for a protocol generated for the specific roles `Own`. The first branch is not `unknown`, which
+ * would let `role` widen to `string` in a call whose result has a declared type.
  */
 export type Playing<Role, Own> = string extends Own
-  ? unknown
+  ? {}
   : { readonly role: Role | readonly Role[] };
 
 /**

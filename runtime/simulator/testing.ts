@@ -183,7 +183,8 @@ export interface Fleet {
  * assert.equal(result, "tea is on its way");
  * ```
  */
-export function fleet(...devices: readonly string[]): Fleet;
+// The rest parameter is not readonly, which would make `Parameters<typeof fleet>` `never`.
+export function fleet(...devices: string[]): Fleet;
 // The implementation is untyped. The overload is sound because all roles return the protocol's
 // result.
 export function fleet(...devices: readonly string[]): Record<keyof Fleet, unknown> {

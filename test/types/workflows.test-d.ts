@@ -189,3 +189,13 @@ expectError(claims.reassign(id, { to: mia }));
 // Only a user can leave.
 expectType<Promise<void>>(claims.leave(id, { user: mia, reason: "no" }));
 expectError(claims.leave(id, { reason: "no" }));
+
+// Without a server, `user` can only declare the type of users. With one, that type must fit `authenticate`.
+const everyRole = ["employee", "manager", "finance", "provider"] as const;
+const asked = { employee: { Account: ask }, manager: { Approve: ask }, provider: { Settled: ask } };
+const workflow = { role: everyRole, actions: { ...asked, finance } };
+serve(refund, { ...workflow, user: type<User>() });
+expectError(serve(refund, { ...workflow, user: "mia" }));
+serve(refund, { ...workflow, server, authenticate: () => mia, user: type<User>() });
+serve(refund, { ...workflow, server, authenticate: () => mia, user: "postgres" });
+expectError(serve(refund, { ...workflow, server, authenticate: () => mia, user: type<string>() }));

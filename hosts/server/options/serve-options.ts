@@ -218,7 +218,22 @@ export interface PromptSettings<Actions, User> {
  */
 export type MaybeClients<Who, User, Http> = Partial<ClientSettings<Who, User>> & {
   readonly server?: Http | HttpServer;
-} & ([Http] extends [undefined] ? unknown : { readonly authenticate: {} });
+} & ([Http] extends [undefined]
+    ? UserOption<TypeWitness<User>>
+    : { readonly authenticate: {} } & UserOption<TypeWitness<User> | OwnSetting>);
+
+interface UserOption<Value> {
+  /**
+   * Declares the type of users, as `type<User>()`, if there is no `authenticate` to infer it from.
+   */
+  readonly user?: Value;
+}
+
+/**
+ * An application's own setting named `user`, such as a database's, that is spread into the options.
+ * It is allowed only with a `server`, where `authenticate` gives the type of users.
+ */
+type OwnSetting = string | number | boolean | null | undefined | (object & { witness?: never });
 
 interface ServerSettings<Params, Who, Result, User> {
   /** The role or roles that the server plays, or `[]` for none. A client plays the rest, or shares them in a room. */
@@ -232,10 +247,6 @@ interface ServerSettings<Params, Who, Result, User> {
    * With a `store`, a process that only starts and answers sessions then needs no `server`.
    */
   readonly invitedOnly?: boolean | undefined;
-  /**
-   * Declares the type of users, as `type<User>()`, if there is no `authenticate` to infer it from.
-   */
-  readonly user?: TypeWitness<User>;
   /**
    * Calls `authenticate` for every connection, which is needed for cookies and for revoking users.
    * By default, a client that returns to its session is authenticated only if its credential has
@@ -331,7 +342,9 @@ export type ServeOptions<
   User,
   Actions = unknown,
   Listed = Actions,
-> = ClientSettings<Who, User> & RoleSettings<Params, Who, Inputs, Result, User, Actions, Listed>;
+> = ClientSettings<Who, User> &
+  UserOption<TypeWitness<User> | OwnSetting> &
+  RoleSettings<Params, Who, Inputs, Result, User, Actions, Listed>;
 
 export type RoleSettings<Params, Who, Inputs, Result, User, Actions, Listed> = ServerSettings<
   Params,
