@@ -18,13 +18,14 @@ export interface Expected {
   readonly mailed: string;
 }
 
-/** The hex contents of each file by its path, without lock files and a relay's reserve. */
+/** Lock files and a relay's reserve, which belong to a running process. */
+const TRANSIENT = /(?:^|\/)lock\b(?!.*\.ts$)|\.reserve$/;
+
+/** The hex contents of each file by its path, without the transient files. */
 export function contentsOf(folder: string): Record<string, string> {
   const paths = readdirSync(folder, { recursive: true, encoding: "utf8" })
     .map((path) => path.replaceAll("\\", "/"))
-    .filter(
-      (path) => statSync(join(folder, path)).isFile() && !/(?:^|\/)lock\b|\.reserve$/.test(path),
-    );
+    .filter((path) => statSync(join(folder, path)).isFile() && !TRANSIENT.test(path));
   return Object.fromEntries(
     paths.toSorted().map((path) => [path, readFileSync(join(folder, path), "hex")]),
   );
