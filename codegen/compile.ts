@@ -14,7 +14,7 @@ import { checkOperations } from "./check/operations.ts";
 import { checkSecrets } from "./check/secrets.ts";
 import { checkIterationReads } from "./check/iteration-counts.ts";
 import { checkUndeclaredLast } from "./check/undeclared-last.ts";
-import { checkChoreography, unreadable } from "./problem.ts";
+import { checkChoreography, readErrorToProblem } from "./problem.ts";
 import type { SourceProblem } from "./problem.ts";
 import { readChoreographies } from "./read/choreography.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
@@ -65,7 +65,7 @@ export function openProject(): Project {
 export function compile(file: SourceFile, taken: Set<string> = new Set()): Compilation {
   const path = file.getFilePath();
   const asProblems = (code: DiagnosticCode, errors: readonly ProtocolError[]) =>
-    errors.map((error) => unreadable(code, error, path));
+    errors.map((error) => readErrorToProblem(code, error, path));
   const syntax = asProblems("AURA1801", syntaxErrors(file));
   if (syntax.length > 0) return { choreographies: [], locals: [], problems: syntax };
 
@@ -102,7 +102,7 @@ export function compileScribble(text: string, file: string, protocol?: string) {
   const unread: ProtocolError[] = [];
   const choreographies = attempt(unread, () => readScribble(text, file, protocol)) ?? [];
   const problems = [
-    ...unread.map((error) => unreadable("AURA1806", error, file)),
+    ...unread.map((error) => readErrorToProblem("AURA1806", error, file)),
     ...choreographies.flatMap((each) => checkChoreography(each).problems),
   ];
   return { choreographies, problems: problems.map((problem) => inScribble(problem, text, file)) };

@@ -34,6 +34,9 @@ interface Checked<Choreography> {
   readonly locals: readonly ProjectedRole<Choreography>[];
 }
 
+/**
+ * Checks a choreography against the language's rules and, if it passes, projects it onto each role.
+ */
 export function checkChoreography<Choreography extends PlacedChoreography>(
   choreography: Choreography,
 ): Checked<Choreography> {
@@ -49,10 +52,16 @@ export function checkChoreography<Choreography extends PlacedChoreography>(
     body: withDelays(global, local.role, local.body),
   });
   if (problems.length === 0) return { problems: [], locals: locals.map(delayed) };
-  return { problems: problems.map((problem) => placed(problem, choreography)), locals: [] };
+  return {
+    problems: problems.map((problem) => withSourcePositions(problem, choreography)),
+    locals: [],
+  };
 }
 
-function placed(
+/**
+ * Converts a rule violation, which points at steps or at the header, to one with source positions.
+ */
+function withSourcePositions(
   { at, also, todo, ...problem }: Problem<SourceCode>,
   choreography: PlacedChoreography,
 ): SourceProblem {
@@ -89,7 +98,7 @@ function placeOfPart(part: Part<SourceCode>, choreography: PlacedChoreography): 
  * Converts a read error in `file` to a problem. It keeps the error's own rule if it has one, and
  * otherwise gets `code`.
  */
-export function unreadable(
+export function readErrorToProblem(
   code: DiagnosticCode,
   error: ProtocolError,
   file: string,

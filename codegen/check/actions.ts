@@ -13,7 +13,7 @@ import { everyone } from "../../dsl/model/role.ts";
 import type { SourceProblem } from "../problem.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { localTimeAt } from "../reach/ambient.ts";
-import { differenceIn } from "../reach/determinism.ts";
+import { findNondeterminism } from "../reach/determinism.ts";
 import type { Difference } from "../reach/determinism.ts";
 import { graphOf } from "../reach/graph.ts";
 import { readsOf } from "../read/reads.ts";
@@ -183,7 +183,7 @@ function findDivergence(
     const why = isOwn ? "differs between devices" : "is not an Agreed value here";
     return { node, read: name, what: `'${name}' ${why}` };
   }
-  const found = differenceIn(expression.compilerNode, graphOf(file));
+  const found = findNondeterminism(expression.compilerNode, graphOf(file));
   if (found === undefined) return undefined;
   const { user, node, what } = found;
   return {

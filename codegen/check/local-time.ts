@@ -5,7 +5,7 @@
 import { allSteps } from "../../dsl/model/global.ts";
 import { commonCode } from "./actions.ts";
 import { localTimeAt } from "../reach/ambient.ts";
-import { causeIn } from "../reach/determinism.ts";
+import { findMatchingCause } from "../reach/determinism.ts";
 import { graphOf } from "../reach/graph.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
@@ -29,7 +29,8 @@ export function localTimeWarnings(
   ]);
   return [params, ...codes].filter(isCode).flatMap((code) => {
     const root = expressionOf(code);
-    const found = root && causeIn(root.compilerNode, graphOf(root.getSourceFile()), localTimeAt);
+    const found =
+      root && findMatchingCause(root.compilerNode, graphOf(root.getSourceFile()), localTimeAt);
     if (found === undefined) return [];
     const place = placeOfNode(found.node);
     return (

@@ -5,7 +5,7 @@
  */
 import { ts } from "ts-morph";
 import { allSteps } from "../../dsl/model/global.ts";
-import { differenceIn } from "../reach/determinism.ts";
+import { findNondeterminism } from "../reach/determinism.ts";
 import { graphOf } from "../reach/graph.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import { keyOf } from "../reach/syntax.ts";
@@ -25,7 +25,8 @@ export function schemaWarnings(
   return [params, ...events].flatMap((code) => {
     const schema = code && expressionOf(code);
     const found =
-      schema && differenceIn(schema.compilerNode, graphOf(schema.getSourceFile()), isHarmless);
+      schema &&
+      findNondeterminism(schema.compilerNode, graphOf(schema.getSourceFile()), isHarmless);
     if (found === undefined) return [];
     const place = placeOfNode(found.node);
     return (

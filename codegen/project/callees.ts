@@ -23,6 +23,10 @@ export function ownCallees(callers: readonly SourceChoreography[]): readonly Cal
     .filter(({ file }) => !isFrozen(dirname(file)));
 }
 
+/**
+ * Returns whether `folder` is inside a copy that `aura freeze` wrote, which must never be
+ * regenerated.
+ */
 function isFrozen(folder: string): boolean {
   if (existsSync(join(folder, frozenManifest))) return true;
   return folder !== dirname(folder) && isFrozen(dirname(folder));

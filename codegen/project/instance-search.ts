@@ -1,4 +1,8 @@
-/** Finds the instances of fragments that a source exports, for the searches that otherwise go by text alone. */
+/**
+ * Finds the choreographies that a source exports by calling a fragment (a function that returns a
+ * choreography). Such a file need not contain the word `choreography`, so a plain text search would
+ * miss it.
+ */
 import { Project } from "ts-morph";
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import { exportedInstance } from "../read/instances.ts";

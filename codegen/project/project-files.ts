@@ -4,7 +4,10 @@ import { dirname, join } from "node:path";
 import { entriesOf } from "./generated-files.ts";
 import { generatedFolder } from "../read/source.ts";
 
-/** The file that marks the folder of a frozen version, which is never regenerated. */
+/**
+ * The file that marks the folder of a frozen version: a copy of a protocol that `aura freeze`
+ * wrote, which is never regenerated.
+ */
 export const frozenManifest = "aura-frozen.json";
 
 export const skippedFolders: ReadonlySet<string> = new Set([

@@ -35,6 +35,10 @@ function specifiersIn(node: ts.Node, found: ts.StringLiteralLike[] = []): ts.Str
   return found;
 }
 
+/**
+ * Returns whether `path` is in a Next.js project that only the bundler builds, so that its imports
+ * can go without extensions.
+ */
 function omitsExtensions(path: string): boolean {
   const config = nearestConfig(path);
   if (config === undefined) return false;

@@ -2,7 +2,7 @@
 import { ts } from "ts-morph";
 import { accessOn, wrapped } from "./syntax.ts";
 
-const platform = new Set(
+const platformGlobals = new Set(
   (
     "performance setTimeout setInterval setImmediate queueMicrotask crypto process globalThis global " +
     "window self navigator location document localStorage sessionStorage indexedDB fetch " +
@@ -14,7 +14,7 @@ const platform = new Set(
  * Describes the nondeterminism in this use of the global `name`, such as "Math.random", or returns
  * `undefined` if it has none.
  */
-export function ambientUse(name: ts.Identifier): string | undefined {
+export function describeAmbientUse(name: ts.Identifier): string | undefined {
   const { text } = name;
   const { parent } = wrapped(name);
   const access = accessOn(name);
@@ -28,7 +28,7 @@ export function ambientUse(name: ts.Identifier): string | undefined {
   if (access !== undefined && member === "subtle") {
     if (/^(?:digest|importKey|verify)$/.test(accessOn(access.node)?.key ?? "")) return undefined;
   }
-  if (platform.has(text)) return text;
+  if (platformGlobals.has(text)) return text;
   if (text === "Math") return mayReadRandom(parent, member) ? "Math.random" : undefined;
   if (text !== "Date" || member === "UTC" || member === "parse") return undefined;
   const isOfValue = ts.isNewExpression(parent) && (parent.arguments?.length ?? 0) > 0;
@@ -51,7 +51,7 @@ const zoneMethods =
  * Describes how the method `name` depends on the device's locale or time zone, or returns
  * `undefined` if it does not.
  */
-export function localMethod(name: string): string | undefined {
+export function describeLocaleDependence(name: string): string | undefined {
   if (localeMethods.test(name)) return `${name}, which follows the device's language`;
   return zoneMethods.test(name) ? `${name}, which follows the device's time zone` : undefined;
 }

@@ -3,7 +3,7 @@
  * mutable module state.
  */
 import { ts } from "ts-morph";
-import { ambientUse, isPureNodeExport, localMethod } from "./ambient.ts";
+import { describeAmbientUse, isPureNodeExport, describeLocaleDependence } from "./ambient.ts";
 import type { ModuleGraph } from "./graph.ts";
 import { mutationsIn } from "./mutations.ts";
 import { scopeOf } from "./scope.ts";
@@ -11,6 +11,10 @@ import { accessOn, childrenOf, isReference, keyOf, topLevelOf } from "./syntax.t
 import { calleeName, targetsOf, valueOf } from "./targets.ts";
 import type { Target } from "./targets.ts";
 
+/**
+ * A piece of code that can behave differently on two devices. `what` describes it for the error
+ * message.
+ */
 export interface Difference {
   readonly node: ts.Node;
   /** The name of the top-level declaration that contains `node`. */
@@ -22,7 +26,7 @@ export interface Difference {
  * Returns the first source of nondeterminism in `code` or in the user code that it reaches,
  * skipping exempt nodes.
  */
-export function differenceIn(
+export function findNondeterminism(
   code: ts.Node,
   graph: ModuleGraph,
   isExempt: (node: ts.Node) => boolean = () => false,
@@ -30,8 +34,11 @@ export function differenceIn(
   return new NondeterminismSearch(graph, isExempt).from(code);
 }
 
-/** Searches like `differenceIn`, but reports only the nodes that the function `only` describes. */
-export function causeIn(
+/**
+ * Searches like `findNondeterminism`, but reports only the nodes that the function `only`
+ * describes.
+ */
+export function findMatchingCause(
   code: ts.Node,
   graph: ModuleGraph,
   only: (node: ts.Node) => string | undefined,
@@ -88,7 +95,7 @@ class NondeterminismSearch {
       ? [this.#only(node)]
       : [causeAt(node), ...targets.map((target) => this.#causeIn(target, node))];
     const what = causes.find((cause) => cause !== undefined);
-    if (what !== undefined) return { node, what, user: userOf(node) };
+    if (what !== undefined) return { node, what, user: enclosingDeclarationName(node) };
     const reached = targets.flatMap((target) =>
       target.kind === "code" ? [target.part, ...mutationsIn(this.#graph).writers(target)] : [],
     );
@@ -101,6 +108,10 @@ class NondeterminismSearch {
     return undefined;
   }
 
+  /**
+   * Describes why using `target` is nondeterministic, as with an impure Node export or mutable
+   * module state, or returns `undefined`.
+   */
   #causeIn(target: Target, use: ts.Node): string | undefined {
     if (target.kind === "library") {
       const { module, name } = target;
@@ -121,13 +132,17 @@ class NondeterminismSearch {
   }
 }
 
+/**
+ * Describes why `node` itself is nondeterministic, as with a clock or a locale method, or returns
+ * `undefined`.
+ */
 function causeAt(node: ts.Node): string | undefined {
   if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword)
     return "import(…)";
   if (!ts.isIdentifier(node)) return undefined;
   const { text, parent } = node;
-  if (isReference(node)) return scopeOf(node) === undefined ? ambientUse(node) : undefined;
-  return ts.isPropertyAccessExpression(parent) ? localMethod(text) : undefined;
+  if (isReference(node)) return scopeOf(node) === undefined ? describeAmbientUse(node) : undefined;
+  return ts.isPropertyAccessExpression(parent) ? describeLocaleDependence(text) : undefined;
 }
 
 /**
@@ -157,7 +172,7 @@ function isTrusted(target: Target): boolean {
     .some(({ tagName }) => tagName.text === "deterministic");
 }
 
-function userOf(node: ts.Node): string | undefined {
+function enclosingDeclarationName(node: ts.Node): string | undefined {
   const top = topLevelOf(node);
   const isNamed =
     ts.isVariableDeclaration(top) || ts.isFunctionDeclaration(top) || ts.isClassDeclaration(top);

@@ -41,6 +41,10 @@ export function graphOf(file: SourceFile): ModuleGraph {
   return graph;
 }
 
+/**
+ * The user's modules that one root file can reach, parsed on demand. Libraries and generated
+ * scripts are leaves.
+ */
 export class ModuleGraph {
   readonly #root: ts.SourceFile;
   readonly #project: Project;
@@ -61,7 +65,7 @@ export class ModuleGraph {
   bindingsOf(name: ts.Identifier): readonly Binding[] {
     const file = name.getSourceFile();
     const isTopLevel = bindingsOf(file).has(name.text) && scopeOf(name) === file;
-    return isTopLevel ? this.#declared(file, name.text, []) : [];
+    return isTopLevel ? this.#resolveTopLevel(file, name.text, []) : [];
   }
 
   /**
@@ -96,18 +100,18 @@ export class ModuleGraph {
     if (trail.includes(place)) return [];
     const next = [...trail, place];
     if (bindingsOf(file).get(name)?.some(isNamedExport) === true) {
-      return this.#declared(file, name, next);
+      return this.#resolveTopLevel(file, name, next);
     }
     for (const statement of childrenOf(file)) {
       if (name === "default" && isDefaultExport(statement)) {
         const value = ts.isExportAssignment(statement) ? statement.expression : statement;
-        if (ts.isIdentifier(value)) return this.#declared(file, value.text, next);
+        if (ts.isIdentifier(value)) return this.#resolveTopLevel(file, value.text, next);
         return [{ kind: "code", declaration: statement, name }];
       }
       const source = exportListOf(statement).get(name);
       if (source === undefined) continue;
       const specifier = specifierOf(statement);
-      if (specifier === undefined) return this.#declared(file, source, next);
+      if (specifier === undefined) return this.#resolveTopLevel(file, source, next);
       return this.imported(file, specifier, source, next);
     }
     const found = starsOf(file).flatMap((specifier) => this.imported(file, specifier, name, next));
@@ -156,7 +160,14 @@ export class ModuleGraph {
     return [...files];
   }
 
-  #declared(file: ts.SourceFile, name: string, trail: readonly string[]): readonly Binding[] {
+  /**
+   * Resolves the top-level `name` of `file`, following it into another module if it is imported.
+   */
+  #resolveTopLevel(
+    file: ts.SourceFile,
+    name: string,
+    trail: readonly string[],
+  ): readonly Binding[] {
     return (bindingsOf(file).get(name) ?? []).flatMap((declaration): readonly Binding[] => {
       const statement = ts.findAncestor(declaration, ts.isImportDeclaration);
       const specifier = statement && specifierOf(statement);

@@ -42,7 +42,8 @@ class Mutations {
     return (
       !isCache(uses) &&
       uses.some(
-        (use) => isWritten(use) && !isPureCall(use, target) && this.#runBy(use) === undefined,
+        (use) =>
+          isWritten(use) && !isPureCall(use, target) && this.#loadTimeCallers(use) === undefined,
       )
     );
   }
@@ -51,7 +52,7 @@ class Mutations {
   writers(target: CodeTarget): readonly ts.Node[] {
     return this.#usesOf(target)
       .filter(isWritten)
-      .flatMap((use) => this.#runBy(use) ?? []);
+      .flatMap((use) => this.#loadTimeCallers(use) ?? []);
   }
 
   /**
@@ -65,7 +66,7 @@ class Mutations {
       ...new Set(
         this.#usesOf(target)
           .filter(isWrite)
-          .flatMap((use) => this.#runBy(use) ?? []),
+          .flatMap((use) => this.#loadTimeCallers(use) ?? []),
       ),
     ];
   }
@@ -82,14 +83,19 @@ class Mutations {
    * Returns the top-level statements that execute `node` while modules load, or `undefined` if it
    * can also run later.
    */
-  #runBy(node: ts.Node, callers: Set<ts.Node> = new Set()): readonly ts.Node[] | undefined {
+  #loadTimeCallers(
+    node: ts.Node,
+    callers: Set<ts.Node> = new Set(),
+  ): readonly ts.Node[] | undefined {
     const top = topLevelOf(node);
     const around = ts.findAncestor(node, isDeferred);
     if (around === undefined) return [top];
     if (around !== top && around !== valueOf(top)) return undefined;
     if (callers.has(top)) return [];
     callers.add(top);
-    const runs = this.#uses.get(top)?.map((use) => callOf(use) && this.#runBy(use, callers));
+    const runs = this.#uses
+      .get(top)
+      ?.map((use) => callOf(use) && this.#loadTimeCallers(use, callers));
     return runs?.every((each) => each !== undefined) === true ? runs.flat() : undefined;
   }
 }

@@ -3,7 +3,9 @@
  */
 import { ts } from "ts-morph";
 
-/** Parentheses and type assertions, which do not change the value inside. */
+/**
+ * Returns whether `node` is parentheses or a type assertion, which do not change the value inside.
+ */
 function isWrapper(node: ts.Node): node is ts.Node & { readonly expression: ts.Expression } {
   return (
     ts.isParenthesizedExpression(node) ||

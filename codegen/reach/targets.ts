@@ -16,6 +16,7 @@ import {
 } from "./syntax.ts";
 import type { Access } from "./syntax.ts";
 
+/** The user code that one use of a top-level name reaches. */
 export interface CodeTarget {
   readonly kind: "code";
   readonly declaration: ts.Node;
@@ -42,6 +43,10 @@ export function targetsOf(node: ts.Node, graph: ModuleGraph): readonly Target[] 
   return bindings.flatMap((binding) => follow(binding, node, graph, []));
 }
 
+/**
+ * Resolves `binding` to targets. A namespace import stands for the exports that `use` reads, or for
+ * all of them if that is unknown.
+ */
 function follow(
   binding: Binding,
   use: ts.Node,
@@ -87,6 +92,10 @@ function membersUsed(use: ts.Node): readonly (Access & { readonly key: string })
 
 type Part = Pick<CodeTarget, "part" | "member">;
 
+/**
+ * Narrows the declaration `whole` to the members that `use` reads, where they are independent of
+ * the rest.
+ */
 function partsOf(whole: ts.Node, use: ts.Node, graph: ModuleGraph): readonly Part[] {
   const all: readonly Part[] = [{ part: whole, member: undefined }];
   const members = membersOf(whole);

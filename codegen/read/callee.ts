@@ -40,7 +40,8 @@ interface FoundChain {
   readonly protocol?: string;
 }
 
-const asName = "Import a choreography from the module that exports it, and write its name here";
+const CALLEE_ADVICE =
+  "Import a choreography from the module that exports it, and write its name here";
 
 /** Reads the steps of the chain that starts at the `choreography(…)` call `opening`. */
 type ReadChain = (opening: CallExpression, language: Language) => Callee["steps"];
@@ -48,7 +49,7 @@ type ReadChain = (opening: CallExpression, language: Language) => Callee["steps"
 /** Reads the choreography that `expression` names. */
 export function readCallee(expression: Expression, readChain: ReadChain): SourceCallee {
   const found = findChain(expression);
-  if (typeof found === "string") throw refuse(expression, found, asName);
+  if (typeof found === "string") throw refuse(expression, found, CALLEE_ADVICE);
   const { opening, language, ...rest } = found;
   const last = callsAfter(opening).at(-1);
   const name = nameOf(opening);

@@ -23,7 +23,7 @@ export function callsAfter(opening: CallExpression): readonly CallExpression[] {
   return calls;
 }
 
-const asPart = "Write it as (b) => b.send(…), one chain on the function's parameter";
+const PART_ADVICE = "Write it as (b) => b.send(…), one chain on the function's parameter";
 
 /**
  * Returns the verb calls of a branch, block or loop body, which must be written as
@@ -31,14 +31,14 @@ const asPart = "Write it as (b) => b.send(…), one chain on the function's para
  */
 export function callsOfPart(part: Expression): readonly CallExpression[] {
   if (!Node.isArrowFunction(part))
-    throw refuse(part, "the steps are not an arrow function", asPart);
+    throw refuse(part, "the steps are not an arrow function", PART_ADVICE);
   const [parameter, ...more] = part.getParameters();
   const name = parameter?.getNameNode();
   if (part.isAsync() || more.length > 0 || !Node.isIdentifier(name)) {
     throw refuse(
       part,
       "the steps must be a synchronous function with one parameter, the builder",
-      asPart,
+      PART_ADVICE,
     );
   }
   const calls: CallExpression[] = [];
@@ -54,7 +54,7 @@ export function callsOfPart(part: Expression): readonly CallExpression[] {
     const what = `this uses '${link.getText()}', the builder of an enclosing branch, block or loop`;
     throw refuse(link, what, `Use '${name.getText()}', this function's own parameter`);
   }
-  throw refuse(link, `the steps are not a chain on '${name.getText()}'`, asPart);
+  throw refuse(link, `the steps are not a chain on '${name.getText()}'`, PART_ADVICE);
 }
 
 /** Whether `name` is the parameter of an arrow function around `part`, and inside the choreography's chain. */
@@ -76,7 +76,7 @@ function valueOf(body: Node): Node {
   const [statement, ...more] = body.getStatements();
   const value = Node.isReturnStatement(statement) ? statement.getExpression() : undefined;
   if (value !== undefined && more.length === 0) return valueOf(value);
-  throw refuse(body, "the steps are a block that does more than return one chain", asPart);
+  throw refuse(body, "the steps are a block that does more than return one chain", PART_ADVICE);
 }
 
 /** The label of a step, or the name of a choreography: its first argument. */
@@ -105,18 +105,18 @@ export function argument(call: CallExpression, index: number): Expression {
   const verb = verbOf(call);
   const [first] = call.getArguments();
   if (index > 0 && Node.isObjectLiteralExpression(first)) {
-    throw refuse(first, `${verb} begins with its label, which is missing`, todoOf(verb));
+    throw refuse(first, `${verb} begins with its label, which is missing`, signatureAdvice(verb));
   }
-  throw refuse(verbNode(call), `${verb} has no argument ${index + 1}`, todoOf(verb));
+  throw refuse(verbNode(call), `${verb} has no argument ${index + 1}`, signatureAdvice(verb));
 }
 
-function todoOf(verb: string): string {
+function signatureAdvice(verb: string): string {
   if (verb === "parallel") return 'Write it as ("One || Other", { One: …, Other: … })';
   const shape = verb === "rec" ? "(label, options, body)" : "(label, options)";
   return `Write it as ${shape}, and returns as (label)`;
 }
 
-const asLiteral = "Write the options as an object literal, each property as name: value";
+const LITERAL_ADVICE = "Write the options as an object literal, each property as name: value";
 
 /** An object literal read statically: the options of a choreography or of a step. */
 export class Options {
@@ -130,7 +130,7 @@ export class Options {
    */
   constructor(literal: Expression) {
     if (!Node.isObjectLiteralExpression(literal)) {
-      throw refuse(literal, "the options are not an object literal", asLiteral);
+      throw refuse(literal, "the options are not an object literal", LITERAL_ADVICE);
     }
     this.#literal = literal;
     this.#properties = new Map(
@@ -143,7 +143,7 @@ export class Options {
           const key = property.getNameNode();
           return [property.getName(), { key, value: key }];
         }
-        throw refuse(property, "the options cannot be read without running them", asLiteral);
+        throw refuse(property, "the options cannot be read without running them", LITERAL_ADVICE);
       }),
     );
     this.names = [...this.#properties.keys()];
@@ -221,7 +221,7 @@ export class Options {
 function nameOfKey(key: PropertyName): string {
   if (Node.isIdentifier(key)) return key.getText();
   if (Node.isStringLiteral(key)) return key.getLiteralValue();
-  throw refuse(key, "the options cannot be read without running them", asLiteral);
+  throw refuse(key, "the options cannot be read without running them", LITERAL_ADVICE);
 }
 
 /**

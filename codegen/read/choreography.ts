@@ -1,6 +1,7 @@
 /**
- * Reads choreographies from source text, without running it: each exported `const` whose value is
- * a chain that starts with `choreography(…)`, or a call of a fragment.
+ * Reads choreographies from source text, without running it: each exported `const` whose value is a
+ * chain that starts with `choreography(…)`, or a call of a fragment (a function that returns such a
+ * chain).
  */
 import { Node, SyntaxKind, VariableDeclarationKind } from "ts-morph";
 import type { CallExpression, SourceFile } from "ts-morph";
@@ -27,7 +28,7 @@ export interface SourceChoreography extends PlacedChoreography {
   readonly file: string;
   /** The module that the file imports the language from. */
   readonly languageModule: string;
-  /** The schema of its parameters, if it has one. */
+  /** The schema of the choreography's params, if it has one. */
   readonly params?: SourceCode;
   /** Set if the header has `rerun: false`. */
   readonly rerun?: false;
@@ -77,7 +78,7 @@ function readChoreography(
   const calls = callsAfter(opening);
   const last = calls.at(-1);
   if (last === undefined || !isEnd(last)) {
-    throw refuse(opening, "the chain of steps does not end in returns(…)", readable);
+    throw refuse(opening, "the chain of steps does not end in returns(…)", CHAIN_ADVICE);
   }
   const exportName = exportNameOfChain(opening, last);
   const before = refused.length;
@@ -103,7 +104,7 @@ function readChoreography(
   };
 }
 
-const readable =
+const CHAIN_ADVICE =
   "Write the choreography as one chain, export const name = choreography(…) … .returns(…)";
 
 /** The name under which the file exports the constant whose value is the chain up to `last`. */
@@ -116,9 +117,9 @@ function exportNameOfChain(opening: CallExpression, last: CallExpression): strin
     !Node.isVariableDeclaration(declaration) ||
     statement?.getDeclarationKind() !== VariableDeclarationKind.Const
   ) {
-    throw refuse(opening, "the chain of steps is not the value of a constant", readable);
+    throw refuse(opening, "the chain of steps is not the value of a constant", CHAIN_ADVICE);
   }
   const name = exportNameOf(declaration);
   if (name !== undefined && name !== "default") return name;
-  throw refuse(declaration, `'${declaration.getName()}' is not exported by name`, readable);
+  throw refuse(declaration, `'${declaration.getName()}' is not exported by name`, CHAIN_ADVICE);
 }

@@ -1,6 +1,7 @@
 /**
- * Synthesizes the source for the parts that a contract leaves out: the events that its steps imply,
- * and placeholders for passed actions.
+ * Synthesizes the source that a contract leaves out. A contract is a choreography without single
+ * roles' code: each role passes its actions at run time, so the script gets a placeholder. A step
+ * that gives only a `schema` implies an event named after the step, which is declared here too.
  */
 import type { CallExpression, Node } from "ts-morph";
 import { standardAbort } from "../../dsl/model/contract.ts";
@@ -30,11 +31,17 @@ type Implied = NonNullable<SourceCode["implied"]>;
  */
 export const impliedName = "stepEvents";
 
+/** Returns the placeholder for an action that the role passes at run time. */
 export function passedCode(
   place: SourceLocation,
   { module }: Pick<Language, "module">,
 ): SourceCode {
-  return { text: "passedAction", names: [named("passedAction", module)], place, isPassed: true };
+  return {
+    text: "passedAction",
+    names: [namedImport("passedAction", module)],
+    place,
+    isPassed: true,
+  };
 }
 
 /**
@@ -46,9 +53,15 @@ export function stepEvent(call: CallExpression, options: Options, defaults: Defa
   const at = argument(call, 0);
   requireEventName(label, at);
   if (!options.has("schema"))
-    return implied(label, label, ownSchema("nothing", "emptyPayload", defaults), at, defaults);
+    return impliedEventCode(
+      label,
+      label,
+      builtInSchema("nothing", "emptyPayload", defaults),
+      at,
+      defaults,
+    );
   requireSchema(options.value("schema"));
-  const code = implied(label, label, options.code("schema"), at, defaults);
+  const code = impliedEventCode(label, label, options.code("schema"), at, defaults);
   return standingFor(options.value("schema"), code);
 }
 
@@ -58,8 +71,8 @@ export function stepEvent(call: CallExpression, options: Options, defaults: Defa
  */
 export function abortEvent(opening: CallExpression, defaults: Defaults): SourceCode {
   const name = argument(opening, 0);
-  const schema = ownSchema("abortPayload", "standardAbortPayload", defaults);
-  return standingFor(name, implied("abort", standardAbort, schema, name, defaults));
+  const schema = builtInSchema("abortPayload", "standardAbortPayload", defaults);
+  return standingFor(name, impliedEventCode("abort", standardAbort, schema, name, defaults));
 }
 
 /** The declarations of the events that `global` implies, each once. */
@@ -69,7 +82,11 @@ export function impliedEvents({ abort, steps }: GlobalType<SourceCode>): readonl
   return [...new Map(declared.map((each) => [each.key, each])).values()];
 }
 
-function implied(
+/**
+ * Returns a reference to the entry `key` of the generated events file, with the source that
+ * declares that event.
+ */
+function impliedEventCode(
   key: string,
   name: string,
   schema: Pick<SourceCode, "text" | "names">,
@@ -79,13 +96,13 @@ function implied(
   const extension = moduleExtension(at.getSourceFile().getFilePath());
   return {
     text: `${impliedName}.${key}`,
-    names: [named(impliedName, `./${generatedFolder}/${protocol}.events${extension}`)],
+    names: [namedImport(impliedName, `./${generatedFolder}/${protocol}.events${extension}`)],
     place: placeOfNode(at),
     implied: {
       key,
       name,
       text: schema.text,
-      names: [named("event", language.module, "stepEvent"), ...schema.names],
+      names: [namedImport("event", language.module, "stepEvent"), ...schema.names],
     },
   };
 }
@@ -94,13 +111,13 @@ function implied(
  * Returns a reference to one of this package's schemas, under a local name that is unlikely to
  * collide with the author's.
  */
-function ownSchema(imported: string, local: string, { language: { module } }: Defaults) {
+function builtInSchema(imported: string, local: string, { language: { module } }: Defaults) {
   const beside = module.replace(/dsl\/index(\.[jt]s)$/, "runtime/schema$1");
   const from = beside === module ? "aura-choreography/runtime/schema" : beside;
-  return { text: local, names: [named(imported, from, local)] };
+  return { text: local, names: [namedImport(imported, from, local)] };
 }
 
-function named(imported: string, module: string, local = imported): ImportedName {
+function namedImport(imported: string, module: string, local = imported): ImportedName {
   return { local, imported, module, attributes: "", typeOnly: false };
 }
 

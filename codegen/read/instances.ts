@@ -1,7 +1,8 @@
 /**
- * Builds the instances of fragments. Each is expanded into an in-memory source file, and is then
- * read like any other choreography. The fragment's parameters and constants become top-level
- * declarations there, which the generated modules repeat.
+ * Builds the instances of fragments. A fragment is a function that returns a choreography, and an
+ * instance is one call of it. Each is expanded into an in-memory source file, and is then read like
+ * any other choreography. The fragment's parameters and constants become top-level declarations
+ * there, which the generated modules repeat.
  */
 import { Node } from "ts-morph";
 import type { CallExpression, Expression, SourceFile, ts } from "ts-morph";
@@ -34,7 +35,7 @@ export interface Instance extends Expansion {
 }
 
 const expansions = new WeakMap<SourceFile, Instance>();
-const known = new WeakMap<object, Map<string, Instance>>();
+const instanceCache = new WeakMap<object, Map<string, Instance>>();
 
 /** Returns the instance whose expanded source contains `node`, if any. */
 export function instanceAround(node: Node): Instance | undefined {
@@ -57,7 +58,10 @@ export function exportedInstance(declaration: Node | undefined): Instance | unde
   const constant = exportOf(owner.compilerNode, declaration.getName());
   if (constant === undefined || constant === "default" || expansions.has(owner)) return undefined;
   const frame = frameOf(termOf(value.compilerNode, undefined), siteOf(owner));
-  return frame && instanceOf(value, frame, { constant, suffix: constant, isExported: true }, owner);
+  return (
+    frame &&
+    getOrCreateInstance(value, frame, { constant, suffix: constant, isExported: true }, owner)
+  );
 }
 
 /**
@@ -78,7 +82,7 @@ export function calledInstance(option: Expression): Instance | undefined {
     call?.getArguments()[0]?.getText().slice(1, -1),
   );
   const naming = { constant: `called${label}`, suffix: `${caller}-${label}`, isExported: false };
-  return instanceOf(around ?? owner, frame, naming, owner);
+  return getOrCreateInstance(around ?? owner, frame, naming, owner);
 }
 
 function firstOf(chain: CallExpression): CallExpression {
@@ -98,15 +102,24 @@ function siteOf(owner: SourceFile): Site {
   };
 }
 
-function instanceOf(place: object, frame: Frame, naming: Naming, owner: SourceFile): Instance {
-  const ofPlace = known.get(place) ?? new Map<string, Instance>();
+function getOrCreateInstance(
+  place: object,
+  frame: Frame,
+  naming: Naming,
+  owner: SourceFile,
+): Instance {
+  const ofPlace = instanceCache.get(place) ?? new Map<string, Instance>();
   const key = `${naming.suffix} ${frame.call.pos}`;
-  const instance = ofPlace.get(key) ?? expanded(frame, naming, owner);
-  known.set(place, ofPlace.set(key, instance));
+  const instance = ofPlace.get(key) ?? createInstance(frame, naming, owner);
+  instanceCache.set(place, ofPlace.set(key, instance));
   return instance;
 }
 
-function expanded(frame: Frame, naming: Naming, owner: SourceFile): Instance {
+/**
+ * Expands the fragment call `frame` into a new in-memory source file, with a source map back to the
+ * user's code.
+ */
+function createInstance(frame: Frame, naming: Naming, owner: SourceFile): Instance {
   const expansion = expand(frame, naming, siteOf(owner));
   const { names, chain } = expansion;
   const text = (words: string) => pieceFor(frame.call, words);

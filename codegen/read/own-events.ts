@@ -14,7 +14,7 @@ import type { SourceCode } from "./source.ts";
 export type OwnEvents = ReadonlyMap<string, SourceCode>;
 
 const none: OwnEvents = new Map();
-const found = new WeakMap<SourceFile, OwnEvents>();
+const ownEventsCache = new WeakMap<SourceFile, OwnEvents>();
 
 /**
  * Returns the event declarations in the choreography's file that can be copied elsewhere, by
@@ -23,10 +23,10 @@ const found = new WeakMap<SourceFile, OwnEvents>();
 export function ownEvents({ abort }: Pick<GlobalType<SourceCode>, "abort">): OwnEvents {
   const file = expressionOf(abort)?.getSourceFile();
   if (file === undefined || instanceAround(file) !== undefined) return none;
-  const known = found.get(file);
+  const known = ownEventsCache.get(file);
   if (known !== undefined) return known;
   const events = new Map(file.getVariableDeclarations().flatMap(eventIn));
-  found.set(file, events);
+  ownEventsCache.set(file, events);
   return events;
 }
 

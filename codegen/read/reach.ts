@@ -1,6 +1,7 @@
 /**
- * Resolves the names in an author's code statically, following imports only within the
- * choreography's own folder.
+ * Resolves the names in a choreography's code statically, following imports only within its own
+ * folder. The legacy digest is defined over that folder; `codegen/reach/` follows imports
+ * everywhere.
  */
 import { posix } from "node:path";
 import { Node, SyntaxKind } from "ts-morph";

@@ -1,4 +1,7 @@
-/** A static analysis of which context fields an author's function reads. */
+/**
+ * A static analysis of which fields a step's function reads from its context argument, such as
+ * `params` and `Bid` in `({ params, Bid }) => …`.
+ */
 import { ts } from "ts-morph";
 import { graphOf } from "../reach/graph.ts";
 import type { ModuleGraph } from "../reach/graph.ts";
@@ -9,9 +12,9 @@ import { expressionOf } from "./source.ts";
 import type { SourceCode } from "./source.ts";
 
 export interface Reads {
-  /** Each field, with one place that reads it. */
+  /** The name of each field that is read, with one node that reads it. */
   readonly names: ReadonlyMap<string, ts.Node>;
-  /** The context escapes to code that is not analysed, so any field may be read. */
+  /** True if the context escapes to code that is not analysed, so that any field may be read. */
   readonly whole: boolean;
 }
 
@@ -47,38 +50,39 @@ class ReadFinder {
     if (parameter === undefined || this.#seen.has(parameter)) return true;
     if (parameter.dotDotDotToken !== undefined) return false;
     this.#seen.add(parameter);
-    return this.#bound(parameter.name);
+    return this.#followBinding(parameter.name);
   }
 
-  #bound(name: ts.BindingName): boolean {
+  #followBinding(name: ts.BindingName): boolean {
     if (ts.isIdentifier(name)) {
       const scope = scopeOf(name) ?? name;
       return nodesIn(scope)
         .filter((use) => isReference(use) && use.text === name.text && scopeOf(use) === scope)
-        .map((use) => this.#used(wrapped(use)))
+        .map((use) => this.#followUse(wrapped(use)))
         .every(Boolean);
     }
     if (!ts.isObjectBindingPattern(name)) return false;
     return name.elements
       .map(({ dotDotDotToken, name: bound, propertyName = bound }) =>
         dotDotDotToken === undefined
-          ? this.#read(keyOf(propertyName), propertyName)
-          : this.#bound(bound),
+          ? this.#recordRead(keyOf(propertyName), propertyName)
+          : this.#followBinding(bound),
       )
       .every(Boolean);
   }
 
-  #read(key: string | undefined, node: ts.Node): boolean {
+  #recordRead(key: string | undefined, node: ts.Node): boolean {
     if (key !== undefined) this.names.set(key, node);
     return key !== undefined;
   }
 
-  #used(use: ts.Node): boolean {
+  #followUse(use: ts.Node): boolean {
     const { parent } = use;
-    if (ts.isPropertyAccessExpression(parent)) return this.#read(parent.name.text, parent.name);
+    if (ts.isPropertyAccessExpression(parent))
+      return this.#recordRead(parent.name.text, parent.name);
     if (ts.isElementAccessExpression(parent))
-      return this.#read(accessOn(use)?.key, parent.argumentExpression);
-    if (ts.isVariableDeclaration(parent)) return this.#bound(parent.name);
+      return this.#recordRead(accessOn(use)?.key, parent.argumentExpression);
+    if (ts.isVariableDeclaration(parent)) return this.#followBinding(parent.name);
     // Follow the context into a call that receives it unchanged or extended, as in
     // `open({ ...context, Ask })`.
     const argument = ts.isSpreadAssignment(parent) ? parent.parent : use;

@@ -19,6 +19,10 @@ export function readRetry(options: Options): { readonly retry?: SourceCode } {
   return { retry: options.code("retry") };
 }
 
+/**
+ * Returns the literal fields of `retry` as a value to validate. If any field is computed, a valid
+ * `attempts` stands in, so that it is not reported as missing.
+ */
 function literalsOf(retry: Node): unknown {
   if (!Node.isObjectLiteralExpression(retry)) return literalOf(retry);
   const fields = retry.getProperties().flatMap((field) => {

@@ -90,18 +90,18 @@ export interface ProjectedRole<Choreography = PlacedChoreography> {
 /** Returns the source position at which `node` starts. Lines and columns count from 1. */
 export function placeOfNode(node: Node | ts.Node): SourceLocation {
   const place = originOf(node instanceof Node ? node.compilerNode : node);
-  if (node instanceof Node) placed.set(place, node);
+  if (node instanceof Node) nodeByPlace.set(place, node);
   return place;
 }
 
-const placed = new WeakMap<SourceLocation, Node>();
+const nodeByPlace = new WeakMap<SourceLocation, Node>();
 
 /**
  * Returns the node from which `place` was computed. In a fragment instance, that is the expanded
  * copy of the code at that position.
  */
 export function nodeAt(place: SourceLocation): Node | undefined {
-  return placed.get(place);
+  return nodeByPlace.get(place);
 }
 
 /**

@@ -143,13 +143,13 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       const options = stepOptions(call);
       const absent = present({ onAbort: options.absent("onAbort") });
       const more = { ...absent, ...readEach(options), ...readInputs(options, reading) };
-      return { verb, label: labelOf(call), ...readNested(options, reading), ...more };
+      return { verb, label: labelOf(call), ...readCallOptions(options, reading), ...more };
     }
     case "acquire":
     case "release": {
       const options = stepOptions(call);
       const lock = options.text("lock");
-      return { verb, label: labelOf(call), lock, ...readNested(options, reading) };
+      return { verb, label: labelOf(call), lock, ...readCallOptions(options, reading) };
     }
     case "abort":
       return readAbort(call, reading);
@@ -162,6 +162,10 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
   }
 }
 
+/**
+ * Reads the options that make a `parallel` step a race. `first` names the arbiter, the role that
+ * records which block ended first.
+ */
 function readArbiter(
   call: CallExpression,
   { defaults }: Reading,
@@ -177,8 +181,8 @@ function readLocal(call: CallExpression, reading: Reading): GlobalStep<SourceCod
   const combines = options.has("combines") ? options.text("combines") : undefined;
   const at = readPlace(options, "at", reading);
   const action = readFunction(call, options, "action", at, reading);
-  const unblinds = readMark(options, "unblinds");
-  const once = readMark(options, "once");
+  const unblinds = readFlag(options, "unblinds");
+  const once = readFlag(options, "once");
   if (options.has("undo") && at === everyone)
     throw refuse(options.key("undo"), sharedUndo.what, sharedUndo.todo, "AURA1020");
   const more = {
@@ -218,12 +222,12 @@ function readEventStep(
       const said = options.has("pins")
         ? readPin(options, reading)
         : readEvent(call, options, reading);
-      const failover = present({ failover: readMark(options, "failover") });
+      const failover = present({ failover: readFlag(options, "failover") });
       return { verb, label: labelOf(call), ...said, ...readOnly(options), ...failover };
     }
     case "send": {
       const to = options.text("to");
-      const sealed = readMark(options, "sealed");
+      const sealed = readFlag(options, "sealed");
       const toOnly = options.has("toOnly") ? options.code("toOnly") : undefined;
       const more = { ...present({ sealed, toOnly }), ...readOnly(options) };
       return { verb, label: labelOf(call), ...readEvent(call, options, reading), to, ...more };
@@ -235,7 +239,7 @@ function readEventStep(
     case "distribute": {
       const to = options.text("to");
       const atLeast = options.amount("atLeast");
-      const sealed = present({ sealed: readMark(options, "sealed") });
+      const sealed = present({ sealed: readFlag(options, "sealed") });
       return {
         verb,
         label: labelOf(call),
@@ -257,9 +261,9 @@ function readEvent(call: CallExpression, options: Options, reading: Reading) {
     ? { text: "() => ({})", names: [], place, isEmpty }
     : passedCode(place, language);
   const payload = options.has("payload") ? options.code("payload") : implied;
-  const once = readMark(options, "once");
+  const once = readFlag(options, "once");
   return {
-    ...readWait(options, reading),
+    ...readMessageOptions(options, reading),
     event,
     payload,
     ...present({ once }),
@@ -286,8 +290,8 @@ function readFunction(
 }
 
 /**
- * Reads a broadcast with `pins`, and synthesizes its built-in event and the payload that lists the
- * collected hashes.
+ * Reads a pin: a broadcast with `pins`, which fixes the messages of an earlier `collect` that count
+ * for everyone. It synthesizes the built-in event, and the payload that lists their hashes.
  */
 function readPin(options: Options, reading: Reading) {
   const stray = ["undo", "retry"].find((option) => options.has(option));
@@ -304,25 +308,32 @@ function readPin(options: Options, reading: Reading) {
   const name = { local: "Pinned", imported: "Pinned", module, attributes: "", typeOnly: false };
   const payload = `({ ${pins} }) => ${pins}.map(({ hash }) => hash)`;
   return {
-    ...readWait(options, reading),
+    ...readMessageOptions(options, reading),
     event: { text: "Pinned", names: [name], place },
     payload: { text: payload, names: [], place },
     pins,
   };
 }
 
-function readWait(options: Options, reading: Reading) {
+/**
+ * Reads the options that all message steps share: the sender, the deadline, `onTimeout`, `accept`
+ * and `commits`.
+ */
+function readMessageOptions(options: Options, reading: Reading) {
   const accept = options.has("accept") ? options.code("accept") : undefined;
   const by = options.text("by");
   const within = readWithin(options, reading);
   const onTimeout = options.absent("onTimeout");
-  const commits = readMark(options, "commits");
+  const commits = readFlag(options, "commits");
   return { by, ...within, ...present({ onTimeout, accept, commits }) };
 }
 
+/**
+ * Reads a step's deadline: a date, `interrupts`, its own `within`, or else the header's default.
+ */
 function readWithin(options: Options, { defaults: { within } }: Reading) {
   if (options.has("until")) return { within: 0, until: readUntil(options) };
-  if (readMark(options, "interrupts")) return { within: 0, interrupts: true as const };
+  if (readFlag(options, "interrupts")) return { within: 0, interrupts: true as const };
   if (options.has("within") || within === undefined) return { within: options.amount("within") };
   return { within, isHeadWithin: true as const };
 }
@@ -364,7 +375,7 @@ function readUndo(options: Options): { readonly undo?: SourceCode } {
 }
 
 /** Reads a flag option, which must be the literal `true` or be omitted. */
-function readMark(options: Options, name: string): true | undefined {
+function readFlag(options: Options, name: string): true | undefined {
   if (!options.has(name)) return undefined;
   const value = options.value(name);
   if (value.getText() === "true") return true;
@@ -412,7 +423,8 @@ function readInputs(options: Options, { language }: Reading) {
   return { inputs: Object.fromEntries(byRole.names.map((role) => [role, codeOf(role)])) };
 }
 
-function readNested(options: Options, { openings }: Reading) {
+/** Reads the callee, role mapping and params of a `call`, `acquire` or `release`. */
+function readCallOptions(options: Options, { openings }: Reading) {
   const choreography = options.value("choreography");
   const { callee, scripts } = readCallee(choreography, (opening, language) => {
     // Stop at a recursive call. The checker reports it.

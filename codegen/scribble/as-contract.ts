@@ -1,4 +1,7 @@
-/** Turns an imported choreography into a contract: schemas in its steps, and no role's code. */
+/**
+ * Turns a choreography that was imported from Scribble into a contract: its steps declare schemas,
+ * and each role passes its actions at run time.
+ */
 import { standardAbort } from "../../dsl/model/contract.ts";
 import { allSteps } from "../../dsl/model/global.ts";
 import type { Branch, GlobalStep, Send } from "../../dsl/model/global.ts";
@@ -35,7 +38,7 @@ export function asContract(imported: ImportedChoreography): Contents {
     return {
       ...step,
       event: isDeclared ? step.event : { ...step.event, implied },
-      payload: isDeclared && text === "nothing" ? step.payload : passed(step.payload),
+      payload: isDeclared && text === "nothing" ? step.payload : markAsPassed(step.payload),
       isHeadWithin: true,
     };
   };
@@ -45,29 +48,36 @@ export function asContract(imported: ImportedChoreography): Contents {
       ...[...declared].map((name) => writeEvent(name, schemas.get(name) ?? "")),
     ],
     head: ['within: "10m"'],
-    steps: opened(imported.global.steps, open),
+    steps: withoutInlineCode(imported.global.steps, open),
   };
 }
 
-function opened(steps: readonly Step[], open: (step: Send<SourceCode>) => Step): readonly Step[] {
+/**
+ * Returns `steps` with each send mapped through `open`, and each decision marked as passed at run
+ * time.
+ */
+function withoutInlineCode(
+  steps: readonly Step[],
+  open: (step: Send<SourceCode>) => Step,
+): readonly Step[] {
   const inside = (parts: readonly Branch<SourceCode>[]) =>
-    parts.map((part) => ({ ...part, steps: opened(part.steps, open) }));
+    parts.map((part) => ({ ...part, steps: withoutInlineCode(part.steps, open) }));
   return steps.map((step) => {
     switch (step.verb) {
       case "send":
         return open(step);
       case "choice":
-        return { ...step, decide: passed(step.decide), branches: inside(step.branches) };
+        return { ...step, decide: markAsPassed(step.decide), branches: inside(step.branches) };
       case "parallel":
         return { ...step, blocks: inside(step.blocks) };
       case "rec":
-        return { ...step, steps: opened(step.steps, open) };
+        return { ...step, steps: withoutInlineCode(step.steps, open) };
       default:
         return step;
     }
   });
 }
 
-function passed(code: SourceCode): SourceCode {
+function markAsPassed(code: SourceCode): SourceCode {
   return { ...code, isPassed: true };
 }

@@ -117,6 +117,10 @@ interface MessageIdentity {
   readonly all: readonly string[];
 }
 
+/**
+ * Allocates step labels that are unique on each path. The same message in two branches gets the
+ * same label.
+ */
 export interface LabelGiver {
   message(message: MessageIdentity, path: Path): string;
   loop(name: string, path: Path): string;

@@ -29,10 +29,10 @@ function pieceOf<Code>(step: GlobalStep<Code>): Piece {
   switch (step.verb) {
     case "broadcast":
     case "send":
-      return `${step.label}${mark(step.onTimeout)}`;
+      return `${step.label}${optionalMark(step.onTimeout)}`;
     case "collect":
     case "distribute":
-      return `${step.label}*${mark(step.onTimeout)}`;
+      return `${step.label}*${optionalMark(step.onTimeout)}`;
     case "local":
     case "wait":
     case "check":
@@ -54,7 +54,8 @@ function pieceOf<Code>(step: GlobalStep<Code>): Piece {
       };
     case "call":
       return (
-        step.label + (step.each === undefined ? mark(step.onAbort) : `*${mark(step.onTimeout)}`)
+        step.label +
+        (step.each === undefined ? optionalMark(step.onAbort) : `*${optionalMark(step.onTimeout)}`)
       );
     case "acquire":
     case "release":
@@ -65,7 +66,7 @@ function pieceOf<Code>(step: GlobalStep<Code>): Piece {
 }
 
 /** Returns `?` for an optional step. */
-function mark(absent: "absent" | undefined): string {
+function optionalMark(absent: "absent" | undefined): string {
   return absent === undefined ? "" : "?";
 }
 
@@ -100,13 +101,13 @@ function lines(pieces: readonly Piece[], indent: string, width: number): readonl
     if (line !== "") done.push(line);
     line = `${indent}${text}`;
     if (line.length <= width || typeof piece === "string") continue;
-    done.push(...opened(piece, indent, width, dot));
+    done.push(...breakBracket(piece, indent, width, dot));
     line = "";
   }
   return line === "" ? done : [...done, line];
 }
 
-function opened(
+function breakBracket(
   { opens, closes, between, parts }: Exclude<Piece, string>,
   indent: string,
   width: number,

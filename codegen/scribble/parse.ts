@@ -168,7 +168,7 @@ function closedBlock(cursor: Cursor, depth: number): Block {
  * Scribble keywords that have no equivalent in a choreography, with the feature's name for the
  * error message.
  */
-const foreign: ReadonlyMap<string, string> = new Map([
+const unsupportedKeywords: ReadonlyMap<string, string> = new Map([
   ["connect", "connections between roles"],
   ["disconnect", "connections between roles"],
   ["wrap", "connections between roles"],
@@ -182,7 +182,7 @@ function parseInteraction(cursor: Cursor, depth: number): Interaction {
   const { kind, text, place } = cursor.peek();
   // A label may be named like a keyword: `choice() from A to B` is a message.
   if (kind !== "name" || cursor.sees("(", 1)) return parseMessage(cursor);
-  const unknown = foreign.get(text);
+  const unknown = unsupportedKeywords.get(text);
   if (unknown !== undefined && !cursor.sees("from", 1)) throw unsupported(place, text, unknown);
   if (cursor.sees("calls", 1)) {
     throw unsupported(cursor.peek(1).place, "calls", "nested protocols");

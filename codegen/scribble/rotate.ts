@@ -1,6 +1,7 @@
 /**
- * Rewrites a choice with a branch that begins with `continue`. In a choreography, a branch begins with a message of its
- * decider, so the branch gets a copy of the loop's first steps, and then returns to the choice:
+ * Loop rotation for imported Scribble, which lets a branch consist of `continue` alone. In a
+ * choreography, a branch must start with a message from the role that chooses. So such a branch
+ * gets a copy of the loop's first steps, and then jumps back to the choice:
  *
  *     rec X { P; choice { continue X; } or { Q } }   becomes   P; rec Y { choice { P; continue Y; } or { Q } }
  */
@@ -18,10 +19,12 @@ const MAX_NODES = 2000;
 
 export function rotateLoops(nodes: readonly FlowNode[]): readonly FlowNode[] {
   let current = nodes;
-  for (let count = 0; count < MAX_REWRITES && allIn(current).length < MAX_NODES; count += 1) {
-    const [change] = allIn(current).flatMap((node) => (node.kind === "rec" ? rotated(node) : []));
+  for (let count = 0; count < MAX_REWRITES && allNodesIn(current).length < MAX_NODES; count += 1) {
+    const [change] = allNodesIn(current).flatMap((node) =>
+      node.kind === "rec" ? rotateLoop(node) : [],
+    );
     if (change === undefined) break;
-    current = replaced(current, change.from, change.to);
+    current = replaceNode(current, change.from, change.to);
   }
   return current;
 }
@@ -31,7 +34,11 @@ interface Change {
   readonly to: readonly FlowNode[];
 }
 
-function rotated(rec: Rec): readonly Change[] {
+/**
+ * Returns the replacement for `rec` that rotates it around its first choice with a bare `continue`,
+ * or nothing if it has none.
+ */
+function rotateLoop(rec: Rec): readonly Change[] {
   const isJump = ({ nodes }: NodeBlock): boolean =>
     nodes.length === 1 && jumpsTo(rec.target, nodes[0]);
   // Rotate only a choice at the loop's top level or in tail position. Elsewhere, the copy could
@@ -45,13 +52,13 @@ function rotated(rec: Rec): readonly Change[] {
   const target: LoopTarget = { name: rec.target.name };
   const back: FlowNode = { kind: "again", target, name: target.name, place };
   const upTo = rec.nodes.includes(choice) ? rec.nodes.indexOf(choice) + 1 : undefined;
-  const copy = replaced(rec.nodes.slice(0, upTo), choice, [back]);
+  const copy = replaceNode(rec.nodes.slice(0, upTo), choice, [back]);
   const branches = choice.branches.flatMap((branch) =>
     isJump(branch) ? asBranches({ ...branch, nodes: copy }, choice.at) : branch,
   );
   const loop: FlowNode = { kind: "rec", target, nodes: [{ ...choice, branches }], place };
-  const nodes = replaced(rec.nodes, choice, [loop]);
-  const repeats = allIn(nodes).some((node) => jumpsTo(rec.target, node));
+  const nodes = replaceNode(rec.nodes, choice, [loop]);
+  const repeats = allNodesIn(nodes).some((node) => jumpsTo(rec.target, node));
   return [{ from: rec, to: repeats ? [{ ...rec, nodes }] : nodes }];
 }
 
@@ -76,8 +83,8 @@ function tailsOf(nodes: readonly FlowNode[]): readonly FlowNode[] {
   return last.kind === "parallel" ? [last] : [last, ...listsIn(last).flatMap(tailsOf)];
 }
 
-function allIn(nodes: readonly FlowNode[]): readonly FlowNode[] {
-  return nodes.flatMap((node) => [node, ...listsIn(node).flatMap(allIn)]);
+function allNodesIn(nodes: readonly FlowNode[]): readonly FlowNode[] {
+  return nodes.flatMap((node) => [node, ...listsIn(node).flatMap(allNodesIn)]);
 }
 
 function listsIn(node: FlowNode): readonly (readonly FlowNode[])[] {
@@ -90,18 +97,18 @@ function listsIn(node: FlowNode): readonly (readonly FlowNode[])[] {
  * Returns `nodes` with `from` replaced by `to`. Every composite node is copied, so that a later
  * replacement by identity matches only one place.
  */
-function replaced(
+function replaceNode(
   nodes: readonly FlowNode[],
   from: FlowNode,
   to: readonly FlowNode[],
 ): readonly FlowNode[] {
   const inside = (block: NodeBlock): NodeBlock => ({
     ...block,
-    nodes: replaced(block.nodes, from, to),
+    nodes: replaceNode(block.nodes, from, to),
   });
   return nodes.flatMap((node): readonly FlowNode[] => {
     if (node === from) return to;
-    if (node.kind === "rec") return [{ ...node, nodes: replaced(node.nodes, from, to) }];
+    if (node.kind === "rec") return [{ ...node, nodes: replaceNode(node.nodes, from, to) }];
     if (node.kind === "choice") return [{ ...node, branches: node.branches.map(inside) }];
     return node.kind === "parallel" ? [{ ...node, blocks: node.blocks.map(inside) }] : [node];
   });

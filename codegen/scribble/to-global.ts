@@ -26,7 +26,7 @@ export interface ScribbleSteps {
 /** The state shared while one protocol is converted. */
 interface Reading {
   readonly labels: LabelGiver;
-  readonly names: AuthorNames;
+  readonly names: Declarations;
   readonly places: Map<object, SourceLocation>;
 }
 
@@ -41,7 +41,11 @@ const atMost = 100;
 
 export function stepsOf(nodes: readonly FlowNode[]): ScribbleSteps {
   const labels = labelGiver(messageNamesIn(nodes).map(labelFrom));
-  const reading = { labels, names: authorNames(), places: new Map<object, SourceLocation>() };
+  const reading = {
+    labels,
+    names: createDeclarations(),
+    places: new Map<object, SourceLocation>(),
+  };
   const steps = readNodes(nodes, { path: new Set(), loops: new Map() }, reading);
   const { events, choices } = reading.names;
   return { steps, places: reading.places, events, choices };
@@ -173,14 +177,18 @@ export interface DeclaredChoice {
   readonly labels: readonly string[];
 }
 
-interface AuthorNames {
+/**
+ * Collects the events, and the functions on `device` ("answers"), that the written file declares
+ * for the programmer to implement.
+ */
+interface Declarations {
   readonly events: readonly DeclaredEvent[];
   readonly choices: readonly DeclaredChoice[];
   /**
    * Returns the code for the event of the step `label`. A label that is used with two payload types
    * gets two events.
    */
-  event(label: string, message: EventOf): EventCode;
+  event(label: string, message: EventRequest): EventCode;
   /**
    * Returns the code that decides a choice. Choices by one role between the same labels share one
    * function, so that the role can decide without knowing the enclosing branch.
@@ -192,7 +200,7 @@ interface AuthorNames {
   ): { readonly decide: SourceCode; readonly labels: readonly string[] };
 }
 
-interface EventOf {
+interface EventRequest {
   readonly payload: Payload;
   readonly by: string;
   readonly place: SourceLocation;
@@ -212,7 +220,7 @@ interface EventCode {
 /** The maximum length of a decision function's name that is built from its branches' labels. */
 const maxAnswerLength = 40;
 
-function authorNames(): AuthorNames {
+function createDeclarations(): Declarations {
   const constants = nameGiver(takenTypes);
   const answers = nameGiver(["constructor", "toString", "valueOf"]);
   const events: DeclaredEvent[] = [];

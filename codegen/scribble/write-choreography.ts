@@ -12,7 +12,7 @@ import type { Contents } from "./as-contract.ts";
 import { languageNames, schemaNames } from "./names.ts";
 import { notationOf } from "./notation.ts";
 import type { ImportedChoreography } from "./read-scribble.ts";
-import { comment, openedObject, writeDeclarations } from "./write-events.ts";
+import { comment, multilineRecord, writeDeclarations } from "./write-events.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 
 interface WriteOptions {
@@ -106,7 +106,7 @@ function writeRoles(roles: readonly string[]): string {
  */
 function writeSession(flat: string, broken: string): string {
   const line = `  session: ${JSON.stringify(flat)},`;
-  return fitsLine(line) ? line : `  session: \`\n${moved(broken, "    ")}\n  \`,`;
+  return fitsLine(line) ? line : `  session: \`\n${indentAll(broken, "    ")}\n  \`,`;
 }
 
 /**
@@ -148,7 +148,7 @@ function writeCall(step: GlobalStep<SourceCode>, indent: string): string {
     case "again":
       return fitsLine(`${indent}.again(${name})`)
         ? `again(${name})`
-        : opened("again", [name], indent);
+        : multilineCall("again", [name], indent);
     case "parallel":
       return call(step.verb, name, indent, (inner) => writeBranches(step.blocks, inner));
     default:
@@ -167,7 +167,7 @@ function messageFields({ event, payload }: Send<SourceCode>, indent: string): re
   const { text } = event.implied;
   if (text === "") return [];
   return [
-    `schema: ${fitsLine(`${indent}  schema: ${text},`) ? text : openedObject(text, `${indent}  `)}`,
+    `schema: ${fitsLine(`${indent}  schema: ${text},`) ? text : multilineRecord(text, `${indent}  `)}`,
   ];
 }
 
@@ -179,10 +179,10 @@ function call(
   options: (indent: string) => string,
 ): string {
   if (fitsLine(`${indent}.${verb}(${name}, {`)) return `${verb}(${name}, ${options(indent)})`;
-  return opened(verb, [name, options(`${indent}  `)], indent);
+  return multilineCall(verb, [name, options(`${indent}  `)], indent);
 }
 
-function opened(verb: string, parts: readonly string[], indent: string): string {
+function multilineCall(verb: string, parts: readonly string[], indent: string): string {
   return [`${verb}(`, ...parts.map((part) => `${indent}  ${part},`), `${indent})`].join("\n");
 }
 
@@ -239,6 +239,6 @@ function object(fields: readonly string[], indent: string): string {
 }
 
 /** Indents every line of `text`, including the first. */
-function moved(text: string, indent: string): string {
+function indentAll(text: string, indent: string): string {
   return `${indent}${indented(text, indent)}`;
 }

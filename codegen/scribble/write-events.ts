@@ -72,6 +72,10 @@ interface OpaqueType extends Written {
   readonly alone: string;
 }
 
+/**
+ * Declares a placeholder type and schema for each Scribble payload type that has no TypeScript
+ * equivalent.
+ */
 function opaqueTypes(
   events: readonly DeclaredEvent[],
   names: NameGiver,
@@ -187,12 +191,12 @@ export function writeEvent(name: string, schema: string): string {
   const head = `export const ${name} = event(`;
   const line = `${head}"${name}", ${schema}, "device");`;
   if (fitsLine(line)) return line;
-  const arms = fitsLine(`  ${schema},`) ? schema : openedObject(schema, "  ");
+  const arms = fitsLine(`  ${schema},`) ? schema : multilineRecord(schema, "  ");
   return [head, `  "${name}",`, `  ${arms},`, `  "device",`, ");"].join("\n");
 }
 
 /** Reformats `record<Payload>({ a: …, b: … })` with one field per line. */
-export function openedObject(schema: string, indent: string): string {
+export function multilineRecord(schema: string, indent: string): string {
   const [, opens, inner] = /^(record(?:<\w+>)?\(\{) (.*) \}\)$/.exec(schema) ?? [];
   if (opens === undefined || inner === undefined) return schema;
   const fields = inner.split(/, (?=[A-Za-z_]\w*: )/);

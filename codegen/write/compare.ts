@@ -13,7 +13,7 @@ const { SyntaxKind } = ts;
 
 /** Returns whether two texts differ at most in formatting and in the order of their imports. */
 export function isSameText(found: string, wanted: string): boolean {
-  return found === wanted || formOf(found, "exact") === formOf(wanted, "exact");
+  return found === wanted || normalForm(found, "exact") === normalForm(wanted, "exact");
 }
 
 /**
@@ -21,15 +21,18 @@ export function isSameText(found: string, wanted: string): boolean {
  * the names that earlier releases gave to a script's own types.
  */
 export function isSameProgram(found: string, wanted: string): boolean {
-  return found === wanted || formOf(found, "program") === formOf(wanted, "program");
+  return found === wanted || normalForm(found, "program") === normalForm(wanted, "program");
 }
 
 type Strictness = "exact" | "program";
 
-/** The compiler or the generator reads comments with these words. */
+/** The words that mark a comment as significant, because the compiler or the generator reads it. */
 const directives: readonly string[] = ["@ts-", "@deterministic", generatedMark, rememberedMark];
 
-/** Formatters add and remove these tokens. The tree's shape has their meaning. */
+/**
+ * The tokens to ignore, because formatters add and remove them. The shape of the syntax tree still
+ * carries their meaning.
+ */
 const optionalPunctuation: ReadonlySet<ts.SyntaxKind> = new Set([
   SyntaxKind.CommaToken,
   SyntaxKind.SemicolonToken,
@@ -48,7 +51,10 @@ const logicalOperators: ReadonlySet<ts.SyntaxKind> = new Set([
   SyntaxKind.QuestionQuestionToken,
 ]);
 
-function formOf(text: string, strictness: Strictness): string {
+/**
+ * Returns a normal form of `text` that is equal for texts which `strictness` treats as the same.
+ */
+function normalForm(text: string, strictness: Strictness): string {
   const file = ts.createSourceFile("script.ts", text, ts.ScriptTarget.Latest, true);
   if (hasSyntaxError(file)) return text;
   const names = strictness === "program" ? earlierTypeNames : new Map<string, string>();
@@ -105,7 +111,10 @@ function bindingsOf(statement: ts.ImportDeclaration): readonly string[] {
   return [...whole, ...named];
 }
 
-/** @param names replacements for identifiers */
+/**
+ * Returns the syntax tree of `given` without formatting.
+ * @param names replacements for identifiers
+ */
 function treeOf(given: ts.Node, names: ReadonlyMap<string, string>): Tree {
   const node = withoutParentheses(given);
   const leaf = leafOf(node);
@@ -130,7 +139,10 @@ function partsOf(node: ts.Node): readonly ts.Node[] {
   return children.filter(({ kind }) => !optionalPunctuation.has(kind));
 }
 
-/** Formatters rewrite `a && (b && c)` as `a && b && c`. */
+/**
+ * Returns the operands and operators of `node`, with nested `&&`, `||` or `??` flattened, because
+ * formatters rewrite `a && (b && c)` as `a && b && c`.
+ */
 function operandsOf(node: ts.BinaryExpression, operator: ts.SyntaxKind): readonly ts.Node[] {
   const flattened = (side: ts.Node): readonly ts.Node[] => {
     const inner = withoutParentheses(side);

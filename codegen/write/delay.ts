@@ -1,4 +1,7 @@
-/** Prints the delay expression of a wait, and finds the author's code inside it. */
+/**
+ * Prints the `delay` field of a waiting instruction, and finds the user's code inside it. The delay
+ * is the time that a role adds to its deadline for earlier steps which it does not see.
+ */
 import type { SourceCode } from "../read/source.ts";
 import { isCode, quoted, sourceOf } from "../read/option-text.ts";
 import type { Written } from "./layout.ts";
