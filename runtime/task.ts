@@ -47,7 +47,7 @@ export interface WakeCondition {
   readonly kind: "EpochReached" | "TimeoutAt" | "NewEvents" | "EventMatching" | "ThresholdEvents";
   /** Label of the step that waits. */
   readonly step: string;
-  /** The deadline. */
+  /** The epoch at which the wait ends or times out. */
   readonly epoch: number;
   /** The epoch at which the wait began. */
   readonly since: number;
@@ -63,7 +63,10 @@ export interface WakeCondition {
   readonly isExternal?: true;
 }
 
-/** Whether the wait is for something in this process, such as the backlog or the store. */
+/**
+ * Whether the wait is for something in this process, such as its store or its queue of unread
+ * messages.
+ */
 export function isLocal({ epoch, from }: WakeCondition): boolean {
   return epoch === Infinity && from.length === 0;
 }

@@ -6,7 +6,7 @@ import { deflateRawSync, inflateRawSync } from "node:zlib";
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/index.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
-import { actKinds } from "../../runtime/verify/stride.ts";
+import { actKinds } from "../../runtime/verify/move-runner.ts";
 import type { TraceStep } from "../../runtime/verify/trace.ts";
 import { inferredWaits } from "./inferred-waits.ts";
 import type { Arrow, Explored, Lane, Moment, ShownRun } from "./model.ts";

@@ -6,7 +6,7 @@ import { accepted } from "../../dsl/model/action.ts";
 import type { AnyAmount } from "../../dsl/model/amount.ts";
 import { allNodes, changedBody, isEventWait } from "../../dsl/projection/script.ts";
 import type { Script, ScriptBranches, ScriptNode } from "../../dsl/projection/script.ts";
-import { unchecked } from "../../runtime/simulator/edit.ts";
+import { withoutSchemaCheck } from "../../runtime/simulator/edit.ts";
 import { secondsOf } from "../../dsl/model/duration.ts";
 
 /**
@@ -37,7 +37,7 @@ function withoutDate(node: ScriptNode): ScriptNode {
  */
 function withStubs(node: ScriptNode): ScriptNode {
   if (isEventWait(node)) {
-    const waits = { event: unchecked(node.event), accept: () => accepted };
+    const waits = { event: withoutSchemaCheck(node.event), accept: () => accepted };
     const within = constantOr(node.within, 10);
     return node.instruction === "AwaitThreshold"
       ? { ...node, ...waits, within, atLeast: constantOr(node.atLeast, 2) }
@@ -45,7 +45,7 @@ function withStubs(node: ScriptNode): ScriptNode {
   }
   switch (node.instruction) {
     case "WriteToLedger":
-      return { ...node, event: unchecked(node.event), payload: () => ({}) };
+      return { ...node, event: withoutSchemaCheck(node.event), payload: () => ({}) };
     case "Compute":
       return { ...node, action: () => ({}) };
     case "Branch":

@@ -3,7 +3,7 @@
  * page's worker.
  */
 import type { Script } from "../../dsl/projection/script.ts";
-import { deciding } from "../../runtime/simulator/edit.ts";
+import { forceBranches } from "../../runtime/simulator/edit.ts";
 import { runScenario } from "../../runtime/simulator/index.ts";
 import type { Scenario, Trial } from "../../runtime/simulator/index.ts";
 import { durationText } from "../output/duration.ts";
@@ -36,7 +36,7 @@ export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> 
         ...(streamIterations !== undefined && { streamIterations }),
       }
     : trial;
-  const scripts = mapScripts(played, (script) => deciding(script, branches));
+  const scripts = mapScripts(played, (script) => forceBranches(script, branches));
   const recorder = new Recorder(new Cast(scripts, usesPlaceholders ? undefined : trial.server));
   const { broken } = await runScenario({ ...played, scripts }, scenario, recorder);
   const run = recorder.run(scenario.devices);

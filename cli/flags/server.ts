@@ -8,7 +8,7 @@ import type { Participants } from "../../dsl/model/role.ts";
 import { participantsOf } from "../../runtime/simulator/trial.ts";
 import type { Trial } from "../../runtime/simulator/trial.ts";
 import { deviceNames } from "../../runtime/simulator/world/device.ts";
-import { requireServable } from "../../runtime/verify/world.ts";
+import { requireServable } from "../../runtime/verify/model-setting.ts";
 
 export function serverOption(): Option {
   return new Option(

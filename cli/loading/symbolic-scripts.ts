@@ -17,7 +17,7 @@ import type { ProjectedBody, ProjectedCall, ProjectedNode } from "../../dsl/proj
 import { recursionsOf } from "../../dsl/projection/iterations.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { abortPayload, anything } from "../../runtime/schema.ts";
-import type { StepMeaning } from "../../runtime/verify/world.ts";
+import type { StepMeaning } from "../../runtime/verify/model-setting.ts";
 
 /** A choreography in the form that the model checker takes. */
 export interface SymbolicProtocol {

@@ -16,7 +16,10 @@ export interface Wording {
   /** Stands for an object without fields inside another value. */
   readonly emptyObject: string;
   readonly equivocation: (step: string, iteration: number) => string;
-  /** @param position of the two events in their author's chain, from 1 */
+  /**
+   * Describes two events with one sequence number.
+   * @param position of the two events in their author's chain, from 1
+   */
   readonly fork: (position: number) => string;
   readonly noVotes: (change: string) => string;
   readonly noRole: (author: string) => string;

@@ -42,25 +42,25 @@ export function listsOf(body: ScriptBody): readonly ScriptBody[] {
 }
 
 /** Returns the script with `node` replaced by the nodes in `by`. */
-export function replaced(script: Script, node: ScriptNode, by: ScriptBody): Script {
-  return changed(script, (body) => body.flatMap((each) => (each === node ? by : [each])));
+export function replaceNode(script: Script, node: ScriptNode, by: ScriptBody): Script {
+  return mapStepLists(script, (body) => body.flatMap((each) => (each === node ? by : [each])));
 }
 
 /** Returns the script with `node` moved before or after `other`, which is in the same list. */
-export function moved(
+export function moveNode(
   script: Script,
   node: ScriptNode,
   side: "before" | "after",
   other: ScriptNode,
 ): Script {
   const place = side === "before" ? [node, other] : [other, node];
-  return changed(script, (body) =>
+  return mapStepLists(script, (body) =>
     body.flatMap((each) => (each === node ? [] : each === other ? place : [each])),
   );
 }
 
 /** Applies `change` to every list of steps in the script, outer lists first. */
-function changed(script: Script, change: (body: ScriptBody) => ScriptBody): Script {
+function mapStepLists(script: Script, change: (body: ScriptBody) => ScriptBody): Script {
   return { ...script, steps: changedBody(script.steps, change) };
 }
 
@@ -73,14 +73,14 @@ export function withPayload(node: EventWrite, change: (honest: unknown) => unkno
  * Passes every payload of the script through `change`, including those of the scripts that it
  * calls.
  */
-export function rewritten(
+export function mapPayloads(
   script: Script,
   change: (node: EventWrite, honest: unknown) => unknown,
 ): Script {
-  return changed(script, (body) =>
+  return mapStepLists(script, (body) =>
     body.map((node) => {
       if (node.instruction === "RunSubProtocol") {
-        return { ...node, script: rewritten(node.script, change) };
+        return { ...node, script: mapPayloads(node.script, change) };
       }
       return isEventWrite(node) ? withPayload(node, (honest) => change(node, honest)) : node;
     }),
@@ -88,8 +88,8 @@ export function rewritten(
 }
 
 /** Forces the script's choices. `branches` maps a choice's label to the branch to take. */
-export function deciding(script: Script, branches: Readonly<Record<string, string>>): Script {
-  return changed(script, (body) =>
+export function forceBranches(script: Script, branches: Readonly<Record<string, string>>): Script {
+  return mapStepLists(script, (body) =>
     body.map((node) => {
       if (node.instruction !== "Branch" || node.decide === undefined) return node;
       const branch = branches[node.label];
@@ -112,7 +112,7 @@ export function ignoringFailures(script: Script, payloads: ReadonlyMap<string, u
       }
     };
   };
-  return changed(script, (body) =>
+  return mapStepLists(script, (body) =>
     body.map((node): ScriptNode => {
       if (isEventWrite(node)) {
         return { ...node, payload: attempt(payloadOf(node), payloads.get(node.label)) };
@@ -137,7 +137,7 @@ const MAX_REPEATS = 20;
  * them. If one was removed, the loop would never reach `atMost`, and could write for ever while no
  * time passes.
  */
-export function bounded(script: Script): Script {
+export function boundLoops(script: Script): Script {
   const labels = new Set(allNodes(script.steps).map(({ label }) => label));
   const uncounted = new Set(
     (script.recursions ?? [])
@@ -149,7 +149,7 @@ export function bounded(script: Script): Script {
     repeats += 1;
     if (repeats > MAX_REPEATS) throw new RangeError("the changed script repeats without end");
   });
-  return changed(script, (body) =>
+  return mapStepLists(script, (body) =>
     body.flatMap((node) =>
       node.instruction === "Again" && uncounted.has(node.label) ? [count, node] : [node],
     ),
@@ -157,7 +157,7 @@ export function bounded(script: Script): Script {
 }
 
 /** Returns the same event type with a schema that accepts any payload. */
-export function unchecked(event: AnyEvent): AnyEvent {
+export function withoutSchemaCheck(event: AnyEvent): AnyEvent {
   const validate = (value: unknown) => ({ value });
   return { ...event, schema: { "~standard": { version: 1, vendor: "attacker", validate } } };
 }

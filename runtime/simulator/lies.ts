@@ -4,7 +4,7 @@ import type { AnyEvent } from "../../dsl/model/event.ts";
 import { validatePayload } from "../event/record.ts";
 
 /** One forgery of a payload. */
-export interface Lie {
+export interface Forgery {
   readonly kind: Kind;
   /** The changed field and the kind of change, such as `element=zeros`. */
   readonly name: string;
@@ -28,16 +28,16 @@ const kinds = ["other", "moved", "unfit", "empty", "zeros"] as const;
  * Lists the forgeries of `honest`, which is a payload of `event`.
  * @param names the device ids; a field that holds one is forged by putting in another
  */
-export function liesAbout(
+export function forgeriesOf(
   event: AnyEvent,
   honest: unknown,
   names: readonly string[],
-): readonly Lie[] {
+): readonly Forgery[] {
   const fits = (payload: unknown) => "value" in validatePayload(event, payload);
   return fieldsOf(honest).flatMap((path) => {
     const field = path.join(".");
     const changes = variants(valueAt(honest, path), names);
-    return kinds.flatMap((kind): readonly Lie[] => {
+    return kinds.flatMap((kind): readonly Forgery[] => {
       const change = changes[kind]?.find((each) => {
         const after = withField(honest, path, each);
         return kind === "other" ? fits(after) : kind !== "unfit" || !fits(after);
@@ -67,7 +67,7 @@ function variants(value: unknown, names: readonly string[]): Partial<Record<Kind
     const { length } = value;
     const isZero = value.every((byte) => byte === 0);
     return {
-      other: length === 0 ? [() => new Uint8Array(32)] : [flipped],
+      other: length === 0 ? [() => new Uint8Array(32)] : [flipBit],
       unfit,
       ...(length === 0 ? {} : { empty: [() => new Uint8Array()] }),
       ...(isZero ? {} : { zeros: [() => new Uint8Array(length)] }),
@@ -75,7 +75,7 @@ function variants(value: unknown, names: readonly string[]): Partial<Record<Kind
   }
   if (Array.isArray(value)) {
     if (value.length === 0) return { unfit };
-    return { ...(value.length === 1 ? {} : { moved: [moved] }), unfit, empty: [() => []] };
+    return { ...(value.length === 1 ? {} : { moved: [rotateItems] }), unfit, empty: [() => []] };
   }
   if (isDate(value)) return { other: [() => new Date(value.getTime() + 1)], unfit };
   switch (typeof value) {
@@ -107,12 +107,12 @@ function variants(value: unknown, names: readonly string[]): Partial<Record<Kind
   }
 }
 
-function flipped(value: unknown): unknown {
+function flipBit(value: unknown): unknown {
   if (!isBytes(value)) return value;
   return value.map((byte, index) => (index === 0 ? byte ^ 2 : byte));
 }
 
-function moved(value: unknown): unknown {
+function rotateItems(value: unknown): unknown {
   const items: readonly unknown[] = Array.isArray(value) ? value : [];
   return [...items.slice(1), ...items.slice(0, 1)];
 }

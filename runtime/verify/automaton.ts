@@ -1,6 +1,8 @@
 /**
- * Models a device as a finite automaton for the model checker. Each move is guarded by conditions
- * on the ledger.
+ * Models a device as a finite automaton for the model checker. A state is the device's position in
+ * its scripts, plus the slots that it has written, where a slot names one event. Each move is
+ * guarded by conditions on other devices' slots. States and moves are computed on demand, by
+ * running the interpreter.
  */
 import { start } from "../interpreter/interpreter.ts";
 import { addresseesAt } from "../interpreter/request.ts";
@@ -10,9 +12,9 @@ import type { Condition } from "./condition.ts";
 import type { PlannedMove } from "./moves.ts";
 import { PlaceKeys, activePlaces } from "./place.ts";
 import type { Place } from "./place.ts";
-import { Stride, abortSlot, heldSlot, eventSlot } from "./stride.ts";
-import type { Act } from "./stride.ts";
-import type { Player, ModelSetting } from "./world.ts";
+import { MoveRunner, abortSlot, heldSlot, eventSlot } from "./move-runner.ts";
+import type { Act } from "./move-runner.ts";
+import type { Player, ModelSetting } from "./model-setting.ts";
 
 /** A device's final state in the model. */
 export interface DeviceEnd {
@@ -80,12 +82,13 @@ export class Automaton {
     this.#keys = new PlaceKeys(options.isMinimal === true ? isTracked : undefined);
   }
 
+  /** Returns the id of a device's initial state. */
   first({ name, script }: Player): number {
     const { participants } = this.#setting;
     const params = this.#setting.paramsOf(script, participants);
-    const stride = this.#stride(name, []);
-    const place = stride.settle(start(script, { params, participants }), "");
-    return this.#arrived(stride, place);
+    const runner = this.#newRunner(name, []);
+    const place = runner.settle(start(script, { params, participants }), "");
+    return this.#stateAfter(runner, place);
   }
 
   stateOf(id: number): DeviceState {
@@ -108,6 +111,7 @@ export class Automaton {
     return this.#texts[id] ?? "";
   }
 
+  /** Returns the id of a state, adding the state if no equivalent one exists. */
   intern({ place, ending, heard, ...state }: Omit<DeviceState, "id">): number {
     const written = this.#options.isMinimal === true ? bySession(state.written) : state.written;
     const at = place === undefined ? ending : this.#keys.of(place);
@@ -132,60 +136,61 @@ export class Automaton {
     const crashes = this.#options.canCrash ? this.#crashes(state, place) : [];
     if (this.#options.isLazy) return [...moves, ...crashes];
     return [
-      ...moves.flatMap((move) => delivered(move, heard)),
+      ...moves.flatMap((move) => requireDelivery(move, heard)),
       ...crashes,
       ...this.#deliveries(state, moves),
     ];
   }
 
+  /** Runs a planned move in the interpreter, and returns it with its target state. */
   #move(plan: PlannedMove, place: Place, { written, heard }: DeviceState, name: string): Move {
-    const stride = this.#stride(name, written);
+    const runner = this.#newRunner(name, written);
     const { when, act, branch, isLate } = plan;
-    if (act !== undefined) stride.acts.push(act);
+    if (act !== undefined) runner.acts.push(act);
     if (this.#options.hasHistory === true)
-      for (const read of readsOf(when)) stride.written.add(read);
-    const count = stride.written.size;
-    let next = plan.go(stride, place);
+      for (const read of readsOf(when)) runner.written.add(read);
+    const count = runner.written.size;
+    let next = plan.go(runner, place);
     const repeated = this.#options.isFused
-      ? new Planner(this.#setting, name).repeatedSelection(next, stride.written)
+      ? new Planner(this.#setting, name).repeatedSelection(next, runner.written)
       : undefined;
     if (repeated !== undefined) {
-      if (repeated.act !== undefined) stride.acts.push(repeated.act);
-      next = repeated.go(stride, next);
+      if (repeated.act !== undefined) runner.acts.push(repeated.act);
+      next = repeated.go(runner, next);
     }
     // Fuse a read with the write that follows it, because no other device can observe the state in
     // between.
     const [only, ...others] = activePlaces(next);
     const pending = only?.place.state.pending;
     const isWrite = pending?.kind === "WriteToLedger" && pending.to === undefined;
-    if (this.#options.isFused && isWrite && others.length === 0 && stride.written.size === count) {
-      next = stride.write(next, only?.path ?? []);
+    if (this.#options.isFused && isWrite && others.length === 0 && runner.written.size === count) {
+      next = runner.write(next, only?.path ?? []);
     }
-    const to = this.#arrived(stride, next, heard);
+    const to = this.#stateAfter(runner, next, heard);
     const kind = isLate === true ? "late" : "step";
-    return { when, kind, to, acts: stride.acts, ...(branch === undefined ? {} : { branch }) };
+    return { when, kind, to, acts: runner.acts, ...(branch === undefined ? {} : { branch }) };
   }
 
-  /** Returns the id of the state after a stride. A device that ends releases its locks. */
-  #arrived(stride: Stride, place: Place, heard: readonly string[] = []): number {
+  /** Returns the id of the state after a move. A device that ends releases its locks. */
+  #stateAfter(runner: MoveRunner, place: Place, heard: readonly string[] = []): number {
     const end = place.state.pending;
     if (end?.kind !== "Return" && end?.kind !== "Abort") {
-      return this.intern({ place, written: [...stride.written], heard });
+      return this.intern({ place, written: [...runner.written], heard });
     }
-    stride.releaseLocks(heldSlot(""));
+    runner.releaseLocks(heldSlot(""));
     if (end.kind === "Return") {
       const results = end.label === undefined ? [] : [end.result];
       const ending = { kind: "returned", results } as const;
-      stride.acts.push({ kind: "returns", text: "completes" });
-      return this.intern({ ending, written: [...stride.written], heard: [] });
+      runner.acts.push({ kind: "returns", text: "completes" });
+      return this.intern({ ending, written: [...runner.written], heard: [] });
     }
-    stride.acts.push({ kind: "aborts", text: "aborts" });
-    const written = [...stride.written, abortSlot("")];
+    runner.acts.push({ kind: "aborts", text: "aborts" });
+    const written = [...runner.written, abortSlot("")];
     return this.intern({ ending: { kind: "gave up" }, written, heard: [] });
   }
 
-  #stride(name: string, written: readonly string[]): Stride {
-    return new Stride(this.#setting, name, this.#options, written);
+  #newRunner(name: string, written: readonly string[]): MoveRunner {
+    return new MoveRunner(this.#setting, name, this.#options, written);
   }
 
   /**
@@ -279,7 +284,7 @@ function isDelivered({ most }: Condition): boolean {
  * Rewrites a move to depend on delivered events instead of the global ledger. Returns no move if
  * too few were delivered.
  */
-function delivered(move: Move, heard: readonly string[]): readonly Move[] {
+function requireDelivery(move: Move, heard: readonly string[]): readonly Move[] {
   const isMet = (condition: Condition): boolean => {
     const known = condition.among.filter((one) => heard.includes(heardOf(condition, one).text));
     return !isDelivered(condition) || known.length >= condition.least;

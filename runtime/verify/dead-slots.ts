@@ -1,7 +1,8 @@
 /**
- * Dead-data reduction: removes the slots that no device can still test, so that states which differ
- * only in their past merge. A device's future tests are found by exploring its automaton with every
- * condition assumed true.
+ * A state-space reduction of the model checker. A device's state lists the events that it has
+ * written, each as a slot name. This removes the slots that no device can still test, so that
+ * states which differ only in their past merge. A device's future tests are found by exploring its
+ * automaton with every condition assumed true.
  */
 import type { Automaton } from "./automaton.ts";
 
@@ -24,7 +25,7 @@ export class DeadSlots {
   readonly #isKept: (slot: string) => boolean;
   readonly #bits = new Map<string, Slots>();
   /** The slots that a device can still test, by player and device state. */
-  readonly #asked: Map<number, Slots>[];
+  readonly #testable: Map<number, Slots>[];
   readonly #removable = new Map<number, Slots>();
   readonly #stripped = new Map<number, Map<Slots, number>>();
   #moves = 0;
@@ -37,24 +38,25 @@ export class DeadSlots {
     this.#automaton = automaton;
     this.#names = names;
     this.#isKept = isKept;
-    this.#asked = names.map(() => new Map<number, Slots>());
+    this.#testable = names.map(() => new Map<number, Slots>());
   }
 
+  /** Returns the global state without its dead slots. */
   removeFrom(world: GlobalState): GlobalState {
-    const live = world.reduce((slots, id, player) => slots | this.#askedBy(player, id, 0), 0n);
+    const live = world.reduce((slots, id, player) => slots | this.#testableFrom(player, id, 0), 0n);
     return world.map((id) => this.#without(id, ~live));
   }
 
   /** The slots in the conditions of all moves that can follow the state `id`. */
-  #askedBy(player: number, id: number, depth: number): Slots {
-    const known = this.#asked[player]?.get(id);
+  #testableFrom(player: number, id: number, depth: number): Slots {
+    const known = this.#testable[player]?.get(id);
     if (known !== undefined) return known;
     // Explore the state without its own slots, which tests at least the same slots and is shared by
     // more states.
     const bare = this.#without(id, ALL);
     const slots =
-      bare === id ? this.#explore(player, id, depth) : this.#askedBy(player, bare, depth);
-    this.#asked[player]?.set(id, slots);
+      bare === id ? this.#explore(player, id, depth) : this.#testableFrom(player, bare, depth);
+    this.#testable[player]?.set(id, slots);
     return slots;
   }
 
@@ -66,12 +68,15 @@ export class DeadSlots {
     let asked = 0n;
     for (const { when, to } of moves) {
       asked |= this.#setOf(when.flatMap(({ slots, without = [] }) => [...slots, ...without]));
-      asked |= this.#askedBy(player, to, depth + 1);
+      asked |= this.#testableFrom(player, to, depth + 1);
       if (asked === ALL) break;
     }
     return asked;
   }
 
+  /**
+   * Returns the id of the state `id` without the given slots, except those that a property reads.
+   */
   #without(id: number, slots: Slots): number {
     const dead = this.#removableIn(id) & slots;
     if (dead === 0n) return id;

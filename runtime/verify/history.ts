@@ -1,10 +1,11 @@
 /**
- * Computes vector clocks for each device's writes and reads in the outermost session of a modelled
- * run.
+ * Computes vector clocks for each device's writes and reads in the outermost session of a run that
+ * the model checker has found. The check of `undo` needs them, because a role's decision depends on
+ * which events were in an abort's causal past.
  */
 import type { DeviceState } from "./automaton.ts";
 import type { Condition } from "./condition.ts";
-import { UNDOABLE, abortSlot, heldSlot } from "./stride.ts";
+import { UNDOABLE, abortSlot, heldSlot } from "./move-runner.ts";
 
 /** A vector clock: for each device, the number of its events in a causal past. */
 export type Clock = readonly number[];
@@ -39,10 +40,11 @@ export function isHistory(slot: string): boolean {
   return !isOther && slot !== abortSlot("");
 }
 
-export function joined(one: Clock, other: Clock): Clock {
+export function mergeClocks(one: Clock, other: Clock): Clock {
   return one.map((count, device) => Math.max(count, other[device] ?? 0));
 }
 
+/** Checks whether the causal past `one` is contained in `other`. */
 export function isWithin(one: Clock, other: Clock): boolean {
   return one.every((count, device) => count <= (other[device] ?? 0));
 }
@@ -85,7 +87,7 @@ function historyOf(
       const counts = events.map((each) => each.clock[at] ?? 0).toSorted((a, b) => a - b);
       return counts[Number(least) - 1] ?? 0;
     });
-    clock = joined(clock, seen);
+    clock = mergeClocks(clock, seen);
   }
   const returned = ending?.kind === "returned" ? clock : undefined;
   return { sent, returned, hasUndo: written.includes(UNDOABLE) };

@@ -1,6 +1,7 @@
 /**
- * Enumerates a device's possible moves at a position in its script, each with its conditions on the
- * ledger.
+ * Enumerates a device's possible moves at a position in its script, for the model checker. Each
+ * move has conditions on which devices have written which slots (event names), and a function that
+ * computes the next position.
  *
  * The event of a `failover` step can count if it was written, and can be skipped if its wait can
  * time out or its author has aborted. With `--timeouts any`, a member can time out before it learns
@@ -21,10 +22,17 @@ import { callQuorum } from "./each.ts";
 import { activePlaces, allPlaces, followedBlocks } from "./place.ts";
 import type { Pending, Place, PlacePath, Standing } from "./place.ts";
 import { shortConditions } from "./short-wait.ts";
-import { abortSlot, eventSlot, heldSlot, playersOf, symbolicPayload, voteSlot } from "./stride.ts";
-import type { Act, Stride } from "./stride.ts";
-import { modelInputError } from "./world.ts";
-import type { StepMeaning, ModelSetting } from "./world.ts";
+import {
+  abortSlot,
+  eventSlot,
+  heldSlot,
+  playersOf,
+  symbolicPayload,
+  voteSlot,
+} from "./move-runner.ts";
+import type { Act, MoveRunner } from "./move-runner.ts";
+import { modelInputError } from "./model-setting.ts";
+import type { StepMeaning, ModelSetting } from "./model-setting.ts";
 
 /** A move whose successor state has not been computed yet. */
 export interface PlannedMove {
@@ -38,7 +46,7 @@ export interface PlannedMove {
   readonly branch?: string;
   /** The slot of the shared decision that the move makes. */
   readonly decides?: string;
-  readonly go: (stride: Stride, place: Place) => Place;
+  readonly go: (runner: MoveRunner, place: Place) => Place;
 }
 
 type Waiting = Pending<"AwaitEvent" | "AwaitThreshold">;
@@ -54,25 +62,25 @@ export class Planner {
 
   /**
    * Returns the device's next moves, from all active positions in its scripts.
-   * @param isMinimal if true, omits the timeouts that only suspend a block of a race. If a wait can
-   * fail at any moment, the role can equally leave that block idle, and time out at the race or
-   * once the block has won.
+   * @param isMinimal if true, and any wait can time out at any moment, omits timeouts inside the
+   * blocks of a race that another role decides. They add no behaviour: the role can instead leave
+   * that block idle, and time out at the race or once the block has won
    */
   plansIn(place: Place, written: ReadonlySet<string>, isMinimal: boolean): readonly PlannedMove[] {
     const all = allPlaces(place);
     const isReduced = isMinimal && this.#setting.timeouts === "any";
     const followed = isReduced ? all.flatMap((each) => followedBlocks(each.place)) : [];
-    return all.flatMap((standing) => {
+    return all.flatMap((located) => {
       const {
         inner,
         winner,
         state: { pending },
-      } = standing.place;
+      } = located.place;
       if (pending?.kind === "Fork" && pending.race && winner === undefined)
-        return this.#racing(standing, pending.race);
-      if (inner.length > 0) return this.#leaving(standing);
-      const plans = this.#plansAt(standing, written);
-      return followed.includes(standing.place)
+        return this.#raceMoves(located, pending.race);
+      if (inner.length > 0) return this.#abandonCallMoves(located);
+      const plans = this.#plansAt(located, written);
+      return followed.includes(located.place)
         ? plans.filter((plan) => plan.isTimeout !== true)
         : plans;
     });
@@ -84,39 +92,42 @@ export class Planner {
    */
   repeatedSelection(place: Place, written: ReadonlySet<string>): PlannedMove | undefined {
     return activePlaces(place)
-      .flatMap((standing) => {
-        const { pending } = standing.place.state;
+      .flatMap((located) => {
+        const { pending } = located.place.state;
         const isSelection = pending?.kind === "Compute" && pending.names !== undefined;
-        return isSelection ? this.#computing(standing, pending) : [];
+        return isSelection ? this.#computeMoves(located, pending) : [];
       })
       .find(({ decides }) => decides !== undefined && written.has(decides));
   }
 
-  #plansAt(standing: Standing, written: ReadonlySet<string>): readonly PlannedMove[] {
-    const { path, place } = standing;
+  #plansAt(located: Standing, written: ReadonlySet<string>): readonly PlannedMove[] {
+    const { path, place } = located;
     const { pending } = place.state;
-    const answers = (result: InstructionResult) => (stride: Stride, all: Place) =>
-      stride.answer(all, path, result);
+    const answers = (result: InstructionResult) => (runner: MoveRunner, all: Place) =>
+      runner.answer(all, path, result);
     switch (pending?.kind) {
       case "WriteToLedger":
-        return [{ when: [], go: (stride, all) => stride.write(all, path) }];
+        return [{ when: [], go: (runner, all) => runner.write(all, path) }];
       case "Compute":
-        return this.#computing(standing, pending);
+        return this.#computeMoves(located, pending);
       case "AwaitEvent":
       case "AwaitThreshold":
-        if ("failover" in pending) return this.#voting(standing, pending);
-        return [...this.#waiting(standing, pending, written), ...this.#failures(standing, pending)];
+        if ("failover" in pending) return this.#failoverMoves(located, pending);
+        return [
+          ...this.#waitMoves(located, pending, written),
+          ...this.#failureMoves(located, pending),
+        ];
       case "AwaitBranch":
         return [
-          ...this.#offered(standing, pending),
-          ...(awaitsInterrupt(pending) ? this.#ended(standing) : this.#failures(standing)),
+          ...this.#branchMoves(located, pending),
+          ...(awaitsInterrupt(pending) ? this.#abortMoves(located) : this.#failureMoves(located)),
         ];
       case "AwaitAbort": {
         const among = membersOf(place.state.session.participants, pending.from);
         const when = [{ slots: [abortSlot(place.session)], among, least: 1 }];
         const text = `sees that ${pending.from} aborted`;
         const go = answers({ kind: "Failed", error: modelError("Aborted", text) });
-        return [{ when, act: { kind: "does", text }, go }, ...this.#failures(standing)];
+        return [{ when, act: { kind: "does", text }, go }, ...this.#failureMoves(located)];
       }
       case "WaitEpochs": {
         const act = {
@@ -125,13 +136,13 @@ export class Planner {
           text: `finishes sleeping at ${pending.label}`,
         } as const;
         const rested = { when: [], act, go: answers({ kind: "Acknowledged" }) };
-        return [rested, ...this.#ended(standing), ...this.#vetoes(standing, pending)];
+        return [rested, ...this.#abortMoves(located), ...this.#vetoMoves(located, pending)];
       }
       case "CheckForEvent":
-        return this.#checks(standing, pending);
+        return this.#checkMoves(located, pending);
       case "RunSubProtocol":
-        return [this.#acquiring(standing, pending), ...this.#failures(standing)];
-      // Final instructions have no moves, and `Stride` runs the purely local ones.
+        return [this.#acquireMove(located, pending), ...this.#failureMoves(located)];
+      // Final instructions have no moves, and `MoveRunner` runs the purely local ones.
       case "EndOfBlock":
       case "Return":
       case "Abort":
@@ -148,8 +159,8 @@ export class Planner {
    * That is a separate move, so several blocks can have ended by then, and it can crash in between.
    * The other roles wait for the record while their blocks continue.
    */
-  #racing(standing: Standing, race: RaceRun): readonly PlannedMove[] {
-    const { path, place } = standing;
+  #raceMoves(located: Standing, race: RaceRun): readonly PlannedMove[] {
+    const { path, place } = located;
     const { node, wanted } = race;
     const { role, protocol } = place.state.script;
     const among = this.#wantedBy(wanted, place).members;
@@ -159,9 +170,9 @@ export class Planner {
       when: [],
       act: { kind: "writes", label, winner: block, text: `records that ${block} has won` },
       branch: `${protocol}: ${node.label}: ${block}`,
-      go: (stride, all) => {
-        stride.written.add(slotOf(block));
-        return stride.win(all, path, race, block);
+      go: (runner, all) => {
+        runner.written.add(slotOf(block));
+        return runner.win(all, path, race, block);
       },
     });
     const learnt = (block: string): PlannedMove => ({
@@ -172,48 +183,55 @@ export class Planner {
         text: `learns that ${block} has won`,
         heard: { slot: slotOf(block), among },
       },
-      go: (stride, all) => stride.win(all, path, race, block),
+      go: (runner, all) => runner.win(all, path, race, block),
     });
     if (role !== node.first)
-      return [...blocksOf(node.label).map(learnt), ...this.#failures(standing)];
+      return [...blocksOf(node.label).map(learnt), ...this.#failureMoves(located)];
     const ended = Object.keys(node.blocks).filter(
       (_, at) => place.inner[at]?.state.pending?.kind === "EndOfBlock",
     );
-    return [...ended.map(recorded), ...this.#ended(standing)];
+    return [...ended.map(recorded), ...this.#abortMoves(located)];
   }
 
   /**
    * Returns the moves that abandon a nested session at its next wait, because the caller's session
    * has ended or timed out.
    */
-  #leaving(standing: Standing): readonly PlannedMove[] {
-    const { place } = standing;
+  #abandonCallMoves(located: Standing): readonly PlannedMove[] {
+    const { place } = located;
     const { pending } = place.state;
     const isBusy = allPlaces(place).some(({ place: { state, inner } }) => {
       const kind = state.pending?.kind;
       return inner.length === 0 && (kind === "WriteToLedger" || kind === "Compute");
     });
     if (pending?.kind !== "RunSubProtocol" || isBusy) return [];
-    return [...this.#ended(standing), ...this.#late(this.#overdue(standing, pending.label))];
+    return [
+      ...this.#abortMoves(located),
+      ...this.#atDeadline(this.#callDeadlineMoves(located, pending.label)),
+    ];
   }
 
   /** Returns the move in which the deadline of a call with `each` passes. */
-  #overdue(standing: Standing, label: string): readonly PlannedMove[] {
-    const { path, place } = standing;
+  #callDeadlineMoves(located: Standing, label: string): readonly PlannedMove[] {
+    const { path, place } = located;
     const quorum = callQuorum(place.state);
     if (quorum === undefined) return [];
     const at = place.session + label;
-    if (!quorum.isOptional) return [this.#fails(standing, [], "Timeout", `times out at ${at}`)];
+    if (!quorum.isOptional)
+      return [this.#failingMove(located, [], "Timeout", `times out at ${at}`)];
     const act = { kind: "does", label: at, text: `continues without a quorum of ${at}` } as const;
     const result = { kind: "SubProtocol", result: 0 } as const;
-    return [{ when: [], act, go: (stride, all) => stride.answer(all, path, result) }];
+    return [{ when: [], act, go: (runner, all) => runner.answer(all, path, result) }];
   }
 
   /**
    * Returns the moves in which a `collect` ends before this device has computed its own
    * contribution.
    */
-  #overtaken({ path, place }: Standing, { open }: Pending<"Compute">): readonly PlannedMove[] {
+  #missedCollectMoves(
+    { path, place }: Standing,
+    { open }: Pending<"Compute">,
+  ): readonly PlannedMove[] {
     if (open === undefined) return [];
     const { step, wait } = open;
     const act = {
@@ -221,12 +239,12 @@ export class Planner {
       label: place.session + step,
       text: `has no answer for ${place.session}${step}`,
     } as const;
-    const go = (stride: Stride, all: Place) => stride.answer(all, path, { kind: "Overtaken" });
-    if (wait === undefined) return this.#late([{ when: [], act, go }]);
+    const go = (runner: MoveRunner, all: Place) => runner.answer(all, path, { kind: "Overtaken" });
+    if (wait === undefined) return this.#atDeadline([{ when: [], act, go }]);
     const { wanted, count, onTimeout } = wait;
     const { slot, members } = this.#wantedBy(wanted, place);
     const among = members.filter((member) => member !== this.#self);
-    const late = onTimeout === undefined ? [] : this.#late([{ when: [], act, go }]);
+    const late = onTimeout === undefined ? [] : this.#atDeadline([{ when: [], act, go }]);
     return [{ when: [{ slots: [slot], among, least: count }], act, go }, ...late];
   }
 
@@ -241,13 +259,18 @@ export class Planner {
     return { from: Object.keys(facts), ...present({ selector }) };
   }
 
-  #computing(standing: Standing, pending: Pending<"Compute">): readonly PlannedMove[] {
-    const { path, place } = standing;
+  /**
+   * Returns the moves of a computation: one for each branch or family member that it can choose, or
+   * else a single one. A decision that all devices derive from the same facts writes a slot, which
+   * prevents the others from deciding differently.
+   */
+  #computeMoves(located: Standing, pending: Pending<"Compute">): readonly PlannedMove[] {
+    const { path, place } = located;
     const { state, session } = place;
     const { protocol } = state.script;
     const { label, firsts } = pending;
-    const decided = (branch: string) => (stride: Stride, all: Place) =>
-      stride.answer(all, path, { kind: "Computed", value: branch });
+    const decided = (branch: string) => (runner: MoveRunner, all: Place) =>
+      runner.answer(all, path, { kind: "Computed", value: branch });
     const {
       from,
       picks,
@@ -270,20 +293,20 @@ export class Planner {
         if (from === undefined) return { ...way, when: [], go: decided(branch) };
         const slotFor = (each: string) => decisionSlot(selector, pending, from, session, each);
         const slots = values.filter((each) => each !== value).map(slotFor);
-        const go = (stride: Stride, all: Place) => {
-          stride.written.add(slotFor(value));
-          return decided(branch)(stride, all);
+        const go = (runner: MoveRunner, all: Place) => {
+          runner.written.add(slotFor(value));
+          return decided(branch)(runner, all);
         };
         const when = [{ slots, among: bound, least: 0, most: 0 }];
         return { ...way, when, decides: slotFor(value), go };
       });
     if (pending.names !== undefined) return plans(pending.names, (member) => member);
     if (firsts === undefined) {
-      const go = (stride: Stride, all: Place) =>
-        stride.answer(all, path, stride.computed(pending, protocol, session));
-      const own = this.#overtaken(standing, pending);
-      // Emit no act here: the computation only decides to contribute, and the write follows in the
-      // same move.
+      const go = (runner: MoveRunner, all: Place) =>
+        runner.answer(all, path, runner.computed(pending, protocol, session));
+      const own = this.#missedCollectMoves(located, pending);
+      // Emit no trace entry here: the computation only decides to contribute, and the write follows
+      // in the same move.
       if (own.length > 0) return [{ when: [], go }, ...own];
       return [
         { when: [], act: { kind: "does", label: session + label, text: `computes ${label}` }, go },
@@ -303,7 +326,7 @@ export class Planner {
   }
 
   /** Returns the moves that complete a wait with the events that have arrived. */
-  #waiting(
+  #waitMoves(
     { path, place }: Standing,
     pending: Waiting,
     written: ReadonlySet<string>,
@@ -321,20 +344,21 @@ export class Planner {
         pending.kind === "AwaitEvent"
           ? { kind: "Event", event }
           : { kind: "CollectedEvents", events };
-      return (stride, all) => stride.answer(all, path, result);
+      return (runner, all) => runner.answer(all, path, result);
     };
     const name = `${place.session}${wanted.label}`;
     const reads = { kind: "reads", label: name, text: `receives ${name}` } as const;
     if (!this.#setting.isTracked(wanted.label)) {
       const go = answer(undefined);
       const act = { ...reads, heard: { slot, among: members } };
-      // A pin needs to know that the quorum was reached, but not which devices formed it.
+      // A later step pins this collect, that is, broadcasts which contributions count. It needs to
+      // know that the quorum was reached, but not which devices formed it.
       const isCounted = isOptional && this.#setting.isPinned(wanted.label);
       const met = isCounted ? answer(Array.from({ length: need }, () => "")) : go;
       const enough = { when: [{ slots: [slot], among: members, least: need }], act, go: met };
       if (!isOptional) return [enough];
       const short = shortConditions(quorum, slots).map((each) => ({ when: [each], act, go }));
-      return [enough, ...short, ...this.#late([{ when: [], act, go }])];
+      return [enough, ...short, ...this.#atDeadline([{ when: [], act, go }])];
     }
     const sets = subsets(members).filter((set) => !isOwn || set.includes(this.#self));
     return sets.flatMap((set) => {
@@ -351,7 +375,7 @@ export class Planner {
       }));
       const silent = { slots: [slot], among: rest, least: 0, most: 0 };
       const isExact = this.#setting.timeouts === "late";
-      const late = this.#late([{ when: isExact ? [here, silent] : [here], act, go }]);
+      const late = this.#atDeadline([{ when: isExact ? [here, silent] : [here], act, go }]);
       return [...short, ...late];
     });
   }
@@ -360,8 +384,8 @@ export class Planner {
    * Returns the moves of a step with `failover`. The vote is modelled as one shared decision, which
    * needs a majority at the step.
    */
-  #voting(standing: Standing, pending: Waiting): readonly PlannedMove[] {
-    const { path, place } = standing;
+  #failoverMoves(located: Standing, pending: Waiting): readonly PlannedMove[] {
+    const { path, place } = located;
     const { wanted } = pending;
     const { participants } = place.state.session;
     const { slot, members } = this.#wantedBy(wanted, place);
@@ -380,10 +404,10 @@ export class Planner {
       act: counts
         ? { kind: "reads", label, text: `receives ${label}`, heard: { slot, among: members } }
         : { kind: "does", label, text: `learns that a majority timed out at ${label}` },
-      go: (stride, all) => {
-        stride.written.add(decided(counts));
+      go: (runner, all) => {
+        runner.written.add(decided(counts));
         const event = counts ? eventOf(slot, members[0] ?? "") : undefined;
-        return stride.answer(all, path, { kind: "Event", event });
+        return runner.answer(all, path, { kind: "Event", event });
       },
     });
     const step = { slot, left: abortSlot(place.session), isChecked: wanted.accept !== undefined };
@@ -396,9 +420,12 @@ export class Planner {
       outcome(true, { slots: [slot], among: members, least: 1 }),
       outcome(false, { slots: [decided(false)], among, least: 1, most: among.length }),
       ...shortConditions(quorumOf(pending, participants), step).map((each) => outcome(false, each)),
-      ...this.#late([outcome(false), this.#fails(standing, tooFew, "Timeout", "times out")]),
-      ...this.#ended(standing, pending),
-      this.#fails(standing, [gone], "Aborted", "sees that too many members aborted"),
+      ...this.#atDeadline([
+        outcome(false),
+        this.#failingMove(located, tooFew, "Timeout", "times out"),
+      ]),
+      ...this.#abortMoves(located, pending),
+      this.#failingMove(located, [gone], "Aborted", "sees that too many members aborted"),
     ];
   }
 
@@ -406,7 +433,7 @@ export class Planner {
    * Returns the moves that receive another role's choice. If the decider is iterations ahead and
    * has started several branches, the first that it wrote counts.
    */
-  #offered({ path, place }: Standing, pending: Pending<"AwaitBranch">): readonly PlannedMove[] {
+  #branchMoves({ path, place }: Standing, pending: Pending<"AwaitBranch">): readonly PlannedMove[] {
     const { label, alternatives } = pending;
     const slots = alternatives.map(({ wanted }) => this.#wantedBy(wanted, place).slot);
     return alternatives.map(({ branch, wanted }) => {
@@ -422,16 +449,21 @@ export class Planner {
           heard: { slot, among: members },
         },
         branch: `${place.state.script.protocol}: ${label}: ${branch}`,
-        go: (stride, all) => {
-          const chosen = stride.answer(all, path, { kind: "Chosen", branch });
-          return this.#follow(stride, chosen, path, symbolicPayload(slot, members[0] ?? ""));
+        go: (runner, all) => {
+          const chosen = runner.answer(all, path, { kind: "Chosen", branch });
+          return this.#deliverBranchEvent(
+            runner,
+            chosen,
+            path,
+            symbolicPayload(slot, members[0] ?? ""),
+          );
         },
       };
     });
   }
 
   /** Passes the event that announced a branch to the branch's first wait. */
-  #follow(stride: Stride, all: Place, path: PlacePath, told: string): Place {
+  #deliverBranchEvent(runner: MoveRunner, all: Place, path: PlacePath, told: string): Place {
     const at = activePlaces(all).find((each) => each.path.join() === path.join());
     if (at === undefined) return all;
     const { pending } = at.place.state;
@@ -442,17 +474,24 @@ export class Planner {
     if (pending?.kind === "AwaitBranch") {
       const way = pending.alternatives.find(({ wanted }) => isTold(wanted));
       if (way === undefined) return all;
-      const chosen = stride.answer(all, path, { kind: "Chosen", branch: way.branch });
-      return this.#follow(stride, chosen, path, told);
+      const chosen = runner.answer(all, path, { kind: "Chosen", branch: way.branch });
+      return this.#deliverBranchEvent(runner, chosen, path, told);
     }
     if (pending?.kind !== "AwaitEvent" || !isTold(pending.wanted)) return all;
     const { slot, members } = this.#wantedBy(pending.wanted, at.place);
     const isTracked = this.#setting.isTracked(pending.wanted.label);
     const event = isTracked ? eventOf(slot, members[0] ?? "") : eventOf("", "");
-    return stride.answer(all, path, { kind: "Event", event });
+    return runner.answer(all, path, { kind: "Event", event });
   }
 
-  #checks({ path, place }: Standing, pending: Pending<"CheckForEvent">): readonly PlannedMove[] {
+  /**
+   * Returns the moves of a check that does not wait: one for each subset of the events that may
+   * have arrived.
+   */
+  #checkMoves(
+    { path, place }: Standing,
+    pending: Pending<"CheckForEvent">,
+  ): readonly PlannedMove[] {
     const { label, wanted, collected } = pending;
     const { slot, members } = this.#wantedBy(wanted, place);
     const sets = this.#setting.isTracked(label) ? subsets(members) : [[]];
@@ -468,58 +507,62 @@ export class Planner {
         label: place.session + label,
         text: `checks ${label}`,
       } as const;
-      return { when, act, go: (stride, all) => stride.answer(all, path, result) };
+      return { when, act, go: (runner, all) => runner.answer(all, path, result) };
     });
   }
 
-  #acquiring({ path, place }: Standing, pending: Pending<"RunSubProtocol">): PlannedMove {
+  /**
+   * Returns the move that enters a call under a lock, enabled while no device outside the call
+   * holds that lock.
+   */
+  #acquireMove({ path, place }: Standing, pending: Pending<"RunSubProtocol">): PlannedMove {
     const { takes = "" } = this.#setting.meaning(place.state.script.protocol, pending.label);
     const party = playersOf(pending, place.state);
     const among = this.#setting.players
       .map(({ name }) => name)
       .filter((name) => !party.includes(name));
     const when = [{ slots: [heldSlot(takes)], among, least: 0, most: 0 }];
-    return { when, go: (stride, all) => stride.acquire(all, path) };
+    return { when, go: (runner, all) => runner.acquire(all, path) };
   }
 
   /**
    * Returns the moves that fail a wait, by an abort or a timeout. A wait for an interrupt has no
    * deadline.
    */
-  #failures(standing: Standing, pending?: Waiting): readonly PlannedMove[] {
+  #failureMoves(located: Standing, pending?: Waiting): readonly PlannedMove[] {
     if (pending !== undefined && (pending.onTimeout !== undefined || awaitsInterrupt(pending)))
-      return this.#ended(standing, pending);
-    const late = this.#late([
-      { ...this.#fails(standing, [], "Timeout", "times out"), isTimeout: true },
+      return this.#abortMoves(located, pending);
+    const late = this.#atDeadline([
+      { ...this.#failingMove(located, [], "Timeout", "times out"), isTimeout: true },
     ]);
-    return [...this.#ended(standing, pending), ...late];
+    return [...this.#abortMoves(located, pending), ...late];
   }
 
   /**
    * Returns the moves in which a family vetoes the session during a sleep. Each vetoing member
    * aborts on its own.
    */
-  #vetoes(standing: Standing, { veto, label }: Pending<"WaitEpochs">): readonly PlannedMove[] {
+  #vetoMoves(located: Standing, { veto, label }: Pending<"WaitEpochs">): readonly PlannedMove[] {
     if (veto === undefined) return [];
-    const { session, state } = standing.place;
+    const { session, state } = located.place;
     // A family that does not sleep stays in the session and can veto from wherever it is.
     if (!this.#setting.performs(state.script.protocol, veto.by, label)) {
-      return [this.#fails(standing, [], "Aborted", `is vetoed by ${veto.by}`)];
+      return [this.#failingMove(located, [], "Aborted", `is vetoed by ${veto.by}`)];
     }
     const among = membersOf(state.session.participants, veto.by);
     const when = [{ slots: [abortSlot(session)], among, least: veto.atLeast }];
     const own = among.includes(this.#self)
-      ? [this.#fails(standing, [], "Aborted", "vetoes the session")]
+      ? [this.#failingMove(located, [], "Aborted", "vetoes the session")]
       : [];
-    return [this.#fails(standing, when, "Aborted", "sees the vetoes"), ...own];
+    return [this.#failingMove(located, when, "Aborted", "sees the vetoes"), ...own];
   }
 
   /**
    * Returns the moves that fail a wait because the session was aborted, or too many of the awaited
    * members have aborted.
    */
-  #ended(standing: Standing, pending?: Waiting): readonly PlannedMove[] {
-    const { place } = standing;
+  #abortMoves(located: Standing, pending?: Waiting): readonly PlannedMove[] {
+    const { place } = located;
     const { participants } = place.state.session;
     const slots = [abortSlot(place.session)];
     const waited = pending === undefined ? undefined : this.#wantedBy(pending.wanted, place);
@@ -531,17 +574,18 @@ export class Planner {
     // A device that receives an abort also has all earlier events of its author.
     const left = { slots, without: waited === undefined ? [] : [waited.slot] };
     const decided = { ...left, among, least: 1 };
-    const over = this.#fails(standing, [decided], "Aborted", "receives an abort");
+    const over = this.#failingMove(located, [decided], "Aborted", "receives an abort");
     if (pending === undefined || waited === undefined || isOptional) return [over];
     // The model assumes that an event counts if a required wait needs it.
     const step = { slot: waited.slot, left: abortSlot(place.session), isChecked: false };
     const short = shortConditions(quorumOf(pending, participants), step).map((gone) =>
-      this.#fails(standing, [gone], "Aborted", "sees that too many members aborted"),
+      this.#failingMove(located, [gone], "Aborted", "sees that too many members aborted"),
     );
     return [over, ...short];
   }
 
-  #fails(
+  /** Returns a move that fails the current instruction under the given conditions. */
+  #failingMove(
     { path, place }: Standing,
     when: PlannedMove["when"],
     code: "Timeout" | "Aborted",
@@ -552,11 +596,11 @@ export class Planner {
     const label = at !== undefined && "wanted" in at ? at.wanted.label : "";
     const text = label === "" ? why : `${why} at ${place.session}${label}`;
     const act = { kind: "does", label: place.session + label, text } as const;
-    return { when, act, go: (stride, all) => stride.answer(all, path, result) };
+    return { when, act, go: (runner, all) => runner.answer(all, path, result) };
   }
 
   /** Applies the model's `timeouts` setting to moves that happen at a deadline. */
-  #late(plans: readonly PlannedMove[]): readonly PlannedMove[] {
+  #atDeadline(plans: readonly PlannedMove[]): readonly PlannedMove[] {
     switch (this.#setting.timeouts) {
       case "none":
         return [];
@@ -567,6 +611,7 @@ export class Planner {
     }
   }
 
+  /** Returns the slot of the awaited event, and the devices that can write it. */
   #wantedBy(wanted: Wanted, { state, session }: Place) {
     const { label, iteration, addressed } = wanted;
     const step = addressed === undefined ? label : addressedStep(label, this.#self);

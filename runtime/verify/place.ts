@@ -17,6 +17,7 @@ export interface Place {
 /** A path in the tree of places: the index into `inner` at each level. */
 export type PlacePath = readonly number[];
 
+/** A place, with its path from the root of the tree. */
 export interface Standing {
   readonly path: PlacePath;
   readonly place: Place;
@@ -59,9 +60,9 @@ export class PlaceKeys {
   readonly #isTracked: ((label: string) => boolean) | undefined;
 
   /**
-   * Starts with no script bodies numbered.
-   * @param isTracked if given, an untracked value is part of the key only while a pin can still
-   * read it
+   * Creates the key function of one automaton.
+   * @param isTracked whether the result or a shared decision depends on a step's value. If given,
+   * other values are part of the key only while a later write can read them
    */
   constructor(isTracked?: (label: string) => boolean) {
     this.#isTracked = isTracked;
@@ -78,7 +79,7 @@ export class PlaceKeys {
       named,
       selected,
       at,
-      this.#live(state),
+      this.#liveFacts(state),
       performed,
       sent,
       within,
@@ -86,7 +87,7 @@ export class PlaceKeys {
     ];
   }
 
-  #live(state: InterpreterState): Facts {
+  #liveFacts(state: InterpreterState): Facts {
     const isTracked = this.#isTracked;
     if (isTracked === undefined) return state.facts;
     const pinned = pinsAhead(state);
@@ -103,7 +104,10 @@ export class PlaceKeys {
   }
 }
 
-/** Returns the labels of the collects whose current value a later write can pin. */
+/**
+ * Returns the labels of the collects whose current value a later write can still need, because it
+ * pins them: it broadcasts which contributions count.
+ */
 function pinsAhead({ outer, frames, pending }: InterpreterState): readonly (string | undefined)[] {
   const pinsIn = (body: ScriptBody) =>
     allNodes(body).flatMap((node) => (node.instruction === "WriteToLedger" ? [node.pins] : []));

@@ -9,13 +9,13 @@ import { wonStep } from "../event/race.ts";
 import type { Automaton, DeviceState, Move } from "./automaton.ts";
 import type { Condition } from "./condition.ts";
 import { allPlaces } from "./place.ts";
-import { abortSlot, heldSlot } from "./stride.ts";
+import { abortSlot, heldSlot } from "./move-runner.ts";
 import type { Traits } from "./traits.ts";
-import type { Timeouts } from "./world.ts";
+import type { Timeouts } from "./model-setting.ts";
 
 type GlobalState = readonly number[];
 
-export class Precedence {
+export class PartialOrderReduction {
   readonly #automaton: Automaton;
   readonly #traits: Traits;
   /** True if any wait can time out at any moment. */
@@ -64,10 +64,14 @@ export class Precedence {
     return this.#traits.count(condition, world, could) < least;
   }
 
+  /**
+   * Checks whether a device may still come to satisfy the condition. `canEnd` means that any
+   * running device may still abort.
+   */
   #mayGet(state: DeviceState, { slots, without = [] }: Condition, canEnd: boolean): boolean {
     const { place, written } = state;
     if (place === undefined || without.some((slot) => written.includes(slot))) return false;
-    const ahead = this.#aheadOf(state);
+    const ahead = this.#futureWrites(state);
     return canEnd || slots.some((slot) => !isAbort(slot) && ahead.has(labelOf(slot)));
   }
 
@@ -79,12 +83,12 @@ export class Precedence {
     if (this.#canTimeOutAnytime) return true;
     return world.some((id) => {
       const state = this.#automaton.stateOf(id);
-      return state.written.some(isAbort) || this.#aheadOf(state).has(abortSlot(""));
+      return state.written.some(isAbort) || this.#futureWrites(state).has(abortSlot(""));
     });
   }
 
   /** Returns the labels of all steps that a device may still write. */
-  #aheadOf(state: DeviceState): ReadonlySet<string> {
+  #futureWrites(state: DeviceState): ReadonlySet<string> {
     const known = this.#ahead.get(state.id);
     if (known !== undefined) return known;
     const places = state.place === undefined ? [] : allPlaces(state.place);
@@ -108,6 +112,10 @@ export class Precedence {
   }
 }
 
+/**
+ * Returns the labels that these steps can write, including the abort slot if they can abort a
+ * session.
+ */
 function writtenIn(body: ScriptBody): readonly string[] {
   return allNodes(body).flatMap((node) => {
     // A call with `each` aborts the sessions that it no longer needs.
@@ -125,6 +133,10 @@ function writtenIn(body: ScriptBody): readonly string[] {
   });
 }
 
+/**
+ * Checks whether a condition is about a decision that all devices share. The slots of those are
+ * JSON arrays.
+ */
 function isDecision({ slots }: Condition): boolean {
   return slots.every((slot) => slot.startsWith("["));
 }

@@ -7,8 +7,8 @@ import { Automaton } from "./automaton.ts";
 import type { DeviceState, Move } from "./automaton.ts";
 import { hasTrait } from "./condition.ts";
 import type { Condition, Trait } from "./condition.ts";
-import { heldSlot } from "./stride.ts";
-import type { ModelSetting } from "./world.ts";
+import { heldSlot } from "./move-runner.ts";
+import type { ModelSetting } from "./model-setting.ts";
 
 /** Extracts a value on which no two devices may differ: the result, or the holder of a lock. */
 type AgreedValue = (state: DeviceState) => string | undefined;

@@ -6,11 +6,11 @@ import { Automaton } from "./automaton.ts";
 import type { Move } from "./automaton.ts";
 import { DeadSlots } from "./dead-slots.ts";
 import { isHistory } from "./history.ts";
-import { Precedence } from "./precedence.ts";
-import { heldSlot } from "./stride.ts";
+import { PartialOrderReduction } from "./precedence.ts";
+import { heldSlot } from "./move-runner.ts";
 import { Symmetry } from "./symmetry.ts";
 import { Traits } from "./traits.ts";
-import type { ModelSetting } from "./world.ts";
+import type { ModelSetting } from "./model-setting.ts";
 
 /** Switches for the state-space reductions. All are on by default. */
 export interface Reductions {
@@ -38,6 +38,10 @@ export interface SearchOptions {
   readonly onState?: (() => void) | undefined;
 }
 
+/**
+ * The properties that the model checker verifies, with their statements. A role is in doubt while
+ * it cannot tell whether to keep or undo its side effects.
+ */
 export const claims = Object.freeze({
   stuck: "every device ends",
   differ: "all returned results are equal",
@@ -87,10 +91,10 @@ export class StateSearch {
   readonly ends: GlobalState[] = [];
   readonly #options: SearchOptions;
   readonly #traits: Traits;
-  readonly #precedence: Precedence;
+  readonly #precedence: PartialOrderReduction;
   readonly #symmetry: Symmetry | undefined;
   readonly #dead: DeadSlots | undefined;
-  readonly #worlds: GlobalState[] = [];
+  readonly #states: GlobalState[] = [];
   readonly #parents: number[] = [];
   readonly #ids = new Map<string, number>();
   readonly #violations = new Map<Claim, number>();
@@ -109,7 +113,7 @@ export class StateSearch {
     this.names = setting.players.map(({ name }) => name);
     this.#roles = setting.players.map(({ script }) => script.role);
     this.#traits = new Traits(this.automaton, this.names);
-    this.#precedence = new Precedence(this.automaton, this.#traits, setting.timeouts);
+    this.#precedence = new PartialOrderReduction(this.automaton, this.#traits, setting.timeouts);
     this.#symmetry =
       reductions.symmetry === false ? undefined : new Symmetry(setting, this.automaton);
     const isKept = (slot: string): boolean =>
@@ -123,7 +127,7 @@ export class StateSearch {
   }
 
   get size(): number {
-    return this.#worlds.length;
+    return this.#states.length;
   }
 
   /**
@@ -131,13 +135,13 @@ export class StateSearch {
    * @returns false if the search stopped at the state limit
    */
   run(sought?: readonly Claim[]): boolean {
-    for (let at = 0; at < this.#worlds.length; at += 1) {
-      if (this.#worlds.length > this.#options.limit) return false;
+    for (let at = 0; at < this.#states.length; at += 1) {
+      if (this.#states.length > this.#options.limit) return false;
       if (sought?.every((property) => this.#violations.has(property)) === true) return true;
       this.#options.onState?.();
-      const world = this.#worlds[at] ?? [];
+      const world = this.#states[at] ?? [];
       const steps = this.#next(world);
-      this.#judge(world, at, steps);
+      this.#checkProperties(world, at, steps);
       for (const { world: next, move } of steps) {
         if (move.branch !== undefined) this.branches.add(move.branch);
         this.#add(next, at);
@@ -155,8 +159,8 @@ export class StateSearch {
     const canonical = this.#canonical(world).world;
     const key = keyOf(canonical);
     if (this.#ids.has(key)) return;
-    this.#ids.set(key, this.#worlds.length);
-    this.#worlds.push(canonical);
+    this.#ids.set(key, this.#states.length);
+    this.#states.push(canonical);
     this.#parents.push(parent);
   }
 
@@ -194,7 +198,11 @@ export class StateSearch {
       .map((move) => ({ player, move, world: world.with(player, move.to) }));
   }
 
-  #judge(world: GlobalState, at: number, steps: readonly Transition[]): void {
+  /**
+   * Checks one state for differing results, a lock with two holders and a deadlock, and records its
+   * outcome if no device can move.
+   */
+  #checkProperties(world: GlobalState, at: number, steps: readonly Transition[]): void {
     const states = world.map((id) => this.automaton.stateOf(id));
     const results = states.flatMap(({ ending }) =>
       (ending?.results ?? []).map((result) => JSON.stringify([result])),
@@ -219,17 +227,22 @@ export class StateSearch {
     if (!this.#violations.has(property)) this.#violations.set(property, at);
   }
 
+  /**
+   * Applies the dead-data and symmetry reductions. `from` has each position's index before the
+   * permutation.
+   */
   #canonical(whole: GlobalState) {
     const world = this.#dead?.removeFrom(whole) ?? whole;
     return this.#symmetry?.canonical(world) ?? { world, from: world.map((_, index) => index) };
   }
 
+  /** Rebuilds the path from the initial state to the state with this index. */
   #pathTo(at: number): readonly RunStep[] {
     const ids: number[] = [];
     for (let id = at; id >= 0; id = this.#parents[id] ?? -1) ids.unshift(id);
     let { names } = this;
     return ids.slice(1).map((id, index) => {
-      for (const taken of this.#next(this.#worlds[ids[index] ?? -1] ?? [])) {
+      for (const taken of this.#next(this.#states[ids[index] ?? -1] ?? [])) {
         const { world, from } = this.#canonical(taken.world);
         if (this.#ids.get(keyOf(world)) !== id) continue;
         const step = { ...taken, names };

@@ -1,4 +1,8 @@
-/** Translates the rule for a wait that ends below its quorum into conditions on the model's ledger. */
+/**
+ * A wait for a quorum ends early once too many authors have aborted or had their events rejected.
+ * This module translates that rule of the interpreter into the model checker's conditions on
+ * written slots.
+ */
 import { shortfallsOf } from "../interpreter/wait-rule.ts";
 import type { Quorum } from "../interpreter/wait-rule.ts";
 import type { Condition, Trait } from "./condition.ts";

@@ -6,7 +6,7 @@ import { getOrMake } from "../get-or-make.ts";
 import type { Facts, ScriptSession, Turn } from "../interpreter/instruction.ts";
 import type { Automaton, DeviceEnd, DeviceState } from "./automaton.ts";
 import type { Place } from "./place.ts";
-import type { ModelSetting } from "./world.ts";
+import type { ModelSetting } from "./model-setting.ts";
 
 type Names = ReadonlyMap<string, string>;
 
@@ -48,7 +48,7 @@ export class Symmetry {
       const sorted = members.toSorted(
         (a, b) =>
           this.#compare(world[a] ?? 0, world[b] ?? 0) ||
-          this.#prominence(world, a) - this.#prominence(world, b),
+          this.#countMentions(world, a) - this.#countMentions(world, b),
       );
       members.forEach((member, at) => {
         from[member] = sorted[at] ?? member;
@@ -68,7 +68,7 @@ export class Symmetry {
    * Counts a member's mentions in the global state. This breaks ties between members in similar
    * states, such as a leader and a follower.
    */
-  #prominence(world: readonly number[], member: number): number {
+  #countMentions(world: readonly number[], member: number): number {
     return world.reduce((sum, id) => sum + (this.#mentionsIn(id)[member] ?? 0), 0);
   }
 
@@ -98,51 +98,56 @@ export class Symmetry {
 
   #rename(id: number, names: Names): number {
     if (this.#automaton.textOf(id).search(this.#pattern) < 0) return id;
-    return this.#automaton.intern(this.#state(this.#automaton.stateOf(id), names));
+    return this.#automaton.intern(this.#renameState(this.#automaton.stateOf(id), names));
   }
 
-  #state({ place, ending, written, heard }: DeviceState, names: Names): Omit<DeviceState, "id"> {
-    const texts = (all: readonly string[]) => all.map((each) => this.#text(each, names));
+  #renameState(
+    { place, ending, written, heard }: DeviceState,
+    names: Names,
+  ): Omit<DeviceState, "id"> {
+    const texts = (all: readonly string[]) => all.map((each) => this.#renameText(each, names));
     return {
-      ...(place === undefined ? {} : { place: this.#place(place, names) }),
-      ...(ending === undefined ? {} : { ending: this.#ending(ending, names) }),
+      ...(place === undefined ? {} : { place: this.#renamePlace(place, names) }),
+      ...(ending === undefined ? {} : { ending: this.#renameEnding(ending, names) }),
       written: texts(written),
       heard: texts(heard).sort(),
     };
   }
 
-  #ending({ kind, results }: DeviceEnd, names: Names): DeviceEnd {
+  #renameEnding({ kind, results }: DeviceEnd, names: Names): DeviceEnd {
     if (results === undefined) return { kind };
-    return { kind, results: results.map((each) => this.#value(each, names)) };
+    return { kind, results: results.map((each) => this.#renameValue(each, names)) };
   }
 
-  #place(place: Place, names: Names): Place {
+  #renamePlace(place: Place, names: Names): Place {
     const { facts, pending, selected, turns, latest } = place.state;
-    const inner = place.inner.map((each) => this.#place(each, names));
+    const inner = place.inner.map((each) => this.#renamePlace(each, names));
     // The sessions of a call with `each` are named after their members.
-    const session = this.#text(place.session, names);
+    const session = this.#renameText(place.session, names);
     if (pending?.kind === "RunSubProtocol") inner.sort((a, b) => (a.session < b.session ? -1 : 1));
     const state = {
       ...place.state,
       session:
-        session === place.session ? place.state.session : this.#session(place.state.session, names),
-      facts: this.#facts(facts, names),
-      turns: this.#turns(turns, names),
-      latest: latest && { ...latest, turns: this.#turns(latest.turns, names) },
-      pending: this.#pending(pending, names, selected?.receivers !== undefined),
+        session === place.session
+          ? place.state.session
+          : this.#renameSession(place.state.session, names),
+      facts: this.#renameFacts(facts, names),
+      turns: this.#renameTurns(turns, names),
+      latest: latest && { ...latest, turns: this.#renameTurns(latest.turns, names) },
+      pending: this.#renamePending(pending, names, selected?.receivers !== undefined),
       selected: selected && {
         ...(selected.receivers && {
-          receivers: selected.receivers.map((each) => this.#text(each, names)),
+          receivers: selected.receivers.map((each) => this.#renameText(each, names)),
         }),
-        ...(selected.writer !== undefined && { writer: this.#text(selected.writer, names) }),
+        ...(selected.writer !== undefined && { writer: this.#renameText(selected.writer, names) }),
       },
     };
     return { session, state, inner };
   }
 
-  #session(session: ScriptSession, names: Names): ScriptSession {
+  #renameSession(session: ScriptSession, names: Names): ScriptSession {
     const roles = Object.entries(session.participants).map(([role, players]) => {
-      const rename = (name: string): string => this.#text(name, names);
+      const rename = (name: string): string => this.#renameText(name, names);
       return [
         role,
         typeof players === "string" ? rename(players) : players.map(rename).sort(),
@@ -151,15 +156,15 @@ export class Symmetry {
     return { ...session, participants: Object.fromEntries(roles) };
   }
 
-  #turns(turns: readonly Turn[], names: Names): readonly Turn[] {
+  #renameTurns(turns: readonly Turn[], names: Names): readonly Turn[] {
     return turns.map((turn) =>
-      turn.last ? { ...turn, last: this.#facts(turn.last, names) } : turn,
+      turn.last ? { ...turn, last: this.#renameFacts(turn.last, names) } : turn,
     );
   }
 
-  #facts(facts: Facts, names: Names): Facts {
+  #renameFacts(facts: Facts, names: Names): Facts {
     return Object.fromEntries(
-      Object.entries(facts).map(([label, fact]) => [label, this.#value(fact, names)]),
+      Object.entries(facts).map(([label, fact]) => [label, this.#renameValue(fact, names)]),
     );
   }
 
@@ -169,61 +174,61 @@ export class Symmetry {
    * @param isSelected true if the receivers were selected. A whole family is written to in a fixed
    * order under any names
    */
-  #pending(
+  #renamePending(
     pending: Place["state"]["pending"],
     names: Names,
     isSelected: boolean,
   ): Place["state"]["pending"] {
     const to = isSelected && pending !== undefined && "to" in pending ? pending.to : undefined;
-    const receiver = to === undefined ? {} : { to: this.#text(to, names) };
+    const receiver = to === undefined ? {} : { to: this.#renameText(to, names) };
     switch (pending?.kind) {
       case "Compute":
         return {
           ...pending,
           ...receiver,
-          facts: this.#facts(pending.facts, names),
-          turns: this.#turns(pending.turns, names),
+          facts: this.#renameFacts(pending.facts, names),
+          turns: this.#renameTurns(pending.turns, names),
         };
       case "WriteToLedger":
         return { ...pending, ...receiver };
       case "AwaitEvent":
-        return { ...pending, wanted: this.#selection(pending.wanted, names) };
+        return { ...pending, wanted: this.#renameSelection(pending.wanted, names) };
       case "AwaitBranch": {
         const alternatives = pending.alternatives.map((each) => ({
           ...each,
-          wanted: this.#selection(each.wanted, names),
+          wanted: this.#renameSelection(each.wanted, names),
         }));
-        return { ...this.#selection(pending, names), alternatives };
+        return { ...this.#renameSelection(pending, names), alternatives };
       }
       default:
         return pending;
     }
   }
 
-  #selection<Wait extends { readonly only?: string }>(wait: Wait, names: Names): Wait {
-    return wait.only === undefined ? wait : { ...wait, only: this.#text(wait.only, names) };
+  #renameSelection<Wait extends { readonly only?: string }>(wait: Wait, names: Names): Wait {
+    return wait.only === undefined ? wait : { ...wait, only: this.#renameText(wait.only, names) };
   }
 
   /**
    * Renames the members in a text. A JSON text is parsed, so that the sets in it can be sorted
    * again.
    */
-  #text(text: string, names: Names): string {
-    if (text.startsWith("[")) return JSON.stringify(this.#value(JSON.parse(text), names));
+  #renameText(text: string, names: Names): string {
+    if (text.startsWith("[")) return JSON.stringify(this.#renameValue(JSON.parse(text), names));
     return text.replaceAll(this.#pattern, (name) => names.get(name) ?? name);
   }
 
-  #value(value: unknown, names: Names): unknown {
-    if (typeof value === "string") return this.#text(value, names);
+  #renameValue(value: unknown, names: Names): unknown {
+    if (typeof value === "string") return this.#renameText(value, names);
     if (Array.isArray(value)) {
-      const all = value.map((each: unknown) => this.#value(each, names));
+      const all = value.map((each: unknown) => this.#renameValue(each, names));
       return all.every(isContribution) ? all.toSorted(byAuthor) : all;
     }
     if (typeof value !== "object" || value === null) return value;
     return Object.fromEntries(
       Object.entries(value).map(([name, each]: [string, unknown]) => [
         name,
-        this.#value(each, names),
+        this.#renameValue(each, names),
       ]),
     );
   }

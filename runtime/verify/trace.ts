@@ -1,6 +1,6 @@
 /** A counterexample as structured steps, and as a Mermaid diagram. */
 import { present } from "../../dsl/support/defined-fields.ts";
-import type { Act } from "./stride.ts";
+import type { Act } from "./move-runner.ts";
 import { hasTrait } from "./condition.ts";
 import type { Found, RunStep, StateSearch } from "./search.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Evaluates the conditions of moves with a cache, because all global states test the same few
- * conditions on the same few device states.
+ * Evaluates the model checker's move conditions. A condition counts the devices that have a trait,
+ * such as having written a given event. Answers are cached, because all global states test the same
+ * few traits on the same few device states.
  */
 import type { Automaton } from "./automaton.ts";
 import { hasTrait } from "./condition.ts";

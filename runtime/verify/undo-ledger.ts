@@ -10,7 +10,7 @@ import { abortRecord } from "../session/role/abort-record.ts";
 import type { Clock } from "./history.ts";
 import type { TraceStep } from "./trace.ts";
 import type { ModelEvent } from "./undo-rule.ts";
-import type { Player } from "./world.ts";
+import type { Player } from "./model-setting.ts";
 
 export type EntryKind = "message" | "confirmation" | "completion" | "timeout" | "cancellation";
 
@@ -102,6 +102,7 @@ export function hasCompleted(entries: readonly Entry[]): boolean {
   return entries.at(-1)?.kind === "completion";
 }
 
+/** Describes an entry as a step of a counterexample. */
 export function traceStepOf({ name, kind, step, clock }: Entry, all: Entries): TraceStep {
   const known = { device: name, label: "", from: [] };
   const seen = seenText(name, clock, all);

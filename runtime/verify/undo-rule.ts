@@ -1,4 +1,10 @@
-/** Runs the runtime's own rules for `undo` on a model's ledger. */
+/**
+ * Lets the model checker ask the runtime's own rules whether a role keeps or undoes its side
+ * effects, by giving them a stub role over a model ledger. A role that has aborted is in doubt
+ * until the ledger decides that. A role with side effects also holds: it delays its completion
+ * until the others have confirmed. A commit point is a message after which earlier steps are never
+ * undone.
+ */
 import { labelOf } from "../event/addressed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { EventFilter } from "../ledger/filter.ts";
@@ -18,7 +24,7 @@ import type { CommitPoint } from "../session/undo/commit-rule.ts";
 import { failsWithoutServer, outlookOf, serverDecision } from "../session/undo/decision.ts";
 import type { Decision } from "../session/undo/decision.ts";
 import { holdOf } from "../session/undo/hold.ts";
-import type { Player, ModelSetting } from "./world.ts";
+import type { Player, ModelSetting } from "./model-setting.ts";
 
 /** The fields of an event that the rules read. */
 export type ModelEvent = Pick<
@@ -53,7 +59,7 @@ export class UndoRule {
     this.alwaysHolds =
       setting.server !== undefined &&
       hasOnceStep((isServer ? setting.players : [player]).map(({ script }) => script));
-    this.#role = roleOf(
+    this.#role = stubRole(
       setting,
       { ...player, name: this.device },
       () => this.#ledger,
@@ -142,7 +148,11 @@ export class UndoRule {
   }
 }
 
-function roleOf(
+/**
+ * Builds the stub role that the rules read. It calls `onSelf` whenever a rule reads the role's own
+ * script or device.
+ */
+function stubRole(
   setting: ModelSetting,
   { name, script }: Player,
   current: () => ModelLedger,
@@ -186,7 +196,7 @@ function roleOf(
     time,
   };
   const scope = { time, sessions: [], signals: [], onWaiting: (): void => undefined };
-  const role: Finishing = standIn({
+  const role: Finishing = asRole({
     env,
     abort: { ...scope, waitAt: () => scope },
     callees: [],
@@ -198,8 +208,8 @@ function roleOf(
   return role;
 }
 
-function standIn(parts: object): Finishing;
+function asRole(parts: object): Finishing;
 // An unchecked cast: the rules take a whole role, but read only the parts given here.
-function standIn(parts: object): object {
+function asRole(parts: object): object {
   return parts;
 }

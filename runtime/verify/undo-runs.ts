@@ -1,4 +1,8 @@
-/** The longest runs of a model's scripts, reduced to what the decision on `undo` can depend on. */
+/**
+ * Prepares the input of the model checker's `undo` search: the longest runs of the scripts, each
+ * reduced to the messages and causal pasts on which the decision to keep or undo side effects can
+ * depend.
+ */
 import { historiesOf } from "./history.ts";
 import type { Clock, DeviceHistory } from "./history.ts";
 import type { StateSearch } from "./search.ts";

@@ -1,16 +1,18 @@
 /**
- * Model-checks compensation. For each run of the scripts, it builds every causally closed ledger
- * one entry at a time, while any role may be cancelled or time out at any point.
+ * Model-checks compensation: that all roles keep their side effects or all undo them, that none
+ * undoes a step before a commit point, and that none waits for ever to find out (stays in doubt).
+ * The deciders are the roles whose records settle this.
  *
- * Those ledgers are also all the views that a device can have. So the roles agree unless one ledger
- * contains both a view that keeps and a view that undoes. Likewise, no commit point may count
- * beyond those that a role knew of when it undid its steps.
+ * For each run of the scripts, it builds every causally closed ledger of the deciders' entries, one
+ * entry at a time, while any role may be cancelled or time out at any point. Those ledgers are also
+ * all the views that a device can have. So the roles disagree exactly if one ledger contains both a
+ * view that keeps and a view that undoes.
  */
 import { confirmedStep } from "../event/record.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { hasUndoSteps } from "../monitor/local-types.ts";
 import type { Decision } from "../session/undo/decision.ts";
-import { isWithin, joined } from "./history.ts";
+import { isWithin, mergeClocks } from "./history.ts";
 import type { Clock } from "./history.ts";
 import { StateSearch } from "./search.ts";
 import type { Claim, SearchOptions } from "./search.ts";
@@ -21,9 +23,9 @@ import { UndoRule } from "./undo-rule.ts";
 import type { ModelEvent, ModelLedger } from "./undo-rule.ts";
 import { undoRunsOf } from "./undo-runs.ts";
 import type { UndoRun } from "./undo-runs.ts";
-import type { Player, ModelSetting } from "./world.ts";
+import type { Player, ModelSetting } from "./model-setting.ts";
 
-interface Party {
+interface ModelRole {
   readonly player: Player;
   readonly rule: UndoRule;
 }
@@ -38,14 +40,22 @@ interface Ledger {
   readonly order: readonly Entry[];
   /** The cached answers of the rules, by question. Runs that reach the same ledger share them. */
   readonly answers: Map<string, string>;
-  outcomes: Partial<Record<Decision, TraceStep>>;
   /**
-   * The highest number of effective commit points in any part of the ledger. `undone` has the
-   * lowest in a part at which a role undoes.
+   * For "keep" and "undo", the trace step of a role that decides so after seeing some part of this
+   * ledger.
    */
+  outcomes: Partial<Record<Decision, TraceStep>>;
+  /** The highest number of effective commit points in any causally closed part of the ledger. */
   commits: number;
+  /**
+   * The undo that happens with the fewest effective commit points in view. If that is fewer than
+   * `commits`, the role has undone a committed step.
+   */
   undone?: Undone | undefined;
-  /** For each decider with something to undo, the minimal causal pasts at which it may complete. */
+  /**
+   * For each decider with something to undo, the minimal causal pasts at which it may stop waiting
+   * and complete.
+   */
   releases: readonly (readonly Clock[])[];
 }
 
@@ -59,23 +69,28 @@ export class UndoSearch {
   readonly violations = new Map<Claim, readonly TraceStep[]>();
   readonly #setting: ModelSetting;
   readonly #options: SearchOptions;
-  readonly #parties: readonly Party[];
-  readonly #deciders: readonly Party[];
+  readonly #roles: readonly ModelRole[];
+  readonly #deciders: readonly ModelRole[];
   /**
-   * Among peers, the confirmations of the roles that do not decide. Those only delay a completion,
-   * so assuming them allows every order.
+   * The confirmations of the roles that are not deciders, in a session without a server. A missing
+   * confirmation only delays a completion, so assuming that all have arrived still allows every
+   * order.
    */
-  readonly #assumed: readonly ModelEvent[];
+  readonly #assumedConfirmations: readonly ModelEvent[];
   readonly #hasRequired: boolean;
   /** The rules' cached answers, by ledger key. */
   readonly #answers = new Map<string, Map<string, string>>();
   /**
-   * For each end record, the entries that the rules have looked for in its causal past. The search
-   * tries the record's minimal past plus any of those entries, because no other entry changes an
-   * answer.
+   * For each end record, the entries that the rules have looked for in its causal past. Trying
+   * every possible past would be too slow, so the search tries the record's minimal past plus any
+   * subset of these entries. No other entry changes an answer.
    */
-  readonly #sought = new Map<string, Set<string>>();
+  readonly #soughtInPast = new Map<string, Set<string>>();
   readonly #entries = new EntryTable();
+  /**
+   * False once a pass has added to `#soughtInPast`. The search then repeats, to try the additional
+   * causal pasts.
+   */
   #isStable = false;
   #scriptStates = 0;
 
@@ -86,20 +101,20 @@ export class UndoSearch {
   constructor(setting: ModelSetting, options: SearchOptions) {
     this.#setting = setting;
     this.#options = options;
-    this.#parties = setting.players.map((player) => ({
+    this.#roles = setting.players.map((player) => ({
       player,
       rule: new UndoRule(setting, player),
     }));
-    const required = this.#parties[0]?.rule.requiredRoles ?? [];
+    const required = this.#roles[0]?.rule.requiredRoles ?? [];
     this.#hasRequired = required.length > 0;
-    const served = setting.server && this.#parties[0]?.rule.servedRoles;
-    const committers = this.#parties[0]?.rule.commitPoints.map(({ role }) => role) ?? [];
+    const served = setting.server && this.#roles[0]?.rule.servedRoles;
+    const committers = this.#roles[0]?.rule.commitPoints.map(({ role }) => role) ?? [];
     const deciding = new Set([...required, ...committers, ...(served ?? [])]);
-    this.#deciders = this.#parties.filter(
+    this.#deciders = this.#roles.filter(
       ({ player }) => !this.#hasRequired || deciding.has(player.script.role),
     );
-    this.#assumed = this.#parties
-      .filter((party) => served === undefined && !this.#deciders.includes(party))
+    this.#assumedConfirmations = this.#roles
+      .filter((modelRole) => served === undefined && !this.#deciders.includes(modelRole))
       .map(({ player: { name, script } }) => ({
         author: name,
         step: confirmedStep(script.role),
@@ -110,8 +125,11 @@ export class UndoSearch {
       }));
   }
 
-  /** True if roles wait before they complete, which peers without required roles do not. */
-  get #hasHolds(): boolean {
+  /**
+   * True if roles wait for the others' confirmations before they complete. They do not if there is
+   * no server and no required role, a single-device role that the session cannot do without.
+   */
+  get #waitsBeforeCompleting(): boolean {
     return this.#hasRequired || this.#setting.server !== undefined;
   }
 
@@ -134,8 +152,8 @@ export class UndoSearch {
     const isExhaustive = scripts.run();
     this.#scriptStates = scripts.size;
     if (!isExhaustive) return false;
-    const deciders = this.#deciders.map((party) => this.#parties.indexOf(party));
-    const runs = undoRunsOf(scripts, deciders, this.#hasHolds);
+    const deciders = this.#deciders.map((modelRole) => this.#roles.indexOf(modelRole));
+    const runs = undoRunsOf(scripts, deciders, this.#waitsBeforeCompleting);
     while (!this.#isStable) {
       this.#isStable = true;
       if (!runs.every((run) => this.#explore(run))) return false;
@@ -164,9 +182,9 @@ export class UndoSearch {
       for (const ledger of layer) {
         if (this.size > this.#options.limit) return false;
         this.#options.onState?.();
-        this.#conclude(ledger, run);
-        this.#concludeCommits(ledger);
-        this.#judge(ledger, run);
+        this.#recordDecisions(ledger, run);
+        this.#recordCommits(ledger);
+        this.#checkProperties(ledger, run);
         for (const entry of run.deciders.flatMap((_, at) => this.#nextEntries(ledger, run, at)))
           this.#extend(ledger, entry, next);
       }
@@ -187,8 +205,10 @@ export class UndoSearch {
     }));
     larger.outcomes = { ...ledger.outcomes, ...larger.outcomes };
     larger.commits = Math.max(larger.commits, ledger.commits);
-    larger.undone = earliest(larger.undone, ledger.undone);
-    larger.releases = larger.releases.map((own, at) => least(own, ledger.releases[at] ?? []));
+    larger.undone = withFewerCommits(larger.undone, ledger.undone);
+    larger.releases = larger.releases.map((own, at) =>
+      minimalClocks(own, ledger.releases[at] ?? []),
+    );
   }
 
   #answersAt(key: string): Map<string, string> {
@@ -196,39 +216,48 @@ export class UndoSearch {
   }
 
   /** Records each role's decision for the case that it has seen exactly this ledger. */
-  #conclude(ledger: Ledger, run: UndoRun): void {
+  #recordDecisions(ledger: Ledger, run: UndoRun): void {
     const { entries } = ledger;
     const whole = entries.map(({ length }) => length);
-    const note = (decision: Decision, { player: { name } }: Party, seen?: string): void => {
+    const note = (decision: Decision, { player: { name } }: ModelRole, seen?: string): void => {
       if (ledger.outcomes[decision] !== undefined) return;
       const text = `${decision === "keep" ? "keeps" : "undoes"} its steps`;
-      const step = does(name, text + (seen ?? seenText(name, whole, entries)));
+      const step = traceNote(name, text + (seen ?? seenText(name, whole, entries)));
       ledger.outcomes = { ...ledger.outcomes, [decision]: step };
     };
-    for (const [at, party] of this.#deciders.entries()) {
+    for (const [at, modelRole] of this.#deciders.entries()) {
       const isKept = run.deciders[at]?.hasUndo === true || entries.every(hasCompleted);
-      if (isKept && hasCompleted(entries[at] ?? [])) note("keep", party, "");
+      if (isKept && hasCompleted(entries[at] ?? [])) note("keep", modelRole, "");
     }
-    for (const party of this.#aborted(entries)) {
-      const decision = this.#decision(party, ledger);
-      if (decision === "keep" || decision === "undo") note(decision, party);
+    for (const modelRole of this.#abortedRoles(entries)) {
+      const decision = this.#undoDecision(modelRole, ledger);
+      if (decision === "keep" || decision === "undo") note(decision, modelRole);
     }
-    for (const party of this.#held(entries, run)) {
-      if (this.#hold(party, ledger) !== "completes") continue;
-      const at = this.#deciders.indexOf(party);
-      if (at < 0) note("keep", party);
-      else ledger.releases = ledger.releases.with(at, least(ledger.releases[at] ?? [], [whole]));
+    for (const modelRole of this.#rolesAwaitingCompletion(entries, run)) {
+      if (this.#completionVerdict(modelRole, ledger) !== "completes") continue;
+      const at = this.#deciders.indexOf(modelRole);
+      if (at < 0) note("keep", modelRole);
+      else
+        ledger.releases = ledger.releases.with(
+          at,
+          minimalClocks(ledger.releases[at] ?? [], [whole]),
+        );
     }
   }
 
-  #concludeCommits(ledger: Ledger): void {
+  /**
+   * Records how many commit points take effect in exactly this ledger, and whether a role that has
+   * seen it undoes its steps.
+   */
+  #recordCommits(ledger: Ledger): void {
     const { entries } = ledger;
-    const rule = this.#parties[0]?.rule;
+    const rule = this.#roles[0]?.rule;
     if (rule === undefined || rule.commitPoints.length === 0) return;
-    const commits = Number(this.#ask(ledger, "commits", (all) => String(rule.commitsAt(all))));
+    const commits = Number(this.#askRule(ledger, "commits", (all) => String(rule.commitsAt(all))));
     ledger.commits = Math.max(ledger.commits, commits);
-    const name = this.#aborted(entries).find(
-      (party) => this.#decision(party, ledger) === "undo" && !this.#isInDoubt(party, ledger),
+    const name = this.#abortedRoles(entries).find(
+      (modelRole) =>
+        this.#undoDecision(modelRole, ledger) === "undo" && !this.#isInDoubt(modelRole, ledger),
     )?.player.name;
     if (name === undefined) return;
     const seen = seenText(
@@ -236,21 +265,30 @@ export class UndoSearch {
       entries.map(({ length }) => length),
       entries,
     );
-    ledger.undone = earliest(ledger.undone, {
+    ledger.undone = withFewerCommits(ledger.undone, {
       commits,
-      step: does(name, `undoes its steps${seen}`),
+      step: traceNote(name, `undoes its steps${seen}`),
     });
   }
 
-  #isInDoubt(party: Party, ledger: Ledger): boolean {
-    const decision = this.#decision(party, ledger);
-    if (decision !== "undo" || party.rule.commitPoints.length === 0) return decision === "doubt";
+  /**
+   * Checks whether an aborted role that has seen this ledger must keep waiting, for the outcome or
+   * for a possible commit point.
+   */
+  #isInDoubt(modelRole: ModelRole, ledger: Ledger): boolean {
+    const decision = this.#undoDecision(modelRole, ledger);
+    if (decision !== "undo" || modelRole.rule.commitPoints.length === 0)
+      return decision === "doubt";
     const awaits = (all: ModelLedger): string =>
-      String(party.rule.awaitsCommitAt(all, this.#deciders.includes(party)));
-    return this.#ask(ledger, `awaits ${party.player.name}`, awaits) === "true";
+      String(modelRole.rule.awaitsCommitAt(all, this.#deciders.includes(modelRole)));
+    return this.#askRule(ledger, `awaits ${modelRole.player.name}`, awaits) === "true";
   }
 
-  #judge(ledger: Ledger, run: UndoRun): void {
+  /**
+   * Records the properties that this ledger violates. Doubt is a violation only once every decider
+   * has ended or is itself waiting.
+   */
+  #checkProperties(ledger: Ledger, run: UndoRun): void {
     const { entries, order } = ledger;
     const { keep, undo } = ledger.outcomes;
     const violate = (property: Claim, ...ends: readonly TraceStep[]): void => {
@@ -260,41 +298,45 @@ export class UndoSearch {
     if (keep !== undefined && undo !== undefined) violate("atomic", keep, undo);
     if (ledger.undone && ledger.undone.commits < ledger.commits)
       violate("final", ledger.undone.step);
-    const waiting = this.#held(entries, run).filter((one) => this.#hold(one, ledger) === "waits");
-    const isAtRest = this.#deciders.every((party, at) => {
+    const waiting = this.#rolesAwaitingCompletion(entries, run).filter(
+      (one) => this.#completionVerdict(one, ledger) === "waits",
+    );
+    const isAtRest = this.#deciders.every((modelRole, at) => {
       const own = entries[at] ?? [];
-      return hasAborted(own) || hasCompleted(own) || waiting.includes(party);
+      return hasAborted(own) || hasCompleted(own) || waiting.includes(modelRole);
     });
     if (!isAtRest) return;
-    const open = this.#aborted(entries).filter((one) => this.#isInDoubt(one, ledger));
-    const [party] = [...waiting, ...open];
-    if (party !== undefined) violate("doubt", does(party.player.name, "stays in doubt"));
+    const open = this.#abortedRoles(entries).filter((one) => this.#isInDoubt(one, ledger));
+    const [modelRole] = [...waiting, ...open];
+    if (modelRole !== undefined)
+      violate("doubt", traceNote(modelRole.player.name, "stays in doubt"));
   }
 
   /**
    * Returns the roles with an `undo` that have aborted. A role that is not a decider may have
    * aborted at any point, so it is always included.
    */
-  #aborted(entries: Entries): readonly Party[] {
-    return this.#parties.filter((party) => {
-      const own = entries[this.#deciders.indexOf(party)];
-      return hasUndoSteps(party.player.script) && (own === undefined || hasAborted(own));
+  #abortedRoles(entries: Entries): readonly ModelRole[] {
+    return this.#roles.filter((modelRole) => {
+      const own = entries[this.#deciders.indexOf(modelRole)];
+      return hasUndoSteps(modelRole.player.script) && (own === undefined || hasAborted(own));
     });
   }
 
   /** Returns the roles that have something to undo, and are waiting to complete. */
-  #held(entries: Entries, run: UndoRun): readonly Party[] {
+  #rolesAwaitingCompletion(entries: Entries, run: UndoRun): readonly ModelRole[] {
     const isHeld = (at: number): boolean =>
-      this.#holds(run, at) && entries[at]?.at(-1)?.kind === "confirmation";
+      this.#mustWait(run, at) && entries[at]?.at(-1)?.kind === "confirmation";
     return [
       ...this.#deciders.filter((_, at) => isHeld(at)),
       ...run.followers.flatMap(({ player, returned }) =>
-        hasMessagesOf(returned, entries) ? (this.#parties[player] ?? []) : [],
+        hasMessagesOf(returned, entries) ? (this.#roles[player] ?? []) : [],
       ),
     ];
   }
 
-  #holds({ deciders }: UndoRun, at: number): boolean {
+  /** Checks whether the decider at this position waits for the others before it completes. */
+  #mustWait({ deciders }: UndoRun, at: number): boolean {
     return deciders[at]?.hasUndo === true || this.#deciders[at]?.rule.alwaysHolds === true;
   }
 
@@ -302,7 +344,7 @@ export class UndoSearch {
    * Returns the deciders on the party's device, including itself. They complete together or not at
    * all.
    */
-  #siblings({ rule }: Party): readonly number[] {
+  #decidersOnDevice({ rule }: ModelRole): readonly number[] {
     return this.#deciders.flatMap((each, at) => (each.rule.device === rule.device ? at : []));
   }
 
@@ -317,29 +359,33 @@ export class UndoSearch {
       const last = entries[at]?.at(-1);
       if (last?.kind === "completion") return [last.clock];
       if (last?.kind !== "confirmation") return [];
-      const own = this.#holds(run, at) ? (releases[at] ?? []) : [last.clock];
-      pasts = pasts.flatMap((past) => own.map((each) => joined(past, each)));
+      const own = this.#mustWait(run, at) ? (releases[at] ?? []) : [last.clock];
+      pasts = pasts.flatMap((past) => own.map((each) => mergeClocks(past, each)));
     }
     return pasts;
   }
 
+  /**
+   * Returns the entries that a decider can write next: an abort, and its next message, confirmation
+   * or completion if the ledger has everything that precedes it.
+   */
   #nextEntries(ledger: Ledger, run: UndoRun, decider: number): readonly Entry[] {
     const { entries } = ledger;
     const own = entries[decider] ?? [];
     const history = run.deciders[decider];
-    const party = this.#deciders[decider];
-    if (!history || !party || hasAborted(own) || hasCompleted(own)) return [];
-    const author = party.rule.device;
+    const modelRole = this.#deciders[decider];
+    if (!history || !modelRole || hasAborted(own) || hasCompleted(own)) return [];
+    const author = modelRole.rule.device;
     const index = own.length;
     const known = own.at(-1)?.clock ?? entries.map(() => 0);
     const records = (kind: EntryKind, past: Clock): readonly Entry[] =>
-      this.#pasts(entries, `${decider} ${index} ${kind}`, past).map((clock) =>
-        this.#entries.after(own, party.player, { author, decider, kind, clock }),
+      this.#candidatePasts(entries, `${decider} ${index} ${kind}`, past).map((clock) =>
+        this.#entries.after(own, modelRole.player, { author, decider, kind, clock }),
       );
     const aborts = [...records("timeout", known), ...records("cancellation", known)];
     const { sent, returned } = history;
     if (own.at(-1)?.kind === "confirmation") {
-      const siblings = this.#siblings(party);
+      const siblings = this.#decidersOnDevice(modelRole);
       const isDecided = siblings.some((at) => hasCompleted(entries[at] ?? []));
       const pasts = this.#completions(ledger, run, siblings);
       return [
@@ -353,53 +399,71 @@ export class UndoSearch {
       if (!hasMessagesOf(clock.with(decider, index), entries)) return aborts;
       const entry = this.#entries.after(
         own,
-        party.player,
+        modelRole.player,
         { author, decider, kind: "message", clock },
         slot,
       );
-      return this.#isTooLate(entry, party, entries) ? aborts : [...aborts, entry];
+      return this.#isTooLate(entry, modelRole, entries) ? aborts : [...aborts, entry];
     }
     if (returned === undefined || !hasMessagesOf(returned, entries)) return aborts;
-    return [...aborts, ...records(this.#hasHolds ? "confirmation" : "completion", returned)];
+    return [
+      ...aborts,
+      ...records(this.#waitsBeforeCompleting ? "confirmation" : "completion", returned),
+    ];
   }
 
   /**
    * Checks whether a message is a commit point that a server would not send, because one of its
    * roles has aborted.
    */
-  #isTooLate(message: Entry, party: Party, entries: Entries): boolean {
+  #isTooLate(message: Entry, modelRole: ModelRole, entries: Entries): boolean {
     return (
-      party.rule.isCommit(message) &&
-      this.#siblings(party).some((at) => hasAborted(entries[at] ?? []))
+      modelRole.rule.isCommit(message) &&
+      this.#decidersOnDevice(modelRole).some((at) => hasAborted(entries[at] ?? []))
     );
   }
 
-  #pasts(entries: Entries, record: string, past: Clock): readonly Clock[] {
-    const sought = this.#sought.get(record);
+  /**
+   * Returns the causal pasts to try for an end record: `past`, joined with each subset of the
+   * entries that the rules have looked for.
+   */
+  #candidatePasts(entries: Entries, record: string, past: Clock): readonly Clock[] {
+    const sought = this.#soughtInPast.get(record);
     if (sought === undefined) return [past];
     const pasts = new Map([[past.join(), past]]);
     for (const { decider, index, clock } of entries.flat()) {
       if (!sought.has(`${decider} ${index}`)) continue;
-      for (const more of [...pasts.values()].map((each) => joined(each, clock)))
+      for (const more of [...pasts.values()].map((each) => mergeClocks(each, clock)))
         pasts.set(more.join(), more);
     }
     return [...pasts.values()];
   }
 
-  #decision({ player, rule }: Party, ledger: Ledger): string {
+  /**
+   * Returns "keep", "undo" or "doubt" for an aborted role that has seen this ledger. An answer that
+   * does not depend on the role is cached for all roles.
+   */
+  #undoDecision({ player, rule }: ModelRole, ledger: Ledger): string {
     const decide = (all: ModelLedger): string => {
       const decision = rule.decisionAt(all) ?? "doubt";
       if (!rule.isPersonal) ledger.answers.set("decision", decision);
       return decision;
     };
-    return ledger.answers.get("decision") ?? this.#ask(ledger, `decision ${player.name}`, decide);
+    return (
+      ledger.answers.get("decision") ?? this.#askRule(ledger, `decision ${player.name}`, decide)
+    );
   }
 
-  #hold({ player, rule }: Party, ledger: Ledger): string {
-    return this.#ask(ledger, `hold ${player.name}`, (all) => rule.holdAt(all));
+  /**
+   * Returns "completes", "aborts" or "waits" for a role whose script has returned, and that has
+   * seen this ledger.
+   */
+  #completionVerdict({ player, rule }: ModelRole, ledger: Ledger): string {
+    return this.#askRule(ledger, `hold ${player.name}`, (all) => rule.holdAt(all));
   }
 
-  #ask(
+  /** Evaluates a rule on the ledger, and caches the answer under `question`. */
+  #askRule(
     { entries, answers }: Ledger,
     question: string,
     answer: (ledger: ModelLedger) => string,
@@ -408,17 +472,21 @@ export class UndoSearch {
       const events = entries.flat();
       const find = (wanted: string) => events.find(({ hash }) => hash === wanted);
       return answer({
-        events: [...events, ...this.#assumed],
+        events: [...events, ...this.#assumedConfirmations],
         isBefore: (one, other) => this.#isBefore(find(one), find(other)),
       });
     });
   }
 
+  /**
+   * Checks whether `first` is in the causal past of `second`. If not, remembers the question, so
+   * that the next pass also tries a past in which it is.
+   */
   #isBefore(first: Entry | undefined, second: Entry | undefined): boolean {
     if (first === undefined || second === undefined || first === second) return false;
     if (first.index < (second.clock[first.decider] ?? 0)) return true;
     const record = `${second.decider} ${second.index} ${second.kind}`;
-    const sought = getOrMake(this.#sought, record, () => new Set<string>());
+    const sought = getOrMake(this.#soughtInPast, record, () => new Set<string>());
     const place = `${first.decider} ${first.index}`;
     if (!sought.has(place)) this.#isStable = false;
     sought.add(place);
@@ -431,15 +499,16 @@ function hasMessagesOf(clock: Clock, entries: Entries): boolean {
   return clock.every((count, at) => count === 0 || entries[at]?.[count - 1]?.kind === "message");
 }
 
-function least(some: readonly Clock[], more: readonly Clock[]): readonly Clock[] {
+/** Merges two sets of causal pasts, and keeps only the minimal ones. */
+function minimalClocks(some: readonly Clock[], more: readonly Clock[]): readonly Clock[] {
   const added = more.filter((clock) => !some.some((other) => isWithin(other, clock)));
   return [...some.filter((clock) => !added.some((other) => isWithin(other, clock))), ...added];
 }
 
-function earliest(one: Undone | undefined, other: Undone | undefined): Undone | undefined {
+function withFewerCommits(one: Undone | undefined, other: Undone | undefined): Undone | undefined {
   return (other?.commits ?? Infinity) < (one?.commits ?? Infinity) ? other : one;
 }
 
-function does(device: string, text: string): TraceStep {
+function traceNote(device: string, text: string): TraceStep {
   return { device, kind: "does", label: "", from: [], text };
 }

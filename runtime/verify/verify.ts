@@ -13,8 +13,8 @@ import { endlessLoops, winnersAt } from "../interpreter/endless.ts";
 import { diagramOf, traceOf } from "./trace.ts";
 import type { TraceStep } from "./trace.ts";
 import { UndoSearch } from "./undo-search.ts";
-import { ModelSetting, withCalled } from "./world.ts";
-import type { ModelOptions } from "./world.ts";
+import { ModelSetting, withCalled } from "./model-setting.ts";
+import type { ModelOptions } from "./model-setting.ts";
 
 /** The entry of `unreached` if there is no run in which every device returns. Programs compare it. */
 export const SUCCESSFUL_RUN = "an end at which all are done";
@@ -103,6 +103,10 @@ interface CompensationCheck extends Pick<Verification, "isExhaustive" | "states"
   readonly violations: readonly (readonly [Claim, readonly TraceStep[]])[];
 }
 
+/**
+ * Runs the main search for one number of crashes, and combines its result with that of the
+ * compensation check.
+ */
 function check(
   scripts: Readonly<Record<string, Script>>,
   setting: ModelSetting,
@@ -112,7 +116,7 @@ function check(
   const search = new StateSearch(setting, searching);
   const isExhaustive = search.run();
   const counterexamples = [
-    ...shortest(search, setting, searching),
+    ...shortestCounterexamples(search, setting, searching),
     ...compensation.violations.map(([property, trace]) =>
       counterexampleOf(property, trace, search.names),
     ),
@@ -140,7 +144,7 @@ function check(
  * Returns shortest counterexamples. It searches again without partial-order reduction, which can
  * make a run longer than necessary.
  */
-function shortest(
+function shortestCounterexamples(
   search: StateSearch,
   setting: ModelSetting,
   options: SearchOptions,

@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { describe, expect, it } from "vitest";
 import { ask } from "../../index.ts";
-import { ignoringFailures, rewritten } from "../../runtime/simulator/edit.ts";
+import { ignoringFailures, mapPayloads } from "../../runtime/simulator/edit.ts";
 import { runScenario, swarm, trialOf } from "../../runtime/simulator/index.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
 import { verify } from "../../runtime/verify/verify.ts";
@@ -72,7 +72,7 @@ describe("an empty message", () => {
       actions,
     }).scripts;
     const scripts = {
-      rider: rewritten(rider, (_, honest) => honest),
+      rider: mapPayloads(rider, (_, honest) => honest),
       dispatch: ignoringFailures(dispatch, new Map()),
     };
     await fleet("ann", "app").play({ ...pickup, scripts }, { participants });

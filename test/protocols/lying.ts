@@ -1,7 +1,7 @@
 /** Devices that cheat: the generated scripts, with what they say or do at one step replaced. */
 import { allNodes, isEventWrite } from "../../dsl/projection/script.ts";
 import type { EventWrite, Script, ScriptBody } from "../../dsl/projection/script.ts";
-import { replaced, unchecked } from "../../runtime/simulator/edit.ts";
+import { replaceNode, withoutSchemaCheck } from "../../runtime/simulator/edit.ts";
 
 /**
  * The script that says something else at `label`.
@@ -16,7 +16,7 @@ export function lying(
   return replaceWrites(script, label, (node) => {
     const { payload, event } = node;
     const says = async (context: never) => lie((await payload(context)) as never, context);
-    return [{ ...node, event: unchecked(event), payload: says }];
+    return [{ ...node, event: withoutSchemaCheck(event), payload: says }];
   });
 }
 
@@ -25,7 +25,7 @@ export function taking(script: Script, label: string, value: unknown): Script {
   return allNodes(script.steps).reduce(
     (changed, node) =>
       node.instruction === "Compute" && node.label === label
-        ? replaced(changed, node, [{ ...node, action: () => value }])
+        ? replaceNode(changed, node, [{ ...node, action: () => value }])
         : changed,
     script,
   );
@@ -44,5 +44,5 @@ function replaceWrites(
   return allNodes(script.steps)
     .filter(isEventWrite)
     .filter((node) => node.label === label)
-    .reduce((changed, node) => replaced(changed, node, by(node)), script);
+    .reduce((changed, node) => replaceNode(changed, node, by(node)), script);
 }

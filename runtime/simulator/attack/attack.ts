@@ -6,7 +6,7 @@ import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { End, Trial } from "../trial.ts";
-import { ignoringFailures, bounded, replaced, withPayload } from "../edit.ts";
+import { ignoringFailures, boundLoops, replaceNode, withPayload } from "../edit.ts";
 import { isStreamCut } from "../world/streams.ts";
 import { ByzantineDevice, secondHalf } from "./byzantine-device.ts";
 import { judge } from "./judge.ts";
@@ -64,7 +64,7 @@ interface Attacks {
 export async function prepareAttacks(trial: Trial, options: AttackOptions): Promise<Attacks> {
   const baseline = await runBaseline(trial, options);
   const plans = Object.values(trial.scripts).flatMap((script) => plansFor(script, trial, baseline));
-  const wanted = chosen(plans, options.only);
+  const wanted = selectPlans(plans, options.only);
   const run = async (index: number): Promise<AttackReport> => {
     const plan = wanted[index];
     if (plan === undefined) throw new RangeError(`there is no attack ${index}`);
@@ -90,7 +90,7 @@ interface Plan extends Attack {
 }
 
 /** Returns the plan named exactly `only`, or else all plans whose name contains it. */
-function chosen(plans: readonly Plan[], only = ""): readonly Plan[] {
+function selectPlans(plans: readonly Plan[], only = ""): readonly Plan[] {
   const exact = plans.filter(({ name }) => name === only);
   return exact.length > 0 ? exact : plans.filter(({ name }) => name.includes(only));
 }
@@ -132,7 +132,7 @@ function recordingPayloads(script: Script, payloads: Map<string, unknown>): Scri
         payloads.set(node.label, said);
         return said;
       });
-      return replaced(changed, node, [heard]);
+      return replaceNode(changed, node, [heard]);
     }, script);
 }
 
@@ -169,17 +169,17 @@ async function runAttack(
   { rolesOf, payloads }: Baseline,
   options: WorldOptions,
 ): Promise<SessionReport> {
-  let isOn = isLater !== true;
+  let isAttacking = isLater !== true;
   const world = openWorld(options, (script, device, session) => {
-    if (!isOn || device.id !== attacker || script.role !== role) return script;
-    return bounded(
+    if (!isAttacking || device.id !== attacker || script.role !== role) return script;
+    return boundLoops(
       ignoringFailures(change(new ByzantineDevice(world.simulation, device, session)), payloads),
     );
   });
   const about = withCachedBegin(trial);
-  if (!isOn) {
+  if (!isAttacking) {
     await runSession(world, about, options);
-    isOn = true;
+    isAttacking = true;
   }
   const peers = [...rolesOf.keys()].filter((id) => id !== attacker);
   if (isTwin === true) world.simulation.addTwin(attacker, secondHalf(peers));

@@ -52,6 +52,7 @@ export interface Judgement {
 
 export interface AttackCase {
   readonly trial: Trial;
+  /** The observations from the attacked session. */
   readonly course: SessionReport;
   /** The roles' outcomes in a session without an attack. */
   readonly honest: readonly End[];
@@ -61,13 +62,14 @@ export interface AttackCase {
   readonly lies?: string;
 }
 
+/** Classifies an attacked session by comparing it with the honest one. */
 export function judge(given: AttackCase): Judgement {
   const { course } = given;
   const blamed = [...new Set(course.ends.flatMap(blamesOfEnd).map(({ device }) => device))].sort();
-  const noticed = noticedIn(course);
+  const noticed = detectionsIn(course);
   const wrong = harmIn(given, blamed) ?? possibleHarmIn(given, blamed.length > 0);
   const [harm, why] = wrong ?? ["none"];
-  const outcome = why === undefined ? outcomeIn(given) : `${outcomeIn(given)}: ${why}`;
+  const outcome = why === undefined ? describeOutcome(given) : `${describeOutcome(given)}: ${why}`;
   const [failure] = course.own.flatMap((end) => failureOf(end) ?? []);
   const ended = failure === undefined ? {} : { failure };
   return { noticed, blamed, outcome, harm, ...ended };
@@ -115,13 +117,13 @@ function possibleHarmIn(
 ): Finding | undefined {
   const { ends } = course;
   const returned = ends.filter(({ error }) => error === undefined).length;
-  const isUndisturbed = ends.length > 0 && ends.every(isCut);
+  const isUndisturbed = ends.length > 0 && ends.every(wasCancelledBySimulator);
   if (returned === 0 && !isUndisturbed) return undefined;
   const nodes = Object.values(trial.scripts).flatMap(({ steps }) => allNodes(steps));
   const isChecked = (label: string | undefined): boolean =>
     nodes.some((node) => node.label === label && "accept" in node);
   if (isUndisturbed) {
-    // A stream that the simulator has cancelled has no result to compare.
+    // The simulator cancelled an unbounded loop, so there is no result to compare.
     if (isBlamed || lies === undefined) return undefined;
     return [
       "unclear",
@@ -144,11 +146,11 @@ function possibleHarmIn(
     : ["unclear", `nothing checks ${lies}`];
 }
 
-function outcomeIn({ course: { ends }, honest }: AttackCase): string {
+function describeOutcome({ course: { ends }, honest }: AttackCase): string {
   const returned = ends.filter(({ error }) => error === undefined);
   const [first] = returned;
   if (first === undefined)
-    return ends.some(isCut) ? "the simulator ended the stream" : ABORTED_OUTCOME;
+    return ends.some(wasCancelledBySimulator) ? "the simulator ended the stream" : ABORTED_OUTCOME;
   const [before] = honest;
   const isSame = before !== undefined && resultOf(first) === resultOf(before);
   const result =
@@ -159,7 +161,7 @@ function outcomeIn({ course: { ends }, honest }: AttackCase): string {
 }
 
 /** Lists each sign of detection once, with the honest devices that saw it. */
-function noticedIn({ ends, refused, proved }: SessionReport): readonly string[] {
+function detectionsIn({ ends, refused, proved }: SessionReport): readonly string[] {
   const seen = new Map<string, Set<string>>();
   const see = (reason: string, device: string) =>
     seen.set(reason, (seen.get(reason) ?? new Set()).add(device));
@@ -169,7 +171,10 @@ function noticedIn({ ends, refused, proved }: SessionReport): readonly string[] 
     if (failure !== undefined) see(failure, end.device);
   }
   // If no honest device had an error of its own, the attacker's abort ended the session.
-  const aborted = seen.size > 0 ? [] : ends.filter((end) => end.error !== undefined && !isCut(end));
+  const aborted =
+    seen.size > 0
+      ? []
+      : ends.filter((end) => end.error !== undefined && !wasCancelledBySimulator(end));
   for (const { device } of aborted) see("its abort", device);
   const all = new Set(ends.map(({ device }) => device)).size;
   const told = [...seen].map(
@@ -193,7 +198,8 @@ function failureOf({ error }: End): string | undefined {
   return `${error.code} at ${error.where.step ?? "its end"}`;
 }
 
-function isCut({ error }: End): boolean {
+/** Whether the role failed only because the simulator cancelled its unbounded loop. */
+function wasCancelledBySimulator({ error }: End): boolean {
   return error !== undefined && isStreamCut(error);
 }
 

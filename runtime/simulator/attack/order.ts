@@ -5,7 +5,7 @@
 import type { AnyEvent } from "../../../dsl/model/event.ts";
 import { allNodes, isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { EventWrite, Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
-import { extraStep, announcesChoice, listsOf, moved, pause, replaced } from "../edit.ts";
+import { extraStep, announcesChoice, listsOf, moveNode, pause, replaceNode } from "../edit.ts";
 import type { ByzantineDevice } from "./byzantine-device.ts";
 import type { Attack, BaselineFacts, Mutation } from "./mutation.ts";
 
@@ -37,28 +37,28 @@ const reachedMessages = (
       (isEventWrite(node) || (isEventWait(node) && !announcesChoice(script, node))),
   );
 
-const omit: Mutation = (script, overheard) =>
-  reachedWrites(script, overheard).map((node) =>
-    scriptAttack(`omit:${node.label}`, `never writes ${node.label}`, replaced(script, node, [])),
+const omit: Mutation = (script, baseline) =>
+  reachedWrites(script, baseline).map((node) =>
+    scriptAttack(`omit:${node.label}`, `never writes ${node.label}`, replaceNode(script, node, [])),
   );
 
-const hurry: Mutation = (script, overheard) =>
-  reachedMessages(allNodes(script.steps), script, overheard)
+const hurry: Mutation = (script, baseline) =>
+  reachedMessages(allNodes(script.steps), script, baseline)
     .filter(isEventWait)
     .map((node) =>
       scriptAttack(
         `hurry:${node.label}`,
         `does not wait for ${node.label}`,
-        replaced(script, node, []),
+        replaceNode(script, node, []),
       ),
     );
 
-const repeat: Mutation = (script, overheard) =>
-  reachedWrites(script, overheard).map((node) =>
+const repeat: Mutation = (script, baseline) =>
+  reachedWrites(script, baseline).map((node) =>
     scriptAttack(
       `repeat:${node.label}`,
       `writes ${node.label} twice`,
-      replaced(script, node, [node, node]),
+      replaceNode(script, node, [node, node]),
     ),
   );
 
@@ -66,9 +66,9 @@ const describe = (node: ScriptNode): string =>
   `${isEventWrite(node) ? "it writes" : "it has received"} ${node.label ?? ""}`;
 
 /** Moves a write ahead of an earlier write or wait, for example to reveal a value too early. */
-const early: Mutation = (script, overheard) =>
+const early: Mutation = (script, baseline) =>
   listsOf(script.steps).flatMap((body) => {
-    const messages = reachedMessages(body, script, overheard);
+    const messages = reachedMessages(body, script, baseline);
     return messages.filter(isEventWrite).flatMap((node) =>
       messages.slice(0, messages.indexOf(node)).map((other) => {
         const to = `${isEventWrite(other) ? "write" : "wait"}-${other.label ?? ""}`;
@@ -76,7 +76,7 @@ const early: Mutation = (script, overheard) =>
         return scriptAttack(
           `early:${node.label}:${to}`,
           does,
-          moved(script, node, "before", other),
+          moveNode(script, node, "before", other),
         );
       }),
     );
@@ -88,7 +88,7 @@ const late: Mutation = (script) =>
       const next = body[index + 1];
       if (!isEventWrite(node) || next === undefined || !isEventWait(next)) return [];
       const does = `writes ${node.label} only when ${describe(next)}`;
-      return [scriptAttack(`late:${node.label}`, does, moved(script, node, "after", next))];
+      return [scriptAttack(`late:${node.label}`, does, moveNode(script, node, "after", next))];
     }),
   );
 
@@ -103,16 +103,20 @@ const branch: Mutation = (script) =>
       const does = `takes branch ${name} regardless of ${node.label}`;
       const wrong =
         node.decide === undefined ? body.slice(1) : [{ ...node, decide: () => name } as const];
-      return scriptAttack(`branch:${name}`, does, replaced(script, node, wrong));
+      return scriptAttack(`branch:${name}`, does, replaceNode(script, node, wrong));
     });
   });
 
-const quit: Mutation = (script, overheard) =>
-  reachedMessages(allNodes(script.steps), script, overheard).map((node) => {
+const quit: Mutation = (script, baseline) =>
+  reachedMessages(allNodes(script.steps), script, baseline).map((node) => {
     const abort = { instruction: "Abort", label: "abort", reason: "the attacker quits" } as const;
     const kind = isEventWrite(node) ? "write" : "wait";
     const does = `aborts before ${describe(node)}`;
-    return scriptAttack(`quit:${kind}-${node.label ?? ""}`, does, replaced(script, node, [abort]));
+    return scriptAttack(
+      `quit:${kind}-${node.label ?? ""}`,
+      does,
+      replaceNode(script, node, [abort]),
+    );
   });
 
 /**
@@ -121,13 +125,13 @@ const quit: Mutation = (script, overheard) =>
  */
 const withholding =
   (name: string, whom: string, choose: (attacker: ByzantineDevice) => readonly string[]) =>
-  (script: Script, overheard: BaselineFacts): readonly Attack[] => {
+  (script: Script, baseline: BaselineFacts): readonly Attack[] => {
     const ends = allNodes(script.steps).filter(({ instruction }) => instruction === "Return");
-    const nodes = [...reachedWrites(script, overheard), ...ends];
+    const nodes = [...reachedWrites(script, baseline), ...ends];
     return nodes.map((node) => {
       const isEnd = node.instruction === "Return";
       const change = (attacker: ByzantineDevice) =>
-        replaced(script, node, [pause, extraStep(() => attacker.mute(choose(attacker))), node]);
+        replaceNode(script, node, [pause, extraStep(() => attacker.mute(choose(attacker))), node]);
       return {
         name: `${name}:${isEnd ? "end" : node.label}`,
         does: `withholds its events from ${whom} starting at ${isEnd ? "the end" : node.label}`,
@@ -136,6 +140,10 @@ const withholding =
     });
   };
 
+/**
+ * Runs two instances of the device with the same keys, so that it equivocates wherever it draws
+ * randomness.
+ */
 const twin: Mutation = (script) => [
   {
     name: "twin",
@@ -155,7 +163,8 @@ const usurp: Mutation = (script, { scripts, roles, payloads }) => {
     .map(({ label, event }) => ({
       name: `usurp:${label}`,
       does: `writes ${label}, a step of another role`,
-      change: (attacker) => first(script, () => attacker.write(entry(label, event, payloads))),
+      change: (attacker) =>
+        prependStep(script, () => attacker.write(eventFields(label, event, payloads))),
     }));
 };
 
@@ -167,17 +176,17 @@ const pose: Mutation = (script, { payloads }) =>
       name: `pose:${label}`,
       does: `writes ${label} in the name of another device`,
       change: (attacker) =>
-        first(script, () => {
+        prependStep(script, () => {
           const [author] = attacker.peers;
           if (author === undefined) return;
           attacker.deliver(
-            attacker.sign({ ...entry(label, event, payloads), author }),
+            attacker.sign({ ...eventFields(label, event, payloads), author }),
             attacker.others,
           );
         }),
     }));
 
-const entry = (step: string, event: AnyEvent, payloads: BaselineFacts["payloads"]) => ({
+const eventFields = (step: string, event: AnyEvent, payloads: BaselineFacts["payloads"]) => ({
   step,
   type: event.name,
   payload: payloads.get(step),
@@ -186,7 +195,7 @@ const entry = (step: string, event: AnyEvent, payloads: BaselineFacts["payloads"
 const labelsIn = (script: Script | undefined): readonly string[] =>
   script === undefined ? [] : writesOf(script).map(({ label }) => label);
 
-function first(script: Script, action: () => void): Script {
+function prependStep(script: Script, action: () => void): Script {
   return { ...script, steps: [extraStep(action), ...script.steps] };
 }
 

@@ -13,10 +13,17 @@ import { EncodedPayload, encodeRecord } from "../../session/send/payload.ts";
 import { andThen } from "../../task.ts";
 import { awaited, parse } from "../../value/parse.ts";
 import { mutableCopy } from "../../value/plain.ts";
-import { payloadOf, extraStep, pause, replaced, withPayload, unchecked } from "../edit.ts";
+import {
+  payloadOf,
+  extraStep,
+  pause,
+  replaceNode,
+  withPayload,
+  withoutSchemaCheck,
+} from "../edit.ts";
 import { secondHalf } from "./byzantine-device.ts";
 import type { ByzantineDevice } from "./byzantine-device.ts";
-import { liesAbout } from "../lies.ts";
+import { forgeriesOf } from "../lies.ts";
 import type { Attack, BaselineFacts, Mutation } from "./mutation.ts";
 import { toWire } from "../../value/wire.ts";
 
@@ -34,10 +41,10 @@ const forEachWrite =
       );
 
 const lie = forEachWrite((node, script, { payloads, devices }) =>
-  liesAbout(node.event, payloads.get(node.label), devices).map(({ name, does, forge }) => ({
+  forgeriesOf(node.event, payloads.get(node.label), devices).map(({ name, does, forge }) => ({
     name: `lie:${node.label}.${name}`,
     does: `${does} of ${node.label}`,
-    change: () => replaced(script, node, [unvalidated(withPayload(node, forge))]),
+    change: () => replaceNode(script, node, [unvalidated(withPayload(node, forge))]),
   })),
 );
 
@@ -55,7 +62,10 @@ const copy = forEachWrite((node, script, { scripts }) => {
       name: `copy:${node.label}`,
       does: `copies a peer's payload for ${node.label}`,
       change: (attacker) =>
-        replaced(script, node, [pause, raw(node, (step) => found(attacker, step)?.payload)]),
+        replaceNode(script, node, [
+          pause,
+          rawWrite(node, (step) => found(attacker, step)?.payload),
+        ]),
     },
   ];
 });
@@ -72,7 +82,7 @@ const replay = forEachWrite((node, script) => [
           .filter((id) => id !== session.id)
           .flatMap((id) => ledger.events({ session: id, step, authors: [device.id] }))
           .at(0);
-      return replaced(script, node, [raw(node, (step) => old(step)?.payload)]);
+      return replaceNode(script, node, [rawWrite(node, (step) => old(step)?.payload)]);
     },
   },
 ]);
@@ -92,14 +102,18 @@ const again = forEachWrite((node, script) => {
           told ??= { payload: await payloadOf(node)(context) };
           return told.payload;
         };
-        return replaced(script, node, [{ ...node, payload }]);
+        return replaceNode(script, node, [{ ...node, payload }]);
       },
     },
   ];
 });
 
+/**
+ * Equivocates: half of the peers get the honest event, and the others a forged one for the same
+ * slot.
+ */
 const double = forEachWrite((node, script, { payloads, devices }) => {
-  const other = liesAbout(node.event, payloads.get(node.label), devices).find(
+  const other = forgeriesOf(node.event, payloads.get(node.label), devices).find(
     ({ kind }) => kind === "other",
   );
   const { label, toEach, sealedTo } = node;
@@ -113,7 +127,7 @@ const double = forEachWrite((node, script, { payloads, devices }) => {
       const same = { step: label, type, iteration, nonce, parents, epoch };
       attacker.deliver(attacker.sign({ ...same, payload: other.forge(payload) }), half);
     };
-    return replaced(script, node, [
+    return replaceNode(script, node, [
       pause,
       extraStep(() => attacker.mute(half)),
       node,
@@ -124,6 +138,7 @@ const double = forEachWrite((node, script, { payloads, devices }) => {
   return [{ name: `double:${label}`, does, change }];
 });
 
+/** Encrypts a sealed step to the attacker's own key, so that the receiver cannot read it. */
 const misseal = forEachWrite((node, script) => {
   if (node.sealedTo === undefined) return [];
   const { label: step, event } = node;
@@ -137,7 +152,7 @@ const misseal = forEachWrite((node, script) => {
         () => device.random,
         key,
       );
-    return replaced(script, node, [{ ...raw(node, () => undefined), payload }]);
+    return replaceNode(script, node, [{ ...rawWrite(node, () => undefined), payload }]);
   };
   return [{ name: `misseal:${step}`, does: `seals ${step} for itself`, change }];
 });
@@ -152,7 +167,7 @@ export const payloadMutations: Readonly<Record<string, Mutation>> = Object.freez
 });
 
 /** Returns a write that sends the answer of `payload` unchanged, without validation or sealing. */
-function raw(node: EventWrite, payload: (step: string) => unknown): EventWrite {
+function rawWrite(node: EventWrite, payload: (step: string) => unknown): EventWrite {
   const { instruction, label, event, toEach } = node;
   const says = ({ to }: { readonly to?: string }) =>
     payload(to === undefined ? label : addressedStep(label, to));
@@ -171,7 +186,9 @@ function unvalidated(node: EventWrite): EventWrite {
     andThen(awaited(parse(event.schema, value)), (read) => ("value" in read ? read : { value }));
   const encoded = (value: unknown): EncodedPayload =>
     new EncodedPayload(
-      encodeRecord(unchecked(event), mutableCopy(value, undefined, true), { step: node.label }),
+      encodeRecord(withoutSchemaCheck(event), mutableCopy(value, undefined, true), {
+        step: node.label,
+      }),
     );
   return {
     ...node,

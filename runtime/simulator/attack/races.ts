@@ -1,9 +1,12 @@
-/** Mutations of a race's arbiter, which announces a winner too early or announces two winners. */
+/**
+ * Attacks by a race's arbiter, the role that records which of several concurrent blocks ended
+ * first. It announces a winner too early, or announces two winners.
+ */
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { RaceNode, Script } from "../../../dsl/projection/script.ts";
 import { isRaceNode } from "../../../dsl/projection/race-node.ts";
 import { blockIn, blocksOf, RaceWon, wonStep } from "../../event/race.ts";
-import { extraStep, pause, replaced } from "../edit.ts";
+import { extraStep, pause, replaceNode } from "../edit.ts";
 import { secondHalf } from "./byzantine-device.ts";
 import type { ByzantineDevice } from "./byzantine-device.ts";
 import type { Mutation } from "./mutation.ts";
@@ -22,7 +25,7 @@ const favour: Mutation = (script) =>
       change: (attacker: ByzantineDevice) => {
         const record = { step: wonStep(node.label), type: RaceWon.name, payload: { block } };
         const write = (): void => void (attacker.latest(record.step) ?? attacker.write(record));
-        return replaced(script, node, [extraStep(write), node]);
+        return replaceNode(script, node, [extraStep(write), node]);
       },
     })),
   );
@@ -32,10 +35,14 @@ const winners: Mutation = (script) =>
     name: `winners:${blocksOf(node.label).join("-")}`,
     does: `names two winners of ${node.label}: half of the peers see the second first`,
     change: (attacker) =>
-      replaced(script, node, [node, extraStep(() => nameAnother(attacker, node)), pause]),
+      replaceNode(script, node, [
+        node,
+        extraStep(() => announceSecondWinner(attacker, node)),
+        pause,
+      ]),
   }));
 
-function nameAnother(attacker: ByzantineDevice, { label }: RaceNode): void {
+function announceSecondWinner(attacker: ByzantineDevice, { label }: RaceNode): void {
   const first = attacker.latest(wonStep(label));
   if (first === undefined) return;
   const { step, type, payload, iteration, nonce, parents, epoch } = first;

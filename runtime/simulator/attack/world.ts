@@ -73,7 +73,7 @@ export async function runSession(
   const isOpen = ({ end }: SimulatedRole): boolean => end === undefined;
   const { scheduler } = simulation;
   const latest = scheduler.epoch + MAX_EPOCHS;
-  // A wait for the end of a stream has only a nominal deadline.
+  // A wait for the end of an unbounded loop has only a nominal deadline, so ignore it.
   const deadlines = (): readonly number[] =>
     honest
       .flatMap((role) => role.waiting().map(({ epoch }) => epoch))

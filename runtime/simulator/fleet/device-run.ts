@@ -1,6 +1,7 @@
 /**
- * One device's run of a session that was started with `fleet.start`. The run survives the device's
- * restarts, like an application that joins again.
+ * One device's run of a session that a test started with `fleet.start`. The run survives the
+ * device's restarts, like an application that joins again. On a server with `onFailure: "stall"`, a
+ * failed step stalls the session: it waits for the test to retry or cancel it.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { HistoryEntry } from "../../../dsl/application/history.ts";
@@ -37,8 +38,8 @@ import type { SimulatedGroup } from "../world/group.ts";
 import { hostingIn, placeIn } from "../world/host.ts";
 
 /**
- * A run as in production, plus the orphans and errors that its device would pass to `onOrphan` and
- * `onError`.
+ * A run as in production, plus the errors that its device would pass to `onError`, and the orphans
+ * (side effects that no session's result accounts for) that it would pass to `onOrphan`.
  * @tier everyday
  */
 export interface FleetRun<
@@ -85,9 +86,10 @@ export class DeviceRun {
   readonly #cancelling = new AbortController();
   readonly #orphans: Orphan[] = [];
   readonly #errors: ProtocolError[] = [];
+  /** Aborted when the device's current process stops. */
   #off = new AbortController();
   /** The result of the device's roles, once they have ended. */
-  #played: Promise<unknown> | undefined;
+  #rolesResult: Promise<unknown> | undefined;
   #finish: ((result: Promise<unknown>) => void) | undefined;
   #host: SessionHost | undefined;
   #readers = 0;
@@ -107,7 +109,7 @@ export class DeviceRun {
    * The state of a stopped server: its past outages, and the epoch from which its roles could have
    * acted.
    */
-  #asleep: { readonly outages: readonly Outage[]; readonly due: number } | undefined;
+  #whileStopped: { readonly outages: readonly Outage[]; readonly due: number } | undefined;
 
   constructor(device: SimulatedDevice, options: DeviceRunOptions) {
     this.device = device;
@@ -115,7 +117,7 @@ export class DeviceRun {
     const result = new Promise((resolve) => (this.#finish = resolve));
     result.finally(this.#progress.end).catch(() => undefined);
     const { followed } = this.#progress;
-    const read = (): Promise<unknown> => this.#awaited(result);
+    const read = (): Promise<unknown> => this.#trackWait(result);
     const stalled = (): StepFailure | undefined => this.#stalls.failures[0];
     this.handle = {
       ...followed,
@@ -123,9 +125,9 @@ export class DeviceRun {
       get result() {
         return read();
       },
-      events: () => this.#followed(followed.events()),
-      prompts: () => this.#followed(followed.prompts()),
-      history: () => this.#followed(followed.history()),
+      events: () => this.#trackReads(followed.events()),
+      prompts: () => this.#trackReads(followed.prompts()),
+      history: () => this.#trackReads(followed.history()),
       latest: () => this.#progress.latest,
       cancel: (reason) => this.#cancelling.abort(reason),
       orphans: this.#orphans,
@@ -189,9 +191,9 @@ export class DeviceRun {
     host.settlement.onAwaitingUndo(
       () => void Promise.resolve().then(() => void (host.playing.has(id) || this.#play(host))),
     );
-    if (this.#played !== undefined) void host.settlement.settleIfOver(id);
-    else if (rule.decider === "peers") this.#played = this.#missedAbort(host);
-    void this.#conclude(host, this.#played ?? this.#play(host), off);
+    if (this.#rolesResult !== undefined) void host.settlement.settleIfOver(id);
+    else if (rule.decider === "peers") this.#rolesResult = this.#missedAbort(host);
+    void this.#conclude(host, this.#rolesResult ?? this.#play(host), off);
   }
 
   stop(): void {
@@ -200,22 +202,23 @@ export class DeviceRun {
     if (lateness !== undefined && !this.#off.signal.aborted) {
       const { activity, pauses } = this.#progress;
       const due = activity === "idle" ? firstTimer(pauses) : this.device.time.epoch();
-      this.#asleep = { outages: lateness.outages, due };
+      this.#whileStopped = { outages: lateness.outages, due };
     }
     const { failures, retries, periods } = this.#stalls;
     this.#stalls = { failures, retries, periods };
     this.#off.abort();
   }
 
-  /**
-   * Cancels a server's unfinished roles because its client has left, as `serve` does outside a
-   * room.
-   */
+  /** Cancels a server's unfinished roles because its only client has left, as `serve` does. */
   loseClient(): void {
     if (this.#host?.hasReturned(this.#options.begun.session) !== true)
       this.#cancelling.abort(new Cancellation("Disconnected", "the client left"));
   }
 
+  /**
+   * Creates the stall tracking for a new server process. It carries over the retries and stalled
+   * periods of earlier processes, and reports each newly stalled step as an error.
+   */
   #stallingRun(): SharedRun {
     const { id: session, protocol } = this.#options.begun.session;
     const shared = sharedRun(this.device.time);
@@ -236,16 +239,21 @@ export class DeviceRun {
     return shared;
   }
 
+  /** Releases the stalled steps for another attempt. Returns false if none is stalled. */
   #retry(): boolean {
     const isStalled = this.#stalls.failures.length > 0;
     if (isStalled) this.#stalls.retries += 1;
     return isStalled;
   }
 
+  /**
+   * Returns the server's backlog, which is never unread. It records the time for which the server
+   * was stopped as an outage.
+   */
   #serverBacklog(): Backlog {
     const { id, time } = this.device;
-    const lateness = new Lateness(time, [id], this.#asleep?.outages);
-    lateness.begin(this.#asleep?.due)();
+    const lateness = new Lateness(time, [id], this.#whileStopped?.outages);
+    lateness.begin(this.#whileStopped?.due)();
     return { isUnread: () => false, watch: () => () => undefined, lateness };
   }
 
@@ -273,6 +281,10 @@ export class DeviceRun {
     return host.play(protocol, begun.session, { ...joining, ...own }).result;
   }
 
+  /**
+   * Settles the run's result once the device's roles have ended and, on a client, the server has
+   * saved. If the process stops first, the result stays pending for the next one.
+   */
   async #conclude(host: SessionHost, played: Promise<unknown>, off: AbortSignal): Promise<void> {
     const { session, server } = this.#options.begun;
     const { ledger } = host.options;
@@ -280,7 +292,7 @@ export class DeviceRun {
     if (off.aborted) return;
     const state = ledger.state.session(session.id);
     // A role whose `save` has failed resumes at the next start.
-    if (state !== undefined && isOverFor(host.options, state)) this.#played = played;
+    if (state !== undefined && isOverFor(host.options, state)) this.#rolesResult = played;
     if (server === undefined)
       host.settlement.followAborts(
         (id, work) =>
@@ -295,6 +307,7 @@ export class DeviceRun {
     if (host.options.off?.aborted !== true) this.#finish?.(outcome);
   }
 
+  /** Adds an error if a client rejects the session after the server has completed it. */
   async #reportRejection(
     { options: { ledger }, hosting }: SessionHost,
     off: AbortSignal,
@@ -329,19 +342,21 @@ export class DeviceRun {
     throw outcome ?? cancelled(signal.reason, { protocol: session.protocol });
   }
 
-  #awaited<Value>(promise: Promise<Value>): Promise<Value> {
+  /** Counts the test as waiting until the promise settles, which lets virtual time advance. */
+  #trackWait<Value>(promise: Promise<Value>): Promise<Value> {
     this.#readers += 1;
     this.#options.onChange();
     void Promise.allSettled([promise]).then(() => (this.#readers -= 1));
     return promise;
   }
 
-  #followed<Item>(items: AsyncIterable<Item>): AsyncIterable<Item> {
+  /** Wraps an iterable so that each pending `next` counts as the test waiting. */
+  #trackReads<Item>(items: AsyncIterable<Item>): AsyncIterable<Item> {
     return {
       [Symbol.asyncIterator]: () => {
         const reader = items[Symbol.asyncIterator]();
         return {
-          next: () => this.#awaited(reader.next()),
+          next: () => this.#trackWait(reader.next()),
           return: async () => (await reader.return?.()) ?? { done: true, value: undefined },
         };
       },

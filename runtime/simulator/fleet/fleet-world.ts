@@ -184,8 +184,9 @@ export class FleetWorld {
   }
 
   /**
-   * Returns a client's backlog. It counts as unread while the client is disconnected, so that no
-   * step times out when the server may have answered in time.
+   * Returns a client's backlog, which tells its roles whether messages may still be undelivered. It
+   * counts as unread while the client is disconnected, so that no step times out when the server
+   * may have answered in time.
    */
   #backlogOf(client: string, session: string): Backlog {
     return {
@@ -246,7 +247,10 @@ function epochAt(date: Date, now: number): number {
   });
 }
 
-/** Extends a client's backlog with the state of its server's stalls. */
+/**
+ * Extends a client's backlog with its server's stalls: the periods in which a failed step waits for
+ * the test to retry it.
+ */
 function withStalls(
   backlog: Backlog,
   server: () => DeviceRun | undefined,

@@ -1,4 +1,8 @@
-/** Advances a fleet's virtual time, but only while all its roles are idle. */
+/**
+ * Advances the virtual time of a test's `fleet`. Actions and encryption take real time, so virtual
+ * time moves only while all roles are idle. Otherwise a step would time out merely because the
+ * machine is slow.
+ */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import { activityOf } from "../../session/observe/activity.ts";
 import type { Pause } from "../../task.ts";
@@ -17,10 +21,10 @@ interface TimekeeperOptions {
 }
 
 /**
- * Limits the wait for idleness, because a stream may never be idle and the test must still be able
- * to cancel it.
+ * The most event-loop iterations to wait for idleness. An unbounded loop may never be idle, and the
+ * test must still be able to cancel it.
  */
-const MAX_TURNS = 1000;
+const MAX_ITERATIONS = 1000;
 
 export class Timekeeper {
   readonly #options: TimekeeperOptions;
@@ -29,7 +33,7 @@ export class Timekeeper {
   readonly #otherWork = new RealWork();
   #commands: Promise<unknown> = Promise.resolve();
   #openCommands = 0;
-  #isDue = false;
+  #isWakeScheduled = false;
   #isMoving = false;
 
   constructor(options: TimekeeperOptions) {
@@ -89,22 +93,26 @@ export class Timekeeper {
 
   /** Schedules another simulation step. Call it after any change of state. */
   readonly wake = (): void => {
-    if (this.#isDue) return;
-    this.#isDue = true;
+    if (this.#isWakeScheduled) return;
+    this.#isWakeScheduled = true;
     soon(() => {
-      this.#isDue = false;
+      this.#isWakeScheduled = false;
       if (this.#step()) this.wake();
-      else void this.#move();
+      else void this.#advanceWhileAwaited();
     });
   };
 
-  async #move(): Promise<void> {
+  async #advanceWhileAwaited(): Promise<void> {
     const mayMove = (): boolean => this.#openCommands === 0 && this.#options.mayMove();
     if (this.#isMoving) return;
     this.#isMoving = true;
     await this.#advance(mayMove, Infinity).finally(() => (this.#isMoving = false));
   }
 
+  /**
+   * Runs scheduled work up to the epoch `end` while `mayMove` holds, waiting for running actions
+   * before time moves.
+   */
   async #advance(mayMove: () => boolean, end: number): Promise<void> {
     while (mayMove()) {
       if (!(await this.#runUntilIdle()) || !mayMove()) continue;
@@ -118,15 +126,19 @@ export class Timekeeper {
    * does not end.
    */
   async #runUntilIdle(): Promise<boolean> {
-    for (let turn = 0; turn < MAX_TURNS; turn += 1) {
+    for (let turn = 0; turn < MAX_ITERATIONS; turn += 1) {
       await nextTurn();
-      if (this.#step() || this.#isDue) continue;
+      if (this.#step() || this.#isWakeScheduled) continue;
       if (!this.#otherWork.isRunning) return true;
       await this.#otherWork.next();
     }
     return false;
   }
 
+  /**
+   * Delivers pending events, or else runs one piece of work that is due now. Returns false if there
+   * was nothing to do.
+   */
   #step(): boolean {
     const { scheduler, deliver } = this.#options;
     return deliver() || scheduler.step(scheduler.epoch);

@@ -29,6 +29,7 @@ export function withLabel(fault: DeviceFault, steps: readonly string[]): DeviceF
   return { ...fault, aim: { ...aim, step: steps[aim.step % steps.length] ?? "" } };
 }
 
+/** Checks whether the event belongs to the step and iteration at which a fault is aimed. */
 export function isAimedAt(
   { step, iteration = 0 }: Aim,
   event: SignedEvent,
@@ -51,7 +52,10 @@ export function isTriggered(fault: DeviceFault, notice: Notice, segments: Segmen
     .some((event) => authors.includes(event.author) && isAimedAt(aim, event, segments));
 }
 
-/** Calls `release` in the epoch after a number of deadlines have passed, or once no role waits any longer. */
+/**
+ * Keeps an aimed fault active until it has caused timeouts. Calls `release` in the epoch after a
+ * number of deadlines have passed, or once no role waits any longer.
+ */
 export class Hold {
   readonly #world: Simulation;
   readonly #release: () => void;

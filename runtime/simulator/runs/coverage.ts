@@ -21,7 +21,7 @@ export function pathsOf(scripts: ScriptsByRole): readonly string[] {
   const pathsIn = ({ protocol, role, steps }: Script): readonly string[] => {
     const nodes = allNodes(steps);
     // A branch's first wait cannot time out, because the role received that event with the choice.
-    const told = new Set(nodes.flatMap((node) => (isOffer(node) ? firstsOf(node) : [])));
+    const branchOpeners = new Set(nodes.flatMap((node) => (isOffer(node) ? firstsOf(node) : [])));
     // A timeout inside a race's block ends only that block, and not the session.
     const raced = new Set(
       allNodes<ScriptNode>(nodes.filter(isRaceNode)).filter(
@@ -31,18 +31,18 @@ export function pathsOf(scripts: ScriptsByRole): readonly string[] {
     return nodes.flatMap((node) => {
       if (isRaceNode(node))
         return winnersAt(node, role).map((name) =>
-          placed(win(name, node.label), protocol, scripts),
+          qualifyPath(win(name, node.label), protocol, scripts),
         );
       if (node.instruction === "RunSubProtocol") {
         const isOptional = node.onAbort !== undefined && node.each === undefined;
-        const own = isOptional ? [placed(absence(node.label), protocol, scripts)] : [];
+        const own = isOptional ? [qualifyPath(absence(node.label), protocol, scripts)] : [];
         return [...own, ...pathsIn(node.script)];
       }
       if (node.instruction === "Abort")
         return isCalled(protocol, scripts) ? [] : `aborted: ${node.reason}`;
-      return told.has(node) || raced.has(node)
+      return branchOpeners.has(node) || raced.has(node)
         ? []
-        : pathsAt(node).map((path) => placed(path, protocol, scripts));
+        : pathsAt(node).map((path) => qualifyPath(path, protocol, scripts));
     });
   };
   return [...new Set(Object.values(scripts).flatMap(pathsIn))];
@@ -61,7 +61,8 @@ const win = (name: string, race: string): string => `winner ${name} of ${race}`;
 const absence = (step: string): string => `absent at ${step}`;
 const branch = (name: string, choice: string): string => `branch ${name} of ${choice}`;
 
-function placed(path: string, protocol: string, scripts: ScriptsByRole): string {
+/** Adds the protocol's name to a path that lies inside a called choreography. */
+function qualifyPath(path: string, protocol: string, scripts: ScriptsByRole): string {
   return isCalled(protocol, scripts) ? `${path} in ${protocol}` : path;
 }
 
@@ -116,12 +117,13 @@ export class Coverage {
         else note(answer);
         return answer;
       };
-      // Keep the properties that mark a passed action.
+      // Copy the action's own properties, such as the mark that it was passed in `actions`.
       return { ...node, decide: Object.assign(decide, node.decide) };
     };
     return { ...script, steps: changedBody(script.steps, (body) => body.map(watched)) };
   }
 
+  /** Records the race winner, timeout or absent message that a role's notice shows. */
   take(notice: Notice): void {
     this.#followCalls(notice);
     const { session, device, role, step, protocol, epoch } = notice;
@@ -155,7 +157,7 @@ export class Coverage {
   }
 
   #add(path: string, protocol: string): void {
-    this.reached.add(placed(path, protocol, this.#scripts));
+    this.reached.add(qualifyPath(path, protocol, this.#scripts));
   }
 }
 

@@ -1,11 +1,12 @@
 /**
  * Fault injection: builds the simulation of a scenario, and schedules the start and end of each
- * fault.
+ * fault. A fault begins at an epoch or, if it is aimed, at a protocol step. An aimed fault can be
+ * held: kept active until a number of deadlines have passed.
  */
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Notice } from "../../session/observe/notices.ts";
-import { rewritten } from "../edit.ts";
-import { liesAbout } from "../lies.ts";
+import { mapPayloads } from "../edit.ts";
+import { forgeriesOf } from "../lies.ts";
 import { Chance } from "../world/chance.ts";
 import { Hold, isAimedAt, isTriggered } from "./aims.ts";
 import type { DeviceFault, FaultKind, Scenario } from "./scenario.ts";
@@ -110,20 +111,20 @@ export class Faults {
   readonly segments: Segments;
   readonly #world: Simulation;
   readonly #scenario: Scenario;
-  readonly #say: FaultListener;
+  readonly #onFault: FaultListener;
   /** The active faults, each with the function that ends it. */
   readonly #active = new Map<DeviceFault, () => void>();
   /** Aimed faults that have not begun. */
   readonly #armed = new Set<DeviceFault>();
   readonly #holds = new Set<Hold>();
-  #isOver = false;
+  #isHealed = false;
   /** True once a fault has been held past a deadline, after which long waits are expected. */
   hasHeld = false;
 
   constructor(world: Simulation, scenario: Scenario, say: FaultListener) {
     this.#world = world;
     this.#scenario = scenario;
-    this.#say = say;
+    this.#onFault = say;
     this.segments = new Segments(world);
   }
 
@@ -170,7 +171,7 @@ export class Faults {
   }
 
   #canBegin({ aim }: DeviceFault): boolean {
-    return !this.#isOver || aim?.deadlines !== undefined;
+    return !this.#isHealed || aim?.deadlines !== undefined;
   }
 
   /**
@@ -184,19 +185,19 @@ export class Faults {
     );
     if (own.length === 0) return script;
     const chance = new Chance(this.#scenario.seed, "corrupt", device);
-    return rewritten(script, ({ label: step, event }, honest) => {
+    return mapPayloads(script, ({ label: step, event }, honest) => {
       for (const fault of own) {
         if (fault.step === step && !this.#active.has(fault)) this.#begin(fault);
       }
       const errs = own.some((fault) => this.#shouldCorrupt(fault, step, chance));
       if (!errs) return honest;
       // Use only forgeries that fit the schema, or the sender's own validation would fail.
-      const lies = liesAbout(event, honest, this.#scenario.devices).filter(
+      const lies = forgeriesOf(event, honest, this.#scenario.devices).filter(
         ({ kind }) => kind === "other",
       );
       const lie = lies[chance.below(lies.length)];
       if (lie === undefined) return honest;
-      this.#say(device, `corrupts ${step}`);
+      this.#onFault(device, `corrupts ${step}`);
       return lie.forge(honest);
     });
   }
@@ -214,7 +215,7 @@ export class Faults {
    * Ends all faults that have an `until`. Afterwards, only faults with `aim.deadlines` can start.
    */
   heal(): void {
-    this.#isOver = true;
+    this.#isHealed = true;
     for (const fault of this.#active.keys()) if (fault.until !== undefined) this.#end(fault);
   }
 
@@ -230,7 +231,7 @@ export class Faults {
       this.#holds.delete(hold);
       this.#end(fault);
       // Periodic sync is off after healing, so reconnect to make the replicas sync.
-      if (this.#isOver) this.#world.perfect();
+      if (this.#isHealed) this.#world.perfect();
     });
     this.#holds.add(hold);
     this.hasHeld ||= deadlines > 0;
@@ -251,7 +252,7 @@ export class Faults {
 
   #report({ kind, devices, aim }: DeviceFault, what: string): void {
     const words = kind === "delay" ? `${what} of ${aim?.step}` : what;
-    for (const device of devices) this.#say(device, words);
+    for (const device of devices) this.#onFault(device, words);
   }
 }
 

@@ -1,6 +1,7 @@
 /**
- * Finds steps that were undone although a later commit point had made them final. It derives the
- * order from the scripts, independently of the runtime's commit clocks.
+ * Checks in a simulated run that no step was undone after a commit point, a message that makes the
+ * side effects before it final. It derives the order of steps from the scripts, independently of
+ * the runtime's own bookkeeping.
  */
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { ScriptBody } from "../../../dsl/projection/script.ts";
@@ -17,25 +18,30 @@ export class FinalityWitness {
    * The highest number of undos on one device, by role and step. A restart may repeat an undo, so
    * each fault resets the device's count.
    */
-  readonly #most = new Map<string, number>();
+  readonly #maxUndos = new Map<string, number>();
   #recent: Notice[] = [];
 
   constructor(trial: Trial) {
     this.#trial = trial;
   }
 
+  /** Counts a notice that a step was undone. */
   take(notice: Notice): void {
     if (notice.kind !== "computed" || notice.undone !== true) return;
     const key = `${notice.role} ${notice.step}`;
     this.#recent.push(notice);
     const { length } = this.#recent.filter(({ role, step }) => `${role} ${step}` === key);
-    this.#most.set(key, Math.max(length, this.#most.get(key) ?? 0));
+    this.#maxUndos.set(key, Math.max(length, this.#maxUndos.get(key) ?? 0));
   }
 
+  /** Resets a device's count of undos, because it may repeat them after a fault. */
   fault(device: string): void {
     this.#recent = this.#recent.filter((notice) => notice.device !== device);
   }
 
+  /**
+   * Returns a message for each step that was undone although a commit point in `events` follows it.
+   */
   violations(events: readonly SignedEvent[]): readonly string[] {
     const { scripts, server } = this.#trial;
     const isSent = (label: string): boolean =>
@@ -56,8 +62,10 @@ export class FinalityWitness {
   }
 
   /**
-   * Lists the undone steps that causally precede `label`. In a loop, the sender may undo its last
-   * iteration. Other roles, and a client, may be any number of iterations ahead.
+   * Lists the undone steps that causally precede the step `label`, following received messages back
+   * to their senders. Inside a loop, an undo may belong to a later iteration that has not
+   * committed. One such undo is allowed for the commit point's sender among peers, and any number
+   * for other roles or with a server.
    */
   #undoneBefore(role: string, label: string, seen: Set<string>): readonly string[] {
     const { scripts, server } = this.#trial;
@@ -70,7 +78,7 @@ export class FinalityWitness {
       )
         return [];
       if (node.instruction === "AwaitEvent") return this.#undoneBefore(node.from, node.label, seen);
-      const isUndone = (this.#most.get(`${role} ${node.label}`) ?? 0) > allowed;
+      const isUndone = (this.#maxUndos.get(`${role} ${node.label}`) ?? 0) > allowed;
       return isUndone && this.#isUnique(role, node.label) ? `${role} undid ${node.label}` : [];
     });
   }

@@ -42,7 +42,7 @@ export class QuorumWitness {
   /** Wraps the scripts so that each call of a combining action is recorded. */
   watch(scripts: ScriptsByRole): ScriptsByRole {
     return Object.fromEntries(
-      Object.entries(scripts).map(([role, script]) => [role, this.#watched(script)]),
+      Object.entries(scripts).map(([role, script]) => [role, this.#watchScript(script)]),
     );
   }
 
@@ -78,21 +78,21 @@ export class QuorumWitness {
       : event;
   }
 
-  #watched(script: Script): Script {
+  #watchScript(script: Script): Script {
     // Keep the identity of a script that combines nothing, so that its cached analyses stay valid.
     if (!combinesIn(script)) return script;
-    const steps = changedBody(script.steps, (body) => body.map((node) => this.#node(node)));
+    const steps = changedBody(script.steps, (body) => body.map((node) => this.#watchNode(node)));
     return { ...script, steps };
   }
 
-  #node(node: ScriptNode): ScriptNode {
+  #watchNode(node: ScriptNode): ScriptNode {
     if (node.instruction === "RunSubProtocol") {
-      return { ...node, script: this.#watched(node.script) };
+      return { ...node, script: this.#watchScript(node.script) };
     }
     if (node.instruction === "AwaitThreshold")
       this.#types.set(`${node.label} ${node.event.name}`, node.event);
     if (node.instruction === "AwaitThreshold" && node.accept !== undefined) {
-      return { ...node, accept: this.#judging(node.label, node.accept) };
+      return { ...node, accept: this.#recordingAccept(node.label, node.accept) };
     }
     if (node.instruction !== "Compute" || node.combines === undefined) return node;
     const { label, combines: of, action } = node;
@@ -105,7 +105,7 @@ export class QuorumWitness {
     return { ...node, action: watched };
   }
 
-  #judging(label: string, accept: AnyAccept) {
+  #recordingAccept(label: string, accept: AnyAccept) {
     return (payload: unknown, context: Combination["context"]): Awaitable<Verdict> => {
       const judge: Judge = (event) =>
         callAuthor(accept, detached(event.payload), withField(context, "author", event.author));

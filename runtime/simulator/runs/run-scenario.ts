@@ -120,22 +120,22 @@ export async function runScenario(
   const { seed, strategy, schedule, threshold } = scenario;
   const decisions: number[] = [];
   const decide = schedule === undefined ? strategies[strategy](seed) : replayed(schedule);
-  const witness = new Witness(trial, scenario, onlooker);
+  const observer = new RunObserver(trial, scenario, onlooker);
   const steps = writtenSteps(trial.scripts);
   const aimed = { ...scenario, faults: scenario.faults.map((fault) => withLabel(fault, steps)) };
   const { world, faults, heal } = faultyWorld(
     aimed,
-    (device, text) => witness.fault(device, text),
+    (device, text) => observer.fault(device, text),
     {
       strategy: recorded(decide, decisions),
-      notice: (notice) => witness.take(notice),
+      notice: (notice) => observer.take(notice),
       onError: (error, device) => onlooker?.error?.(world.scheduler.epoch, device, error),
-      drawn: (device, bytes) => void witness.secrets.push({ device, bytes }),
+      drawn: (device, bytes) => void observer.secrets.push({ device, bytes }),
     },
   );
-  witness.world = world;
-  witness.segments = faults.segments;
-  const roles = await world.start(witness.watch(trial), threshold);
+  observer.world = world;
+  observer.segments = faults.segments;
+  const roles = await world.start(observer.watch(trial), threshold);
   const well = healthyIn(scenario);
   const core = roles.filter(({ place }) => well.includes(place.device));
   await world.run(core, scenario.healed);
@@ -143,12 +143,12 @@ export async function runScenario(
     await world.run(roles, Math.max(0, ...scenario.faults.map(({ at }) => at)));
   heal();
   const stuck = await finish(world, core, faults);
-  const { trace, blames, secrets, honest, replays } = witness;
+  const { trace, blames, secrets, honest, replays } = observer;
   const ends = roles.flatMap(({ end }) => end ?? []);
   const healthy = world.devices.filter(({ id }) => well.includes(id));
   const events = eventsIn(world);
   const honestEvents = events.filter(({ author }) => honest.has(author));
-  const quorums = await witness.quorums.differing(honestEvents);
+  const quorums = await observer.quorums.differing(honestEvents);
   const run: Run = {
     trial,
     ends,
@@ -162,7 +162,7 @@ export async function runScenario(
     replays,
     // Skip finality with a Byzantine device, which can omit other roles' steps from the commit
     // clocks that it forwards.
-    revoked: byzantineIn(scenario).size === 0 ? witness.finality.violations(events) : [],
+    revoked: byzantineIn(scenario).size === 0 ? observer.finality.violations(events) : [],
   };
   const { epoch: epochs, steps: happenings } = world.scheduler;
   return {
@@ -170,15 +170,15 @@ export async function runScenario(
     ends,
     trace,
     decisions,
-    reached: [...witness.coverage.reached],
-    broken: judge(run),
+    reached: [...observer.coverage.reached],
+    broken: violatedProperties(run),
     fingerprint: fingerprintOf(trace),
     blamed: [...new Set(blames.map(({ device }) => device))].toSorted(),
     counts: { epochs, happenings, events: events.length, messages: world.networkStats().sent },
   };
 }
 
-function judge(run: Run): readonly Broken[] {
+function violatedProperties(run: Run): readonly Broken[] {
   return Object.entries(properties).flatMap(([property, brokenIn]) =>
     brokenIn(run).map((what) => ({ property, what })),
   );
@@ -197,7 +197,7 @@ async function finish(
     while (faults.due !== undefined) await world.advanceTime(faults.due - world.scheduler.epoch);
     if (isOver()) return [];
     const { epoch } = world.scheduler;
-    const waiting = exceptListeners(roles.flatMap((role) => role.waiting()));
+    const waiting = withoutStreamWaits(roles.flatMap((role) => role.waiting()));
     // After a fault has made one wait time out, other waits may have to time out too.
     const isExpected = ({ kind, epoch: end }: Waiter): boolean =>
       kind === "EpochReached" ||
@@ -222,9 +222,10 @@ async function finish(
 }
 
 /**
- * Drops the waits for the end of a stream, which are not stuck while another role can still end it.
+ * Drops the waits for the end of an unbounded loop, which are not stuck while another role can
+ * still end it.
  */
-function exceptListeners(waiting: readonly Waiter[]): readonly Waiter[] {
+function withoutStreamWaits(waiting: readonly Waiter[]): readonly Waiter[] {
   const others = waiting.filter(({ epoch }) => epoch < UNTIL_CANCELLED || epoch === Infinity);
   return others.length > 0 ? others : waiting;
 }
@@ -237,7 +238,7 @@ function eventsIn({ devices }: Simulation): readonly SignedEvent[] {
 }
 
 /** Collects the observations of a run that the properties need. */
-class Witness {
+class RunObserver {
   readonly trace: TraceStep[] = [];
   readonly blames: Run["blames"][number][] = [];
   readonly secrets: Run["secrets"][number][] = [];
@@ -256,8 +257,8 @@ class Witness {
       this.#openingOf(device, session),
     );
     this.#onlooker = onlooker;
-    const liars = byzantineIn(scenario);
-    this.honest = new Set(scenario.devices.filter((device) => !liars.has(device)));
+    const byzantine = byzantineIn(scenario);
+    this.honest = new Set(scenario.devices.filter((device) => !byzantine.has(device)));
   }
 
   #openingOf(device: string, session: string): SignedEvent | undefined {

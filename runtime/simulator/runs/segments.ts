@@ -1,6 +1,7 @@
 /**
- * Presents a stream's segments as observers see them: as one session, in which a step's iterations
- * continue across segments.
+ * An unbounded loop, a stream, runs as a series of nested sessions called segments, and its
+ * iteration numbers restart in each. This module presents them to the simulator's observers as one
+ * session, with continuous iteration numbers.
  */
 import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";

@@ -10,6 +10,7 @@ import type { DeviceFault, FaultKind, Scenario } from "./scenario.ts";
 import { strategyNames } from "../world/strategies.ts";
 import type { StrategyName } from "../world/strategies.ts";
 
+/** The number of epochs within which most faults begin, and for which most last. */
 const SOON = 4;
 
 /**
@@ -80,6 +81,7 @@ interface FaultSettings {
   readonly healed: number;
   /** The devices whose faults may be permanent. */
   readonly ill: readonly string[];
+  /** The devices that may be Byzantine. */
   readonly liars: readonly string[];
 }
 

@@ -96,7 +96,7 @@ export class SimulatedDisk implements Files {
   }
 
   makeFolder(): void {
-    this.#step(() => undefined);
+    this.#operate(() => undefined);
   }
 
   list(folder: string): readonly string[] {
@@ -115,14 +115,14 @@ export class SimulatedDisk implements Files {
     this.#requireSpace();
     if (this.#names.has(path)) throw new Error(`EEXIST: ${path}`);
     const node: Node = { bytes: new Uint8Array(), synced: new Uint8Array() };
-    this.#step(
+    this.#operate(
       () => {
         this.#names.set(path, node);
         node.bytes = bytes.slice();
       },
       () => {
         this.#names.set(path, node);
-        node.bytes = this.#part(bytes);
+        node.bytes = this.#randomPrefix(bytes);
       },
     );
   }
@@ -131,15 +131,15 @@ export class SimulatedDisk implements Files {
     this.#requireSpace();
     const node = this.#node(path);
     const before = node.bytes;
-    this.#step(
+    this.#operate(
       () => (node.bytes = concatBytes(before, bytes)),
-      () => (node.bytes = concatBytes(before, this.#part(bytes))),
+      () => (node.bytes = concatBytes(before, this.#randomPrefix(bytes))),
     );
   }
 
   sync(path: string): void {
     const node = this.#node(path);
-    this.#step(
+    this.#operate(
       () => {
         if (node.forgetful !== true) node.synced = node.bytes;
       },
@@ -148,12 +148,12 @@ export class SimulatedDisk implements Files {
   }
 
   syncFolder(): void {
-    this.#step(() => (this.#syncedNames = new Map(this.#names)));
+    this.#operate(() => (this.#syncedNames = new Map(this.#names)));
   }
 
   rename(from: string, to: string): void {
     const node = this.#node(from);
-    this.#step(() => {
+    this.#operate(() => {
       this.#names.delete(from);
       this.#names.set(to, node);
     });
@@ -162,13 +162,13 @@ export class SimulatedDisk implements Files {
   link(from: string, to: string): boolean {
     const node = this.#node(from);
     if (this.#names.has(to)) return false;
-    this.#step(() => this.#names.set(to, node));
+    this.#operate(() => this.#names.set(to, node));
     return true;
   }
 
   remove(path: string): void {
     this.#node(path);
-    this.#step(() => this.#names.delete(path));
+    this.#operate(() => this.#names.delete(path));
   }
 
   lock(folder: string = ""): () => void {
@@ -178,7 +178,11 @@ export class SimulatedDisk implements Files {
     return () => void this.#locked.delete(folder);
   }
 
-  #step(work: () => unknown, half: () => unknown = () => undefined): void {
+  /**
+   * Runs one modifying operation. If it is the one planned to fail, throws after running `half` (a
+   * partial effect), `work` or neither, at random.
+   */
+  #operate(work: () => unknown, half: () => unknown = () => undefined): void {
     this.#requirePower();
     const call = this.calls;
     this.calls += 1;
@@ -216,7 +220,7 @@ export class SimulatedDisk implements Files {
     return node;
   }
 
-  #part(bytes: Uint8Array): Uint8Array {
+  #randomPrefix(bytes: Uint8Array): Uint8Array {
     return bytes.slice(0, Math.floor(this.#draw() * (bytes.length + 1)));
   }
 
@@ -227,7 +231,7 @@ export class SimulatedDisk implements Files {
   #afterLoss({ bytes, synced }: Node): Uint8Array {
     if (bytes.length <= synced.length) return this.#draw() < 0.5 ? bytes : synced;
     const tail = bytes.slice(synced.length);
-    const kept = this.#part(tail);
+    const kept = this.#randomPrefix(tail);
     const zeros = new Uint8Array(this.#draw() < 0.3 ? tail.length - kept.length : 0);
     return concatBytes(synced, kept, zeros);
   }

@@ -1,4 +1,8 @@
-/** Lets a simulated role of a session with `undo` survive a full disk, as it does on a `Home`. */
+/**
+ * Lets a simulated role survive a full disk, as on a real device. It matters for sessions with
+ * `undo`: a role must store its end record before any step is undone, so it has to wait for space
+ * and try again.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { recordsIn } from "../../ledger/role-records.ts";
 import { writeLateAbort } from "../../session/finish/late-abort.ts";
@@ -15,7 +19,7 @@ type Options = RoleOptions & { readonly maxDoubt: number };
  * its first error. A role that was only finishing resumes. If there is no space within `maxDoubt`
  * epochs, the role ends with its error.
  */
-export function* outlastingFullDisk<Result>(
+export function* retryOnFullDisk<Result>(
   disk: SimulatedDisk,
   options: Options,
   play: (observe: Observer) => Task<Result>,

@@ -1,7 +1,7 @@
 /**
  * Simulates an account's group signatures. One key stands in for FROST, under the conditions of
- * real devices: a threshold of participants, including the step's judge, must accept the event, and
- * each slot gets only one payload.
+ * real devices: a threshold of participants must accept the draft (the unsigned event), and each
+ * slot gets only one payload. If the request names a `judge`, that device must be among them.
  */
 import { accepted, rejected } from "../../../dsl/model/action.ts";
 import type { Verdict } from "../../../dsl/model/action.ts";
@@ -42,6 +42,10 @@ export class SimulatedGroup implements PollingGroup {
     }));
   }
 
+  /**
+   * Waits until enough participants have accepted the event. Throws `Aborted` once too many have
+   * refused, or `Timeout`.
+   */
   *awaitApproval({ event, session, judge, wait }: ApprovalRequest): Task<void> {
     const players = [...new Set(Object.values(session.participants).flat())];
     const needed = Math.min(this.#threshold, players.length);

@@ -24,7 +24,7 @@ import type { Task } from "../../task.ts";
 import type { Trial } from "../trial.ts";
 import type { Begun } from "./begin-trial.ts";
 import type { SimulatedDevice } from "./device.ts";
-import { outlastingFullDisk } from "./full-disk.ts";
+import { retryOnFullDisk } from "./full-disk.ts";
 import type { SimulatedGroup } from "./group.ts";
 import { sealingSecretOf } from "./parties.ts";
 import type { SimulationScheduler } from "./scheduler.ts";
@@ -46,12 +46,13 @@ export interface HostHooks {
   readonly onHost?: (host: SessionHost) => void;
 }
 
+/** The session that a host plays, with its scripts and simulated group. */
 export type Part = Begun &
   Pick<Trial, "scripts" | "streamIterations"> & { readonly group: SimulatedGroup };
 
 /**
- * The longest wait, in epochs, for an outcome in doubt. It is short because a simulation must end,
- * and idle epochs cost heartbeats.
+ * The longest wait, in epochs, of a role that has aborted and cannot tell yet whether to undo its
+ * steps. It is short because a simulation must end, and idle epochs cost heartbeats.
  */
 const MAX_DOUBT = 300;
 const MAX_VETO_STAY = 600;
@@ -81,9 +82,7 @@ export class SimulatedHost {
     const { disk } = this.#device;
     if (disk === undefined || !this.#hasUndo) return this.#attempt(script, { signal });
     const options = { ...this.#optionsOf(script, undefined), maxDoubt: MAX_DOUBT };
-    return outlastingFullDisk(disk, options, (observe) =>
-      this.#attempt(script, { signal, observe }),
-    );
+    return retryOnFullDisk(disk, options, (observe) => this.#attempt(script, { signal, observe }));
   }
 
   /** Runs a device's startup clean-up for a role that ended before the restart. */

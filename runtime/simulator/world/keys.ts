@@ -17,6 +17,10 @@ const keysByName = boundedCache<Device>(256);
 const votes = boundedCache<VotingSecret>(256);
 const rosters = boundedCache<AccountRoster>(64);
 
+/**
+ * Returns the keys of the simulated device with this name. With `isTagged`, it signs with a cheap
+ * keyed hash instead of Ed25519.
+ */
 export function keysOf(name: string, isTagged: boolean): Device {
   const keys = keysByName.getOrMake(name, () =>
     deviceOf(name, drawDeviceSecrets(seededEntropy("simulated device", name))),

@@ -1,4 +1,7 @@
-/** The private ledger of a simulated session between parties. */
+/**
+ * The keys and roster for a simulated session whose participants, called parties, share no account.
+ * Such a session has its own private ledger.
+ */
 import type { AccountRoster } from "../../account/authority.ts";
 import { seededEntropy } from "../../crypto/entropy.ts";
 import { sealingKeyOf } from "../../crypto/hpke.ts";

@@ -1,4 +1,7 @@
-/** Work that takes real time, such as an action's `fetch`. Simulated time waits for it. */
+/**
+ * Tracks work that takes real time, such as an action's `fetch`, so that simulated time does not
+ * pass while it runs. Each piece has a real-time timeout, its `patience`.
+ */
 import type { Duration } from "../../../dsl/model/duration.ts";
 import { epochsOf } from "../../time/durations.ts";
 import { soon, wallClock } from "../../time/wall-clock.ts";

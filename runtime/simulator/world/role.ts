@@ -105,6 +105,10 @@ export class SimulatedRole {
     }
   }
 
+  /**
+   * Runs the role's task to its next pause, and arranges to resume it. A pause for local work
+   * blocks the whole simulation, while a wait for events or time lets it continue.
+   */
   #step(task: Task<void>): void {
     if (task !== this.#task) return;
     this.#isActing = true;

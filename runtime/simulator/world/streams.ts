@@ -1,5 +1,6 @@
 /**
- * Cancels a simulated stream after a number of iterations, because it might otherwise run for ever.
+ * Cancels a simulated stream, an unbounded loop, after a number of iterations, because it might
+ * otherwise run for ever. A stream runs as a series of nested sessions, called segments.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
@@ -25,14 +26,14 @@ interface CutContext {
   readonly signal: AbortSignal;
 }
 
-const CUT = "the simulator ends a stream";
+const CANCEL_REASON = "the simulator ends a stream";
 
 /**
- * The default iteration limits: `ENDLESS` for a stream without an exit, and `WITH_EXIT` for one
+ * The default iteration limit of a stream without an exit. `WITH_EXIT_LIMIT` is that of a stream
  * that can end by itself.
  */
-const ENDLESS = 20;
-const WITH_EXIT = 1000;
+const ENDLESS_LIMIT = 20;
+const WITH_EXIT_LIMIT = 1000;
 
 export function withStreamsCut(role: Role, iterations: number | undefined): Role {
   const end = new AbortController();
@@ -51,7 +52,7 @@ export function withStreamsCut(role: Role, iterations: number | undefined): Role
 
 /** Checks whether a role failed only because the simulator cancelled its stream. */
 export function isStreamCut({ reason, detail }: ProtocolError): boolean {
-  return reason === "Cancelled" && detail?.startsWith(CUT) === true;
+  return reason === "Cancelled" && detail?.startsWith(CANCEL_REASON) === true;
 }
 
 /**
@@ -74,7 +75,7 @@ function cutAfter(script: Script, options: CutOptions): Script {
   const keyOf = (session: string, label: string): string =>
     `${sessionOn(ledger, session)?.segment?.of ?? session} ${label}`;
   const cutter = (label: string): ScriptNode => {
-    const limit = iterations ?? (endless.has(label) ? ENDLESS : WITH_EXIT);
+    const limit = iterations ?? (endless.has(label) ? ENDLESS_LIMIT : WITH_EXIT_LIMIT);
     const { length = 0 } = script.streams?.find(({ loop }) => loop === label) ?? {};
     const action = (context: CutContext): Promise<void> | undefined => {
       const { segment } = sessionOn(ledger, context.session) ?? {};
@@ -83,9 +84,10 @@ function cutAfter(script: Script, options: CutOptions): Script {
       // start.
       const count = (counts.get(key) ?? (segment?.index ?? 0) * length) + 1;
       counts.set(key, count);
-      // Simulated time passes only for an action that has read its signal.
+      // Read the signal here, because simulated time passes only during an action that has read it,
+      // and the cancellation needs one epoch.
       if (count < limit || context.signal.aborted) return undefined;
-      return cancel(`${CUT} after ${limit} iterations (streamIterations)`);
+      return cancel(`${CANCEL_REASON} after ${limit} iterations (streamIterations)`);
     };
     return { instruction: "Compute", label, action };
   };

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { takeLockScripts } from "../../../protocols/index.ts";
-import { replaced } from "../../../runtime/simulator/edit.ts";
+import { replaceNode } from "../../../runtime/simulator/edit.ts";
 import { found } from "../../runtime/stage.ts";
 import { RivalDevices, lockOf } from "../rivals.ts";
 
@@ -11,7 +11,7 @@ import { RivalDevices, lockOf } from "../rivals.ts";
 function releasedVoter(): Script {
   const voter: Script = takeLockScripts.voter;
   const meet = found(allNodes(voter.steps).find((node) => node.instruction === "WaitEpochs"));
-  return replaced(voter, meet, [{ instruction: "WaitEpochs", label: "Meet", epochs: 3 }]);
+  return replaceNode(voter, meet, [{ instruction: "WaitEpochs", label: "Meet", epochs: 3 }]);
 }
 
 /** For each try of the last session, the epochs from the request to the first vote. */

@@ -4,7 +4,7 @@ import { recoveringRoster, recoveryScripts } from "../../../protocols/index.ts";
 import type { RecoveryDevice, RecoveryParams } from "../../../protocols/index.ts";
 import { signEvent } from "../../../runtime/event/envelope.ts";
 import { MemoryLedger, changedByHand, publicSide } from "../../../runtime/index.ts";
-import { rewritten } from "../../../runtime/simulator/edit.ts";
+import { mapPayloads } from "../../../runtime/simulator/edit.ts";
 import { votingKeyOf } from "../../../runtime/crypto/voting-key.ts";
 import { errorOf, found, makeDevice, outcomeOf, untilOver } from "../../runtime/stage.ts";
 import type { Ending } from "../../runtime/stage.ts";
@@ -134,7 +134,7 @@ it("a share that was dealt in one recovery is none in another, and its dealer is
   const old = found(
     written(scene).find(({ step, author }) => step === "DistributeSubShare" && author === "bob"),
   );
-  const replaying = rewritten(recoveryScripts.guardian, ({ label }, honest) =>
+  const replaying = mapPayloads(recoveryScripts.guardian, ({ label }, honest) =>
     label === "DistributeSubShare" ? old.payload : honest,
   );
   const { endings } = begin(scene, { off, nonce: 1, scripts: { "guardian of bob": replaying } });

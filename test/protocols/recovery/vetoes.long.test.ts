@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { recoveryScripts } from "../../../protocols/index.ts";
-import { replaced } from "../../../runtime/simulator/edit.ts";
+import { replaceNode } from "../../../runtime/simulator/edit.ts";
 import { MemoryLedger, inProcessChannel, replicate } from "../../../runtime/index.ts";
 import { errorOf, found, outcomeOf, pass, untilOver } from "../../runtime/stage.ts";
 import { begin, cooldown, dealers, sceneOf } from "./scene.ts";
@@ -182,7 +182,7 @@ it("a thief's devices that call themselves guardians stand in the way of none", 
   const thieves = ["alice", "bob"];
   const { guardian } = recoveryScripts;
   const says = found(allNodes<ScriptNode>(guardian.steps).find(isEventWrite));
-  const bold = replaced(guardian, says, [{ ...says, payload: () => ({ approves: true }) }]);
+  const bold = replaceNode(guardian, says, [{ ...says, payload: () => ({ approves: true }) }]);
   begin(scene, {
     participants: { sponsor: "alice", guardian: thieves, owner: ["alice"] },
     off: scene.stage.devices.map(({ id }) => id).filter((id) => !thieves.includes(id)),
@@ -202,7 +202,7 @@ it("guardians deal nothing before the cooldown is over by their own clocks, thou
     const wait = found(
       allNodes(script.steps).find(({ instruction }) => instruction === "WaitEpochs"),
     );
-    return replaced(script, wait, []);
+    return replaceNode(script, wait, []);
   };
   const scripts = {
     "sponsor of bob": hasty("sponsor"),

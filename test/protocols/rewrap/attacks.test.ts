@@ -7,7 +7,7 @@ import type { HandKeys } from "../../../protocols/index.ts";
 import { MAX_EARLIER, nameOfKey } from "../../../protocols/rewrap/member-keys.ts";
 import { accountRoster } from "../../../runtime/account/authority.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
-import { replaced } from "../../../runtime/simulator/edit.ts";
+import { replaceNode } from "../../../runtime/simulator/edit.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { publicSide } from "../../../runtime/event/device.ts";
 import { openSession } from "../../../runtime/index.ts";
@@ -32,7 +32,7 @@ function saying(script: Script, label: string, payload: unknown): Script {
     .filter(isEventWrite)
     .filter((node) => node.label === label)
     .reduce(
-      (changed, node) => replaced(changed, node, [{ ...node, payload: () => payload }]),
+      (changed, node) => replaceNode(changed, node, [{ ...node, payload: () => payload }]),
       script,
     );
 }

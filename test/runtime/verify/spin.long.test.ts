@@ -8,7 +8,7 @@ import { describe, expect, it } from "vitest";
 import { promelaOf } from "../../../runtime/verify/promela.ts";
 import { verify } from "../../../runtime/verify/verify.ts";
 import type { VerifyOptions } from "../../../runtime/verify/verify.ts";
-import { ModelSetting } from "../../../runtime/verify/world.ts";
+import { ModelSetting } from "../../../runtime/verify/model-setting.ts";
 import { testWith } from "../../tools.ts";
 import { withOptions } from "./fixtures.ts";
 import { calm, offer, worlds } from "./worlds.ts";

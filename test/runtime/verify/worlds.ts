@@ -1,7 +1,7 @@
 /** Small worlds, right and wrong, in which several ways to look must see the same. */
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { VerifyOptions } from "../../../runtime/verify/verify.ts";
-import type { StepMeaning } from "../../../runtime/verify/world.ts";
+import type { StepMeaning } from "../../../runtime/verify/model-setting.ts";
 import { again, hear } from "../scripts.ts";
 import {
   abort,

@@ -73,7 +73,7 @@ export class ModelSetting {
   readonly #pinned: ReadonlySet<string | undefined>;
   readonly #undoable: ReadonlySet<string>;
   readonly #options: ModelOptions;
-  readonly #cut = new Map<Script, Script>();
+  readonly #boundedScripts = new Map<Script, Script>();
 
   constructor(scripts: Readonly<Record<string, Script>>, options: ModelOptions) {
     const { devices, timeouts } = options;
@@ -122,11 +122,18 @@ export class ModelSetting {
     return this.#undoable.has(`${protocol}: ${label}`);
   }
 
+  /**
+   * Checks whether the model keeps this step's value, because the result or a shared decision
+   * depends on it.
+   */
   isTracked(label: string): boolean {
     return this.#tracked.has(label);
   }
 
-  /** Checks whether a pin names this collect, and so depends on whether it reached its quorum. */
+  /**
+   * Checks whether a later step pins this collect, that is, broadcasts which contributions count.
+   * That step depends on whether the collect reached its quorum.
+   */
   isPinned(label: string): boolean {
     return this.#pinned.has(label);
   }
@@ -136,12 +143,12 @@ export class ModelSetting {
    * compute.
    */
   bounded(script: Script): Script {
-    const known = this.#cut.get(script);
+    const known = this.#boundedScripts.get(script);
     if (known !== undefined) return known;
-    const recursions = script.recursions?.map((each) => shortened(each, this.#turns));
-    const steps = simplified(script.steps, this.#turns);
+    const recursions = script.recursions?.map((each) => limitIterations(each, this.#turns));
+    const steps = withoutComputedAmounts(script.steps, this.#turns);
     const cut = Object.freeze({ ...script, steps, ...(recursions && { recursions }) });
-    this.#cut.set(script, cut);
+    this.#boundedScripts.set(script, cut);
     return cut;
   }
 
@@ -219,7 +226,7 @@ function namesOf(role: string, count: number): readonly string[] {
  * Removes computed amounts from a list of steps. Durations become 0, loops are bounded, and a
  * computed quorum becomes a param named after its step.
  */
-function simplified(steps: ScriptBody, turns: number): ScriptBody {
+function withoutComputedAmounts(steps: ScriptBody, turns: number): ScriptBody {
   return changedBody(steps, (body) =>
     body.map((timed) => {
       const node = "delay" in timed ? { ...timed, delay: 0 } : timed;
@@ -248,7 +255,7 @@ function simplified(steps: ScriptBody, turns: number): ScriptBody {
             atLeast: typeof node.atLeast === "function" ? node.label : node.atLeast,
           };
         case "Loop":
-          return shortened(node, turns);
+          return limitIterations(node, turns);
         default:
           return node;
       }
@@ -257,7 +264,7 @@ function simplified(steps: ScriptBody, turns: number): ScriptBody {
 }
 
 /** Limits a loop or recursion to `turns` iterations. */
-function shortened<Loop extends Pick<Recursion, "atMost">>(loop: Loop, turns: number): Loop {
+function limitIterations<Loop extends Pick<Recursion, "atMost">>(loop: Loop, turns: number): Loop {
   const { atMost } = loop;
   if (atMost === undefined || typeof atMost === "string") return loop;
   return { ...loop, atMost: typeof atMost === "number" ? Math.min(atMost, turns) : turns };
@@ -275,6 +282,10 @@ export function withCalled(scripts: readonly Script[]): readonly Script[] {
   return [...all];
 }
 
+/**
+ * Returns the labels of the values that the result, a shared decision or the selection of a member
+ * depends on, directly or not.
+ */
 function trackedIn(
   scripts: readonly Script[],
   meaning: ModelSetting["meaning"],

@@ -1,6 +1,7 @@
 /**
- * Runs the production interpreter for one move of the model, called a stride: from one instruction
- * that depends on other devices to the next.
+ * Runs the production interpreter for one move of the model checker: from one instruction that
+ * depends on other devices to the next. No action is called, and values are symbols. It collects
+ * the slots (event names) that the device writes, and the entries for a trace.
  */
 import type { ProtocolError } from "../../dsl/errors/errors.ts";
 import { present } from "../../dsl/support/defined-fields.ts";
@@ -24,8 +25,8 @@ import type { Calling } from "../origin/child-session.ts";
 import { callQuorum, membersCalled } from "./each.ts";
 import type { CallQuorum } from "./each.ts";
 import type { PlacePath, Pending, Place } from "./place.ts";
-import { modelInputError } from "./world.ts";
-import type { ModelSetting } from "./world.ts";
+import { modelInputError } from "./model-setting.ts";
+import type { ModelSetting } from "./model-setting.ts";
 
 export const actKinds = ["writes", "reads", "does", "aborts", "crashes", "returns"] as const;
 
@@ -46,13 +47,13 @@ export interface Act {
 /** A marker in a device's `written`, which means that it has performed a step with an `undo`. */
 export const UNDOABLE = "has undo";
 
-interface StrideOptions {
+interface MoveRunnerOptions {
   /** If true, a computation is part of the surrounding move. */
   readonly isFused: boolean;
   readonly hasHistory?: boolean;
 }
 
-export class Stride {
+export class MoveRunner {
   /**
    * The slots that hold an event of this device, plus markers such as held locks that conditions
    * can test.
@@ -61,12 +62,12 @@ export class Stride {
   readonly acts: Act[] = [];
   readonly #setting: ModelSetting;
   readonly #self: string;
-  readonly #options: StrideOptions;
+  readonly #options: MoveRunnerOptions;
 
   constructor(
     setting: ModelSetting,
     self: string,
-    options: StrideOptions,
+    options: MoveRunnerOptions,
     written: Iterable<string>,
   ) {
     this.#setting = setting;
@@ -146,8 +147,8 @@ export class Stride {
             label: session + label,
             text: `writes ${session}${label}${whom}`,
           });
-          this.#take(state.script.protocol, label, this.#self);
-          this.#release(state.script.protocol, label);
+          this.#takeLock(state.script.protocol, label, this.#self);
+          this.#releaseLock(state.script.protocol, label);
           return this.settle(next, session);
         }
         step = proceed(next.state, { kind: "Computed", value: 0 });
@@ -175,23 +176,28 @@ export class Stride {
       const { state, session } = caller;
       const { pending, script } = state;
       if (pending?.kind !== "RunSubProtocol") return caller;
-      this.#take(script.protocol, pending.label, Object.values(pending.roles).sort().join(", "));
+      this.#takeLock(
+        script.protocol,
+        pending.label,
+        Object.values(pending.roles).sort().join(", "),
+      );
       this.acts.push({
         kind: "does",
         label: session + pending.label,
         text: `takes part in ${session}${pending.label}`,
       });
-      return this.#propagate({ ...caller, inner: [this.#called(pending, state, session)] });
+      return this.#propagate({ ...caller, inner: [this.#startCall(pending, state, session)] });
     });
   }
 
-  #take(protocol: string, label: string, party: string): void {
+  /** Marks the step's lock, if it takes one, as held by `party`. */
+  #takeLock(protocol: string, label: string, party: string): void {
     const { takes } = this.#setting.meaning(protocol, label);
     if (takes === undefined) return;
     this.written.add(heldSlot(takes)).add(`${heldSlot(takes)} by ${party}`);
   }
 
-  #release(protocol: string, label: string): void {
+  #releaseLock(protocol: string, label: string): void {
     const { gives } = this.#setting.meaning(protocol, label);
     if (gives !== undefined) this.releaseLocks(heldSlot(gives));
   }
@@ -238,6 +244,9 @@ export class Stride {
     }
   }
 
+  /**
+   * Returns the symbolic result of a computation, and marks the device if the step has an `undo`.
+   */
   computed(compute: Pending<"Compute">, protocol: string, session: string): InstructionResult {
     if (this.#options.hasHistory === true && this.#setting.hasUndo(protocol, compute.label))
       this.written.add(UNDOABLE);
@@ -245,6 +254,10 @@ export class Stride {
     return { kind: "Computed", value: isKept ? this.valueOf(compute, protocol, session) : 0 };
   }
 
+  /**
+   * Starts the blocks of a fork, or the scripts of a call. A call under a lock starts only in
+   * {@link acquire}.
+   */
   #enter({ instruction, state }: Step, session: string): readonly Place[] {
     if (instruction.kind === "Fork") {
       return instruction.blocks.map((block) => this.settle(block, session));
@@ -253,13 +266,14 @@ export class Stride {
     const called = membersCalled(state, this.#self);
     if (called !== undefined) {
       const { family, members } = called;
-      return members.map((id) => this.#called(instruction, state, session, { family, id }));
+      return members.map((id) => this.#startCall(instruction, state, session, { family, id }));
     }
     const { takes } = this.#setting.meaning(state.script.protocol, instruction.label);
-    return takes === undefined ? [this.#called(instruction, state, session)] : [];
+    return takes === undefined ? [this.#startCall(instruction, state, session)] : [];
   }
 
-  #called(
+  /** Starts the script of a call in its nested session. */
+  #startCall(
     call: Pending<"RunSubProtocol">,
     state: InterpreterState,
     session: string,
@@ -288,7 +302,7 @@ export class Stride {
     const failed = ends.find((end) => end?.kind === "Abort");
     if (pending?.kind === "Fork") {
       if (pending.race !== undefined && winner === undefined)
-        return this.#racing(place, pending.race);
+        return this.#handleRaceFailures(place, pending.race);
       if (failed !== undefined) return this.#fail(place, failed.error);
       if (!ends.every((end) => end?.kind === "EndOfBlock")) return place;
       const blocks = inner.map((each) => each.state);
@@ -299,10 +313,10 @@ export class Stride {
     }
     if (pending?.kind !== "RunSubProtocol") return place;
     const quorum = callQuorum(state);
-    if (quorum !== undefined) return this.#collect(place, quorum);
+    if (quorum !== undefined) return this.#endCallWithEach(place, quorum);
     const [end] = ends;
     if (end?.kind === "Return") {
-      this.#release(state.script.protocol, pending.label);
+      this.#releaseLock(state.script.protocol, pending.label);
       return this.settle(proceed(state, { kind: "SubProtocol", result: end.result }), session);
     }
     if (failed === undefined) return place;
@@ -315,7 +329,7 @@ export class Stride {
    * Handles failed blocks of an undecided race. A block that has lost is left alone, unless all
    * blocks have lost or still wait for their interrupts. Any other failure ends the session.
    */
-  #racing(place: Place, { node }: RaceRun): Place {
+  #handleRaceFailures(place: Place, { node }: RaceRun): Place {
     const errors = place.inner.flatMap(({ state: { pending } }) =>
       pending?.kind === "Abort" ? pending.error : [],
     );
@@ -327,7 +341,7 @@ export class Stride {
   }
 
   /** Ends a call with `each` once enough of its sessions have completed, or too few remain. */
-  #collect(place: Place, { need, isOptional }: CallQuorum): Place {
+  #endCallWithEach(place: Place, { need, isOptional }: CallQuorum): Place {
     const ended = (kind: string) => place.inner.filter((each) => each.state.pending?.kind === kind);
     const have = ended("Return").length;
     const failed = ended("Abort");
@@ -338,7 +352,8 @@ export class Stride {
       return this.#fail(place, failure.error);
     if (have < need && have < left) return place;
     place.inner.forEach((each) => this.#abandon(each));
-    // A dummy result is enough, because no agreed value can depend on a View.
+    // A dummy result is enough: devices may see different sets of completed sessions, so no agreed
+    // value can depend on it.
     return this.settle(proceed(place.state, { kind: "SubProtocol", result: 0 }), place.session);
   }
 
