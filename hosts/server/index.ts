@@ -60,6 +60,7 @@ export { ask } from "../../runtime/session/actions/ask.ts";
 export type { Orphan } from "../../runtime/session/journal/orphan.ts";
 export { withVersions } from "../../runtime/session/open/versions.ts";
 export { virtualClock } from "../../runtime/time/virtual-clock.ts";
+export type { VirtualClock } from "../../runtime/time/virtual-clock.ts";
 export type { ServedPrompt } from "./options/workflow-types.ts";
 export type {
   FamilySizes,

@@ -35,6 +35,8 @@ export type { FleetRun };
 export { runScenario } from "./runs/run-scenario.ts";
 export { swarm } from "./runs/swarm.ts";
 export { trialOf };
+// By way of index.ts, so that a user's declarations can also name the other types of a simulation.
+export type { Trial } from "./index.ts";
 
 /**
  * The options that `play` and `start` share: the session's participants, params, actions and each
