@@ -1,12 +1,12 @@
 /**
  * Model-checks compensation: that all roles keep their side effects or all undo them, that none
- * undoes a step before a commit point, and that none waits for ever to find out (stays in doubt).
- * The deciders are the roles whose records settle this.
+ * undoes a step that a commit point has made final, and that none waits for ever to find out (stays
+ * in doubt). The deciders are the roles whose records settle this.
  *
  * For each run of the scripts, it builds every causally closed ledger of the deciders' entries, one
  * entry at a time, while any role may be cancelled or time out at any point. Those ledgers are also
- * all the views that a device can have. So the roles disagree exactly if one ledger contains both a
- * view that keeps and a view that undoes.
+ * all the views that a device can have. So the roles can disagree only if one ledger contains both
+ * a view that keeps and a view that undoes.
  */
 import { confirmedStep } from "../event/record.ts";
 import { getOrMake } from "../get-or-make.ts";
