@@ -33,7 +33,10 @@ export type OpenInTurn<Open, Label extends string> =
   | Open
   | (Open extends HeldLock<infer Lock> ? HeldAtLoopStart<Label, Lock> : never);
 
-/** `Open` after the loop `Label`, without the entries that `OpenInIteration` added. @tier internal */
+/**
+ * `Open` after the loop `Label`, without the entries that `OpenInTurn` added.
+ * @tier internal
+ */
 export type OpenAfterTurns<Open, Label extends string> = Exclude<
   Open,
   HeldAtLoopStart<Label, string>

@@ -1,7 +1,8 @@
 /**
- * Type level: full merge. A role that is not told of a choice at once does what is common to all
- * branches, until a message of one sender tells them apart (Honda, Yoshida, Carbone, POPL 2008;
- * "full" merge: Scalas, Yoshida, "Less is more", POPL 2019, §3). `merge` does the same by value.
+ * The full merge of local types, at the type level. A role that does not learn of a choice at once
+ * performs what all branches have in common, until a message from one sender distinguishes them
+ * (Honda, Yoshida, Carbone, POPL 2008; full merge: Scalas, Yoshida, "Less is more", POPL 2019, §3).
+ * `merge.ts` does the same for values.
  */
 import type { ChoiceStep, HeadType, Known, Nil, Snoc, StepsPart } from "../model/global-type.ts";
 import type { Everyone } from "../model/role.ts";
@@ -26,18 +27,18 @@ import type {
 import type { ConflictOf, Outside, ProjectSteps } from "./project-type.ts";
 
 /**
- * Merges the branches, first to last. `Back` is what going back to this very choice is called: to
- * come back to it without having done anything adds nothing to it.
+ * Projects the branches onto `Role` and merges them, first to last. `Back` is the label of a jump
+ * to this same choice. A branch that consists only of that jump adds no behaviour, and is skipped.
  */
 export type MergeBranches<Branches, Role extends string, Next, Env, Back extends string> =
   MergeFrom<Branches, Role, Next, Env, Back> extends infer Body
-    ? Body extends Nowhere
+    ? Body extends NoBranchYet
       ? FallThrough
       : Body
     : never;
 
-/** No branch yet. */
-interface Nowhere {
+/** The initial accumulator of `MergeFrom`, before any branch. */
+interface NoBranchYet {
   readonly next: "nowhere";
 }
 
@@ -50,7 +51,7 @@ type MergeFrom<Branches, Role extends string, Next, Env, Back extends string> =
         Then<LocalAgain<Back>, Done>,
         Env
       >
-    : Nowhere;
+    : NoBranchYet;
 
 type MergeNext<Before, Body, L extends string, Jump, Env> = Before extends AnyConflictType
   ? Before
@@ -58,19 +59,22 @@ type MergeNext<Before, Body, L extends string, Jump, Env> = Before extends AnyCo
     ? Body
     : Body extends Jump
       ? Before
-      : Before extends Nowhere
+      : Before extends NoBranchYet
         ? Body
         : Merge<Before, Body, L, Env>;
 
-/** One body that does what `A` and `B` do; or why there is none. `L` names the branch of `B`. */
+/**
+ * The merge of the bodies `A` and `B`, or a `ConflictType`. `L` is the label of `B`'s branch, for
+ * error messages.
+ */
 type Merge<A, B, L extends string, Env> = A extends OnlyAwaitsAbort
   ? WaitsNext<B, Env> extends true
     ? B
-    : Unlike<A, B, L>
+    : Mismatch<A, B, L>
   : B extends OnlyAwaitsAbort
     ? WaitsNext<A, Env> extends true
       ? A
-      : Unlike<A, B, L>
+      : Mismatch<A, B, L>
     : [A, B] extends [B, A]
       ? A
       : A extends Then<infer NodeA, infer NextA>
@@ -84,15 +88,18 @@ type Merge<A, B, L extends string, Env> = A extends OnlyAwaitsAbort
                   : Decided
                 : never
               : Unite<A, B, L, Env>
-          : Unlike<A, B, L>
-        : Unlike<A, B, L>;
+          : Mismatch<A, B, L>
+        : Mismatch<A, B, L>;
 
-/** Most branches begin with no decision of the role's own, which is seen at once. */
+/** Matches an internal choice. It is a cheap test that lets most merges skip `MergeDecisions`. */
 interface Deciding {
   readonly at: "own" | "same";
 }
 
-/** One and the same decision in both: what follows it is merged branch by branch. Else `never`. */
+/**
+ * Merges two bodies that start with the same internal choice, branch by branch. It is `never` if
+ * they do not.
+ */
 type MergeDecisions<NodeA, NextA, NodeB, NextB, L extends string, Env> =
   NodeA extends LocalSelect<infer Choice, infer At, infer BranchesA>
     ? NodeB extends LocalSelect<Choice, At, infer BranchesB>
@@ -113,17 +120,23 @@ type MergeDecisions<NodeA, NextA, NodeB, NextB, L extends string, Env> =
 
 type OnlyAwaitsAbort = Then<LocalAwaitAbort<string>, Done>;
 
-/** Marks a place in a parallel block after whose end the role only waits. No choice has this label. */
+/**
+ * A marker in `Env["staying"]` inside a parallel block after which the role's next action is a
+ * wait. It cannot collide with a choice's label.
+ */
 export type WaitsAfter = "~waits";
 
-/** Whether the role first waits in `Body` or, if that is empty, after it. */
+/** `true` if the role's next action is a wait, in `Body` or, if that is empty, after it. */
 export type WaitsNext<Body, Env> = Body extends FallThrough
   ? WaitsAfter extends Env["staying" & keyof Env]
     ? true
     : false
   : BeginsWaiting<Body>;
 
-/** Whether an abort wakes the role before it does anything: a wait that can end without its event does not count. */
+/**
+ * `true` if `Body` starts with a wait that an abort would interrupt before the role acts. A wait
+ * that can end without its event does not count.
+ */
 type BeginsWaiting<Body> =
   Body extends Then<infer Node, unknown>
     ? Node extends LocalAwait<infer Step> | LocalGather<infer Step>
@@ -143,18 +156,21 @@ type BeginsWaiting<Body> =
 
 type After<Node, Next> = Next extends AnyConflictType ? Next : Then<Node, Next>;
 
-/** External choices of one sender are one choice of all their alternatives. */
+/**
+ * Merges two bodies that start by waiting for the same sender into one external choice with all
+ * their alternatives.
+ */
 type Unite<A, B, L extends string, Env> =
-  Heads<A> extends LocalOffer<infer From, infer BranchesA>
-    ? Heads<B> extends LocalOffer<infer FromB, infer BranchesB>
+  FirstWaits<A> extends LocalOffer<infer From, infer BranchesA>
+    ? FirstWaits<B> extends LocalOffer<infer FromB, infer BranchesB>
       ? [From, FromB] extends [FromB, From]
         ? United<From, Alternatives<BranchesA, BranchesB, L, Env>>
         : ConflictType<
             true,
             `it waits for ${LabelsOf<BranchesA>} from ${From}, and in the branch '${L}' for ${LabelsOf<BranchesB>} from ${FromB}`
           >
-      : Unlike<A, B, L>
-    : Unlike<A, B, L>;
+      : Mismatch<A, B, L>
+    : Mismatch<A, B, L>;
 
 type United<From extends string, Branches> = [
   Extract<Branches[keyof Branches], AnyConflictType>,
@@ -165,15 +181,18 @@ type United<From extends string, Branches> = [
 type Alternatives<A, B, L extends string, Env> = {
   readonly [K in keyof A | keyof B]: K extends keyof A
     ? K extends keyof B
-      ? Same<A[K], B[K], L, Env>
+      ? MergeAlternative<A[K], B[K], L, Env>
       : A[K]
     : K extends keyof B
       ? B[K]
       : never;
 };
 
-/** Both wait for one label: it is the same wait, or a role could not tell which it reads. */
-type Same<A, B, L extends string, Env> =
+/**
+ * Merges two alternatives with the same first label. Their first waits must be identical, since the
+ * role does not yet know the branch.
+ */
+type MergeAlternative<A, B, L extends string, Env> =
   A extends Then<infer NodeA, infer NextA>
     ? B extends Then<infer NodeB, infer NextB>
       ? [NodeA, NodeB] extends [NodeB, NodeA]
@@ -189,28 +208,32 @@ type Collision<Node, L extends string> = ConflictType<
   `it waits for ${NameOf<Node>} in two ways, one of them in the branch '${L}'`
 >;
 
-/** What a body waits for first, as an external choice; `NoHead` where it does something else. */
-type Heads<Body> = Body extends Then<infer Node, infer Next> ? HeadsOf<Node, Next, Body> : NoHead;
+/**
+ * The first waits of `Body`, as an external choice, or `NoFirstWait` if it starts with anything
+ * else.
+ */
+type FirstWaits<Body> =
+  Body extends Then<infer Node, infer Next> ? FirstWaitsOf<Node, Next, Body> : NoFirstWait;
 
-type HeadsOf<Node, Next, Body> =
+type FirstWaitsOf<Node, Next, Body> =
   Node extends LocalAwait<infer Step>
-    ? AwaitedHead<Step, Body>
+    ? OfferOfAwait<Step, Body>
     : Node extends LocalOffer<infer From, infer Branches>
       ? OfferOf<From, Appended<Branches, Next>>
       : Node extends LocalLoop<string, unknown, infer Inner>
-        ? LoopHeads<Heads<Inner>, Body>
-        : NoHead;
+        ? OfferOfLoop<FirstWaits<Inner>, Body>
+        : NoFirstWait;
 
-type AwaitedHead<Step, Body> =
-  Step extends Announcing<infer L, infer From> ? OfferOf<From, Known<L, Body>> : NoHead;
+type OfferOfAwait<Step, Body> =
+  Step extends Announcing<infer L, infer From> ? OfferOf<From, Known<L, Body>> : NoFirstWait;
 
-type LoopHeads<Inner, Body> =
+type OfferOfLoop<Inner, Body> =
   Inner extends LocalOffer<infer From, infer Branches>
     ? LocalOffer<From, { readonly [K in keyof Branches]: Body }>
-    : NoHead;
+    : NoFirstWait;
 
-/** Nothing that is waited for. */
-interface NoHead {
+/** The result of `FirstWaits` for a body that does not start with a required wait. */
+interface NoFirstWait {
   readonly head: "none";
 }
 
@@ -218,7 +241,10 @@ type OfferOf<From extends string, Branches> = Branches extends infer B
   ? LocalOffer<From, B>
   : never;
 
-/** What a step with one author announces, who is known, and who is waited for. */
+/**
+ * Matches a message that can reveal a branch: it is required and has one fixed sender, so it has no
+ * options beyond those listed.
+ */
 interface Announcing<L extends string, By extends string> {
   readonly label: L;
   readonly by: By;
@@ -229,8 +255,11 @@ type Appended<Branches, Next> = Next extends FallThrough
   ? Branches
   : { readonly [K in keyof Branches]: Append<Branches[K], Next> };
 
-/** What follows may still tell the two apart, where one of them has nothing more to do here. */
-type Unlike<A, B, L extends string> = ConflictType<
+/**
+ * The conflict between two bodies that start differently. It is not definite if one of them is
+ * empty or only jumps, since what follows may still distinguish them.
+ */
+type Mismatch<A, B, L extends string> = ConflictType<
   A extends FallThrough | Then<LocalAgain<string>, Done>
     ? false
     : B extends FallThrough | Then<LocalAgain<string>, Done>
@@ -284,56 +313,70 @@ type LabelsOf<Branches> = keyof Branches extends infer K
     : never
   : never;
 
-/** The roles that cannot follow a choice by its branches alone; most choices have none. */
-type Lost<H extends HeadType, Branches, By extends string> = By extends Everyone | H["families"]
+/**
+ * The roles for which the branches cannot be merged without a continuation. For most choices it is
+ * `never`.
+ */
+type UnmergedRoles<H extends HeadType, Branches, By extends string> = By extends
+  | Everyone
+  | H["families"]
   ? never
-  : LostOf<Branches, Exclude<H["roles"], By>>;
+  : UnmergedAmong<Branches, Exclude<H["roles"], By>>;
 
-type LostOf<Branches, Role extends string> = Role extends string
+type UnmergedAmong<Branches, Role extends string> = Role extends string
   ? MergeFrom<Branches, Role, FallThrough, Outside, never> extends AnyConflictType
     ? Role
     : never
   : never;
 
 /**
- * Why a role cannot follow the choice that `Rest` expects, as far as that is known where it stands;
- * `never` where each can, or may. What cannot be mended by what follows is told first.
+ * An error message if some role cannot follow the choice that `Rest` expects, judging by the steps
+ * so far, and otherwise `never`. Conflicts that no later step could resolve are reported first.
  */
 export type MergeFault<
   H extends HeadType,
   Branches,
   By extends string,
   Rest extends SessionRest,
-> = [Lost<H, Branches, By>] extends [never]
+> = [UnmergedRoles<H, Branches, By>] extends [never]
   ? never
-  : [FaultHere<Branches, Lost<H, Branches, By>>] extends [never]
+  : [FaultHere<Branches, UnmergedRoles<H, Branches, By>>] extends [never]
     ? Rest["next"] extends Ended
-      ? ConflictOf<Snoc<Nil, ChoiceStep<Rest["label"], By, Branches>>, Lost<H, Branches, By>>
+      ? ConflictOf<
+          Snoc<Nil, ChoiceStep<Rest["label"], By, Branches>>,
+          UnmergedRoles<H, Branches, By>
+        >
       : never
-    : FaultHere<Branches, Lost<H, Branches, By>>;
+    : FaultHere<Branches, UnmergedRoles<H, Branches, By>>;
 
 type FaultHere<Branches, Role extends string> = Role extends string
   ? MergeFrom<Branches, Role, FallThrough, Outside, never> extends ConflictType<true, infer Why>
-    ? Untold<Role, Why>
+    ? MergeError<Role, Why>
     : never
   : never;
 
-/** The words for a role that cannot follow. */
-export type Untold<
+/** The error message for a role that cannot tell the branches of a choice apart. */
+export type MergeError<
   Role extends string,
   Why extends string,
 > = `'${Role}' cannot distinguish the branches: ${Why}. Let the decider send '${Role}' a message first in each branch`;
 
-/** A choice that a role may follow by what comes after it, among what is still open: judged at the end. */
+/**
+ * The entry in the chain's `Open` for a choice whose merge depends on later steps. `returns` checks
+ * it.
+ */
 export type DeferredChoice<L extends string> = `choice ${L}`;
 
-/** The choice that `Rest` expects, where it is such a one. */
+/**
+ * The `DeferredChoice` for the choice that `Rest` expects, if its merge depends on later steps, and
+ * otherwise `never`.
+ */
 export type IsDeferred<
   H extends HeadType,
   Branches,
   By extends string,
   Rest extends SessionRest,
-> = [Lost<H, Branches, By>] extends [never]
+> = [UnmergedRoles<H, Branches, By>] extends [never]
   ? never
   : Rest["next"] extends Ended
     ? never

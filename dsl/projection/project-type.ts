@@ -45,7 +45,7 @@ import type {
   Mentions,
   Then,
 } from "./local-type.ts";
-import type { MergeBranches, Untold, WaitsAfter, WaitsNext } from "./merge-type.ts";
+import type { MergeBranches, MergeError, WaitsAfter, WaitsNext } from "./merge-type.ts";
 import type { LocalType } from "./script.ts";
 import type { EnterLoop, FollowUnfolded, GoBack, Truncated } from "./unfold-type.ts";
 import type { Duration } from "../model/duration.ts";
@@ -428,7 +428,7 @@ type PartTakesPart<Parts, Role extends string, Inside extends string> =
 export type ConflictOf<Steps, Role extends string> = Role extends string
   ? ProjectSteps<Steps, Role, Then<LocalReturn<string>, Done>, Outside> extends infer Body
     ? Body extends { readonly conflict: boolean; readonly why: infer Why extends string }
-      ? Untold<Role, Why>
+      ? MergeError<Role, Why>
       : never
     : never
   : never;

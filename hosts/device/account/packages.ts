@@ -1,10 +1,10 @@
 /**
- * Tracks the key packages, which list each key's holders and their public commitments. The
- * constitution has only the hash of the devices' package, and nothing about the guardians' package.
- *
- * Both are read from resharing sessions and recorded in notes, which survive compaction. No author
- * is trusted: a devices' package is verified by its hash, and a guardians' package by its
- * certificate.
+ * Tracks who holds shares of each threshold key. A *key package* is the public side of one sharing:
+ * its holders and their commitments. A key has one package among the devices, and another among the
+ * guardians. The constitution has only the hash of the first and nothing about the second, so this
+ * file reads both from resharing sessions, and copies them into notes, which survive compaction.
+ * No author is trusted: a devices' package is verified by its hash, and a guardians' package by the
+ * certificate of its resharing.
  */
 import { packageHash, resharingProtocol } from "../../../protocols/index.ts";
 import type { PublicPackage, ResharingParams } from "../../../protocols/index.ts";
@@ -33,6 +33,7 @@ import { SessionLog } from "./session-log.ts";
 import type { LoggedSession } from "./session-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "./sharing.ts";
 
+/** The content of a note that records a package dealt to guardians. */
 interface GuardianRecord {
   readonly certificate: PackageCertificate;
   /** Orders the guardians' packages of one key. The package with the highest serial is current. */
@@ -52,7 +53,7 @@ export interface GuardianPackage extends PublicPackage, GuardianRecord {
   readonly recordedBy: ReadonlyMap<string, number>;
 }
 
-type Hashed = PublicPackage & { readonly hash: Uint8Array };
+type HashedPackage = PublicPackage & { readonly hash: Uint8Array };
 
 const deviceRecords = noteType("keys", "RecordPackage", packageDescription);
 const guardianRecords = noteType(
@@ -76,6 +77,10 @@ const missingShares = noteType(
 
 export const PACKAGES_SESSION: string = guardianRecords.session;
 
+/**
+ * Looks up each key's packages, records new ones on the ledger, and erases a guardian's obsolete
+ * shares.
+ */
 export class Packages {
   readonly resharings: SessionLog<ResharingParams>;
   readonly #context: AccountContext;
@@ -83,7 +88,7 @@ export class Packages {
    * Caches the results of verifying packages, which takes elliptic-curve operations. Keyed by note
    * hash or by content.
    */
-  readonly #checked = new Map<string, Hashed | undefined>();
+  readonly #checked = new Map<string, HashedPackage | undefined>();
   readonly #certificates = new Map<string, PackageCertificate | undefined>();
   readonly #found = new Map<string, PublicPackage | undefined>();
   #guardianPackages: readonly GuardianPackage[] | undefined;
@@ -115,12 +120,13 @@ export class Packages {
    * Returns the devices' key package with this hash, from the notes or from a finished resharing.
    */
   find(hash: Uint8Array): PublicPackage | undefined {
-    const found = this.#found.get(toHex(hash)) ?? this.#recorded(hash) ?? this.#reshared(hash);
+    const found =
+      this.#found.get(toHex(hash)) ?? this.#findInNotes(hash) ?? this.#findInResharings(hash);
     this.#found.set(toHex(hash), found);
     return found;
   }
 
-  #reshared(hash: Uint8Array): PublicPackage | undefined {
+  #findInResharings(hash: Uint8Array): PublicPackage | undefined {
     const { ledger } = this.#context;
     const wanted = show({ packageHash: hash });
     return this.resharings
@@ -152,7 +158,10 @@ export class Packages {
     const { keys } = this.#context;
     return this.#allOfGuardians()
       .filter((one) => one.keyset === keyset)
-      .filter((one) => this.isOfCurrentKey(one) || (this.#wasKey(one) && this.#isVouched(one)))
+      .filter(
+        (one) =>
+          this.isOfCurrentKey(one) || (this.#isOfReplacedKey(one) && this.#isVouchedByDevice(one)),
+      )
       .toSorted((a, b) => keys.ageOf(b) - keys.ageOf(a))
       .at(-1);
   }
@@ -196,6 +205,10 @@ export class Packages {
     return current !== undefined && !equalBytes(current.hash, hash);
   }
 
+  /**
+   * Returns true if the package shares the account's current key, and not one that `replaceKey` has
+   * retired.
+   */
   isOfCurrentKey({ keyset, groupKey }: PublicPackage): boolean {
     const named = this.#context.keys.entryOf(keyset);
     return named !== undefined && equalBytes(named.groupKey, groupKey);
@@ -204,7 +217,7 @@ export class Packages {
   /** Writes a devices' key package to the ledger as a note, unless it is already recorded. */
   record(shared: PublicPackage): void {
     const { keyset, members, commitments } = shared;
-    if (this.#recorded(packageHash(shared)) === undefined)
+    if (this.#findInNotes(packageHash(shared)) === undefined)
       deviceRecords.write(this.#context, { keyset, members, commitments });
   }
 
@@ -212,7 +225,7 @@ export class Packages {
    * Returns true if one of the account's devices recorded the package or led its dealing. For a
    * replaced key the certificate is not enough, since the key's thief can certify any package.
    */
-  #isVouched({ recordedBy, certificate }: GuardianPackage): boolean {
+  #isVouchedByDevice({ recordedBy, certificate }: GuardianPackage): boolean {
     const devices = idsOf(currentAndFormerDevices(this.#context.ledger));
     if (devices.some((id) => recordedBy.has(id))) return true;
     const session = this.resharings.get(certificate.session);
@@ -221,22 +234,24 @@ export class Packages {
     return dealt !== undefined && equalBytes(encode(dealt), encode(certificate));
   }
 
-  #wasKey({ keyset, groupKey }: PublicPackage): boolean {
+  #isOfReplacedKey({ keyset, groupKey }: PublicPackage): boolean {
     return earlierKeys(this.#context.ledger.state).some(
       (key) => key.keyset === keyset && equalBytes(key.groupKey, groupKey),
     );
   }
 
-  #recorded(hash: Uint8Array): PublicPackage | undefined {
+  #findInNotes(hash: Uint8Array): PublicPackage | undefined {
     const { ledger } = this.#context;
     for (const note of deviceRecords.read(ledger).toReversed()) {
-      const shared = this.#once(note.hash, () => describedPackage(ledger.account, note.payload));
+      const shared = this.#checkOnce(note.hash, () =>
+        describedPackage(ledger.account, note.payload),
+      );
       if (shared !== undefined && equalBytes(shared.hash, hash)) return shared;
     }
     return undefined;
   }
 
-  #once(id: string, check: () => PublicPackage | undefined): Hashed | undefined {
+  #checkOnce(id: string, check: () => PublicPackage | undefined): HashedPackage | undefined {
     if (!this.#checked.has(id)) {
       const shared = check();
       this.#checked.set(id, shared && { ...shared, hash: packageHash(shared) });
@@ -244,10 +259,10 @@ export class Packages {
     return this.#checked.get(id);
   }
 
-  #verify(source: string, certificate: PackageCertificate): Hashed | undefined {
+  #verify(source: string, certificate: PackageCertificate): HashedPackage | undefined {
     const { account } = this.#context.ledger;
-    return this.#once(source, () =>
-      this.#once(show(certificate), () => certifiedPackage(account, certificate)),
+    return this.#checkOnce(source, () =>
+      this.#checkOnce(show(certificate), () => certifiedPackage(account, certificate)),
     );
   }
 
@@ -267,11 +282,11 @@ export class Packages {
   /** Returns all verified packages that were dealt to guardians, oldest first. */
   #allOfGuardians(): readonly GuardianPackage[] {
     if (this.#guardianPackages !== undefined) return this.#guardianPackages;
-    const recorded = this.#fromNotes();
+    const recorded = this.#guardianPackagesFromNotes();
     const unrecorded = this.resharings
       .all()
       .filter(({ participants }) => this.#areGuardians(membersOf(participants, "member")))
-      .flatMap((session) => this.#fromSession(session, recorded) ?? []);
+      .flatMap((session) => this.#guardianPackageFromSession(session, recorded) ?? []);
     this.#guardianPackages = [...recorded, ...unrecorded].toSorted(
       (a, b) => a.serial - b.serial || (toHex(a.id) < toHex(b.id) ? -1 : 1),
     );
@@ -283,12 +298,12 @@ export class Packages {
    * that replaying an old certificate cannot make it current. Serials recorded by its own guardians
    * take precedence over the devices'.
    */
-  #fromNotes(): readonly GuardianPackage[] {
+  #guardianPackagesFromNotes(): readonly GuardianPackage[] {
     const found = new Map<string, GuardianPackage & { readonly recordedBy: Map<string, number> }>();
     for (const { author, hash, payload } of guardianRecords.read(this.#context.ledger)) {
       const shared = this.#verify(hash, payload.certificate);
       if (shared === undefined || !this.#areGuardians(shared.members)) continue;
-      const id = idOf(shared, payload.certificate);
+      const id = dealingId(shared, payload.certificate);
       const { recordedBy } = getOrMake(found, toHex(id), () => ({
         id,
         ...shared,
@@ -303,7 +318,11 @@ export class Packages {
     });
   }
 
-  #fromSession(
+  /**
+   * Returns the package that a resharing dealt to guardians, if it has a valid certificate and no
+   * note records it yet. Its serial puts it after the key's recorded packages.
+   */
+  #guardianPackageFromSession(
     session: LoggedSession<ResharingParams>,
     recorded: readonly GuardianPackage[],
   ): GuardianPackage | undefined {
@@ -317,8 +336,9 @@ export class Packages {
       step: "Propose",
       authors: [session.leader],
     });
-    // A session without an expiry is in format 1 and may predate the recorded packages, so only its
-    // proposal's epoch determines its serial.
+    // A session without an expiry was started by an old release (format 1), and may be older than
+    // the recorded packages. Its serial is therefore just its proposal's epoch, and is not raised
+    // above theirs.
     const earlier =
       session.expires === undefined
         ? []
@@ -327,7 +347,7 @@ export class Packages {
     const excluded = guardiansOf(ledger).filter((id) => !shared.members.includes(id));
     return {
       ...shared,
-      id: idOf(shared, certificate),
+      id: dealingId(shared, certificate),
       certificate,
       serial,
       excluded,
@@ -335,6 +355,11 @@ export class Packages {
     };
   }
 
+  /**
+   * Returns the notes that this member should write: unrecorded packages of which it has a share,
+   * guardians' packages that it received or helped to deal, the latest one if no current voter has
+   * recorded it, and a report if its own guardian share is missing.
+   */
   async #dueRecords(): Promise<readonly DueWork[]> {
     const { ledger, device, shares } = this.#context;
     if (ledger.state.member(device.id) === undefined) return [];
@@ -342,7 +367,7 @@ export class Packages {
     const add = (hash: Uint8Array, write: () => unknown): void =>
       void work.push({ subject: toHex(hash), waitingFor: [], run: async () => write() });
     for (const { keyset, packageHash: hash } of ledger.state.constitution.keys) {
-      const own = this.#recorded(hash) === undefined ? await shares.of(hash) : undefined;
+      const own = this.#findInNotes(hash) === undefined ? await shares.of(hash) : undefined;
       if (own !== undefined) add(hash, () => this.record(own.publicPackage));
       const current = this.ofGuardians(keyset);
       if (current === undefined || !this.holdersOf(current).includes(device.id)) continue;
@@ -379,9 +404,9 @@ export class Packages {
   }
 
   /**
-   * Returns the guardian shares to erase. A removed guardian erases all its shares. The remaining
-   * guardians erase superseded shares, so that a removed guardian's copy is useless if it keeps
-   * one.
+   * Returns the guardian shares to erase. A removed guardian erases all its shares. The other
+   * guardians erase their shares of superseded packages: a removed guardian that keeps its old
+   * share then has none to combine it with.
    */
   async #dueErasures(): Promise<readonly DueWork[]> {
     const { device, shares, ledger } = this.#context;
@@ -413,7 +438,7 @@ export class Packages {
       if (isSuperseded && (await shares.of(old.hash)) !== undefined)
         work.push({ subject: toHex(old.hash), waitingFor: [], run: () => shares.erase(old.hash) });
     }
-    return [...work, ...(await this.#replacedShares())];
+    return [...work, ...(await this.#dueErasuresOfReplacedKeys())];
   }
 
   /**
@@ -421,7 +446,7 @@ export class Packages {
    * the current key. It scans the stored shares, because an unfinished dealing leaves a share
    * without a package.
    */
-  async #replacedShares(): Promise<readonly DueWork[]> {
+  async #dueErasuresOfReplacedKeys(): Promise<readonly DueWork[]> {
     const { device, shares, ledger, keys } = this.#context;
     if (!guardiansOf(ledger).includes(device.id)) return [];
     const isObsolete = (key: Pick<PublicPackage, "keyset" | "groupKey">): boolean =>
@@ -434,6 +459,6 @@ export class Packages {
   }
 }
 
-function idOf({ hash }: Hashed, { session }: PackageCertificate): Uint8Array {
+function dealingId({ hash }: HashedPackage, { session }: PackageCertificate): Uint8Array {
   return labelled("aura/package/dealing/v1", hash, session);
 }

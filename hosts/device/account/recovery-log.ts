@@ -1,6 +1,8 @@
 /**
- * Derives the state of each recovery attempt from the ledger. Every member gets the same result,
- * whether or not it took part.
+ * Derives the state of each *attempt*, a session that recovers the account through its guardians,
+ * from the ledger. Every member gets the same result, whether or not it took part. A recovery
+ * changes the constitution twice without a vote: it first admits the new devices as non-voters, and
+ * then gives them votes and removes the lost devices.
  */
 import { recoveryProtocol } from "../../../protocols/index.ts";
 import type {
@@ -90,6 +92,10 @@ export class RecoveryLog {
     );
   }
 
+  /**
+   * Returns the recovery's details if it is committed and this device has adopted its result, the
+   * constitution two heights above the one that it started from.
+   */
   adopted(attempt: Attempt): AdoptedRecovery | undefined {
     const known = this.#adopted.get(attempt.id);
     if (known !== undefined) return known;
@@ -124,6 +130,7 @@ export class RecoveryLog {
       .toSorted((a, b) => height(a) - height(b) || start(a) - start(b) || (a.id < b.id ? -1 : 1));
   }
 
+  /** Returns the most recent recovery that this device has adopted. */
   latest(): AdoptedRecovery | undefined {
     const all = this.sessions.all().flatMap((attempt) => this.adopted(attempt) ?? []);
     return all.toSorted((a, b) => a.base.height - b.base.height).at(-1);
@@ -213,6 +220,10 @@ export class RecoveryLog {
     };
   }
 
+  /**
+   * Returns the name of the key that the attempt hands over, once its sponsor has proposed the
+   * resharing.
+   */
   keysetOf(attempt: Attempt): string | undefined {
     const { ledger } = this.#context;
     const [proposal] = this.resharingsOf(attempt).flatMap(({ id }) =>

@@ -16,6 +16,10 @@ export async function contextFor(context: AccountContext, keyset: string): Promi
   return share?.publicPackage.threshold === 1 ? readOnly(context) : context;
 }
 
+/**
+ * Returns this device's share of the key. If the share is new, it first waits briefly for the
+ * account to adopt its package.
+ */
 export async function ownShare(
   { keys, shares, ledger, device }: AccountContext,
   call: Call,

@@ -24,7 +24,10 @@ export function withoutFormer({ state }: Ledger, { members, threshold }: Sharing
 }
 
 /** Adds candidates to the members until they reach the threshold or the candidates run out. */
-export function filledUp({ members, threshold }: Sharing, candidates: readonly string[]): Sharing {
+export function fillToThreshold(
+  { members, threshold }: Sharing,
+  candidates: readonly string[],
+): Sharing {
   const all = [...new Set([...members, ...candidates])];
   return { members: all.slice(0, Math.max(threshold, members.length)), threshold };
 }

@@ -1,6 +1,7 @@
 /**
- * Asks this device's user once about a planned key change, and applies the answer to the sessions
- * and votes that carry out the plan.
+ * Asks this device's user once about a *plan*, a key change that a device has published on the
+ * ledger. Carrying out a plan takes several sessions and votes, and each reuses that answer instead
+ * of asking again.
  */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
@@ -19,7 +20,7 @@ import type { DueWork } from "../reconcile.ts";
 import { guardiansOf, idsOf, isSameSet, isSameSharing, sharingOf } from "../sharing.ts";
 import { ROUND_TRIP, generatesKey } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
-import { NO, PlanQuestion, previewOf } from "./plan-question.ts";
+import { NO, PlanQuestion, previewProposal } from "./plan-question.ts";
 import { answersTo, ownAnswer, reply } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
 import { dueSharing } from "./targets.ts";
@@ -65,7 +66,10 @@ export class Consent {
     const lowers =
       !isEntrusting && request.threshold < (keys.entryOf(request.keyset)?.threshold ?? 0);
     if (!verdict.accepted || !lowers) return verdict;
-    const proposal = previewOf(this.#context, request.proposer, { keys: [request], remove: [] });
+    const proposal = previewProposal(this.#context, request.proposer, {
+      keys: [request],
+      remove: [],
+    });
     const vote = await askPolicy(policy, "change", proposal, asking);
     return vote.accepted
       ? accepted
@@ -82,6 +86,10 @@ export class Consent {
     return vote;
   }
 
+  /**
+   * Votes as an earlier answer implies, or else asks `policy.change`. A proposal that adds members
+   * is always put to the user.
+   */
   async #vote(proposal: Proposal, withdrawn: Asking): Promise<boolean | Verdict> {
     const { ledger, policy, signal: closing } = this.#context;
     const signal = anySignal([closing, withdrawn.signal]);
@@ -183,6 +191,10 @@ export class Consent {
     return { ...sharingOf(shared), keyset: key.keyset, proposer };
   }
 
+  /**
+   * Returns the user's answer to the open plan that includes this request, or `undefined` if no
+   * plan does. `isNew` is true for a key generation.
+   */
   async #verdictFromPlan(request: Resharing, isNew: boolean): Promise<Verdict | undefined> {
     const plan = this.#openPlans(request.proposer).findLast(({ params }) =>
       this.#covers(params, request, isNew),
@@ -194,6 +206,10 @@ export class Consent {
       : rejected(answer?.reason ?? "NoConsent", "the user has not consented");
   }
 
+  /**
+   * Returns true if the plan asks for exactly this key, holders and threshold, and the key has not
+   * changed since.
+   */
   #covers(plan: KeyPlan, request: Resharing, isNew: boolean): boolean {
     const named = this.#context.keys.entryOf(request.keyset);
     const key = plan.keys.find(({ keyset }) => keyset === request.keyset);
@@ -239,6 +255,7 @@ export class Consent {
       }));
   }
 
+  /** Acknowledges a plan on the ledger, asks the user, and publishes the answer. */
   async #answer(plan: Plan): Promise<void> {
     const { ledger, plans, time, signal, device, onError } = this.#context;
     if (!answersTo(this.#context, plan).has(device.id)) reply(this.#context, plan);

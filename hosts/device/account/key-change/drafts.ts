@@ -5,7 +5,7 @@
 import { ProtocolError } from "../../../../dsl/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
 import type { NewSharing, Sharing } from "../options.ts";
-import { filledUp, idsOf, requireMembers, sharingOf, withoutFormer } from "../sharing.ts";
+import { fillToThreshold, idsOf, requireMembers, sharingOf, withoutFormer } from "../sharing.ts";
 import type { KeyContext } from "./context.ts";
 import { ableHolders, dueSharing, holdersOf, isStranded } from "./targets.ts";
 
@@ -45,7 +45,7 @@ export function nextSharing(context: KeyContext, keyset: string, wanted: NewShar
   const candidates = [device.id, ...idsOf(ledger.state.constitution.voters)].filter(stays);
   const members =
     wanted.members ??
-    filledUp({ members: current.members.filter(stays), threshold }, candidates).members;
+    fillToThreshold({ members: current.members.filter(stays), threshold }, candidates).members;
   const leaver = members.find((id) => !stays(id));
   if (leaver !== undefined) {
     const what = `${leaver} cannot both leave the account and hold the ${keyset} key`;

@@ -1,6 +1,7 @@
 /**
- * Decides this device's answer to a planned key change. It checks the plan, and asks the user
- * unless consent is implied.
+ * Decides this device's answer to a key change that a device has proposed (a *plan*): whether it
+ * contributes its shares (`deals`), and whether it votes for the result (`votes`). It checks the
+ * plan, and asks the user unless consent is implied.
  */
 import type { Verdict } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
@@ -17,7 +18,7 @@ import { generatesKey } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
 import { ownAnswer } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
-import { holdersOf, sourceOf } from "./targets.ts";
+import { holdersOf, dealersFor } from "./targets.ts";
 
 export const NO: Answer = { deals: false, votes: false };
 const YES: Answer = { deals: true, votes: true };
@@ -33,6 +34,10 @@ export class PlanQuestion {
     this.#context = context;
   }
 
+  /**
+   * Returns this device's answer. It sets `isUnable` if the plan does not fit the account, or this
+   * device has lost a share that it would have to deal.
+   */
   async ask(plan: Plan, asking: Asking): Promise<Answer> {
     const { policy, device, keys } = this.#context;
     const { params, leader } = plan;
@@ -40,7 +45,7 @@ export class PlanQuestion {
       return { ...NO, isUnable: true, reason: "the plan does not match the account" };
     const dealt = params.keys.filter(
       (key) =>
-        (generatesKey(params) ? key : sourceOf(this.#context, key.keyset))?.members.includes(
+        (generatesKey(params) ? key : dealersFor(this.#context, key.keyset))?.members.includes(
           device.id,
         ) === true,
     );
@@ -48,7 +53,10 @@ export class PlanQuestion {
     if (!this.#isImplied(params)) {
       if (policy?.keyChange === undefined) answer = await this.#askSeparately(plan, dealt, asking);
       else if (leader !== device.id || params.automatic)
-        answer = answerTo(await askPolicy(policy, "keyChange", this.#question(plan), asking), YES);
+        answer = answerTo(
+          await askPolicy(policy, "keyChange", this.#describeForPolicy(plan), asking),
+          YES,
+        );
     }
     for (const { keyset } of generatesKey(params) ? [] : dealt) {
       if ((await keys.usable(keyset)) === undefined)
@@ -109,7 +117,7 @@ export class PlanQuestion {
     const isRoutine = ({ members, threshold, before }: PlannedKey): boolean =>
       members.includes(device.id) && threshold >= (before?.threshold ?? 0);
     if (params.remove.length === 0 && params.keys.every(isRoutine)) return answer;
-    const proposal = previewOf(this.#context, proposer, params);
+    const proposal = previewProposal(this.#context, proposer, params);
     return answerTo(await askPolicy(policy, "change", proposal, asking), answer);
   }
 
@@ -161,7 +169,7 @@ export class PlanQuestion {
     });
   }
 
-  #question({ params: { operation, keys, remove }, leader: proposer }: Plan): KeyChange {
+  #describeForPolicy({ params: { operation, keys, remove }, leader: proposer }: Plan): KeyChange {
     const described = keys.map((key) => {
       const { keyset, guardians } = key;
       const held =
@@ -182,7 +190,7 @@ export class PlanQuestion {
  * Builds the proposal that would follow from a plan, to show to `policy.change`. It has the current
  * package hashes, since no key has been reshared yet.
  */
-export function previewOf(
+export function previewProposal(
   context: KeyContext,
   from: string,
   { keys: planned, remove }: Pick<KeyPlan, "keys" | "remove">,

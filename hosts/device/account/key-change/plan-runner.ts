@@ -1,6 +1,7 @@
 /**
- * Runs a key change that this device has planned: publishes the plan, waits for consent, and
- * executes it with retries. No lock is held while users decide.
+ * Runs a key change that this device proposes. It publishes the change on the ledger as a *plan*,
+ * waits until enough devices consent, and executes it with retries. No lock is held while users
+ * decide, which can take days.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
@@ -16,14 +17,15 @@ import { idsOf, requireSharing } from "../sharing.ts";
 import { isOutdated } from "../../../../protocols/key-change/checks.ts";
 import { ROUND_TRIP, WEEK, generatesKey, isUpgraded, takesLock } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
-import { answersTo, blockers, quorumsOf, refusersOf, remainingKeys } from "./quorums.ts";
-import { describePlan, planBlockers, readiness } from "./progress.ts";
+import { answersTo, blockers, requiredQuorums, refusersOf, remainingKeys } from "./quorums.ts";
+import { describePlan, planBlockers, readinessTest } from "./progress.ts";
 import type { DutyTest } from "./quorums.ts";
 import { ifDeviceIsLost } from "../advice.ts";
 
+/** The content of a key change, before the deadline and the devices to ask are added. */
 export type Draft = Pick<KeyPlan, "operation" | "keys" | "remove">;
 
-export interface Proposing extends Pick<KeyChangeOptions, "signal" | "pace"> {
+export interface ProposalOptions extends Pick<KeyChangeOptions, "signal" | "pace"> {
   readonly devices?: readonly string[] | undefined;
   readonly automatic?: boolean;
   /**
@@ -68,15 +70,15 @@ export class PlanRunner {
    * Runs a drafted plan. Returns false if it must be proposed again, this time also asking the
    * device being removed.
    */
-  async tryPlan(draft: Draft | undefined, options: Proposing): Promise<boolean> {
+  async tryPlan(draft: Draft | undefined, options: ProposalOptions): Promise<boolean> {
     if (draft === undefined) return true;
-    const params = this.#plan(draft, options);
+    const params = this.#buildPlan(draft, options);
     return unlessRemoved(this.#context, describePlan(params), options.signal, (signal) =>
       this.#run(params, { ...options, signal }),
     );
   }
 
-  async #run(params: KeyPlan, options: Proposing): Promise<boolean> {
+  async #run(params: KeyPlan, options: ProposalOptions): Promise<boolean> {
     const { agent, device } = this.#context;
     const { session, result } = agent.start(keyChangeProtocol, {
       params,
@@ -95,7 +97,11 @@ export class PlanRunner {
     return true;
   }
 
-  #plan(draft: Draft, options: Proposing): KeyPlan {
+  /**
+   * Adds the deadline and the devices to ask to a draft. Throws if the available devices cannot
+   * form the quorums that the change needs.
+   */
+  #buildPlan(draft: Draft, options: ProposalOptions): KeyPlan {
     const { devices: listed, pace = 1, automatic = false, asksLeaver = false } = options;
     const { ledger, time, device, keys } = this.#context;
     const { height, devices } = ledger.state.constitution;
@@ -109,7 +115,7 @@ export class PlanRunner {
       time.epoch() + Math.max(automatic ? AUTOMATIC_WAIT : WEEK, 2 * ROUND_TRIP * pace);
     const plan = { ...draft, asked: [], height, deadline, pace, automatic };
     this.#requireCurrent(plan);
-    const quorums = quorumsOf(this.#context, plan);
+    const quorums = requiredQuorums(this.#context, plan);
     const receivers = new Set(draft.keys.flatMap(({ members }) => members));
     const available = idsOf(devices).filter(
       (id) => id === device.id || (listed?.includes(id) ?? true),
@@ -118,7 +124,7 @@ export class PlanRunner {
       const missing = group.filter((id) => !available.includes(id));
       if (duty === "receives" || group.length - missing.length >= count) continue;
       const what = `the change needs ${count} ${duty === "votes" ? "voting devices" : "share holders"}, and ${missing.length === 0 ? `the account has ${group.length}` : `${group.length - missing.length} are online`}`;
-      throw this.#unavailable("InvalidState", what, missing);
+      throw this.#unavailableError("InvalidState", what, missing);
     }
     const staying = available.filter((id) => id === device.id || !draft.remove.includes(id));
     const online = onlineMembers(this.#context);
@@ -135,7 +141,7 @@ export class PlanRunner {
    * Returns the actions of the proposer's role in the key change protocol.
    * @param call the caller's options; absent for a plan that resumed after a restart
    */
-  steps(call?: Proposing): KeyChangeDevice {
+  steps(call?: ProposalOptions): KeyChangeDevice {
     const planOf = (session: string): Plan => {
       const plan = this.#context.plans.get(session);
       if (plan === undefined) throw new TypeError("a running plan is not on the ledger");
@@ -154,11 +160,11 @@ export class PlanRunner {
    * Throws `Timeout` early if too few devices acknowledge the plan, instead of waiting a week for
    * users who never saw it.
    */
-  async #requireReachable(plan: Plan, signal: AbortSignal, call: Proposing): Promise<void> {
+  async #requireReachable(plan: Plan, signal: AbortSignal, call: ProposalOptions): Promise<void> {
     const { reconciler, time } = this.#context;
     const silent = (): readonly string[] => {
       const answers = answersTo(this.#context, plan);
-      const isReady = readiness(this.#context, plan);
+      const isReady = readinessTest(this.#context, plan);
       return planBlockers(
         this.#context,
         plan,
@@ -167,12 +173,12 @@ export class PlanRunner {
     };
     const deadline = time.epoch() + ROUND_TRIP * plan.params.pace;
     const isReached = (): boolean => {
-      this.#requireAsked(plan, call);
+      this.#abortIfLeaverNeeded(plan, call);
       return silent().length === 0;
     };
     if (await reconciler.until(isReached, { deadline, signal })) return;
-    this.#requireAsked(plan, call, silent());
-    throw this.#unavailable(
+    this.#abortIfLeaverNeeded(plan, call, silent());
+    throw this.#unavailableError(
       "Timeout",
       `${describePlan(plan.params)} cannot reach ${silent().join(", ")}`,
       silent(),
@@ -180,15 +186,15 @@ export class PlanRunner {
   }
 
   /** Waits until enough devices have consented and are online. */
-  async #awaitReady(plan: Plan, signal: AbortSignal, call?: Proposing): Promise<void> {
+  async #awaitReady(plan: Plan, signal: AbortSignal, call?: ProposalOptions): Promise<void> {
     const { reconciler, device } = this.#context;
     const waitingFor = (): readonly string[] =>
-      planBlockers(this.#context, plan, readiness(this.#context, plan));
+      planBlockers(this.#context, plan, readinessTest(this.#context, plan));
     const isReady = (): boolean => {
       if (this.#isDone(plan.params)) return true;
       this.#requireCurrent(plan.params);
-      if (call !== undefined) this.#requireAsked(plan, call);
-      this.#requireUnrefused(plan);
+      if (call !== undefined) this.#abortIfLeaverNeeded(plan, call);
+      this.#throwIfRefused(plan);
       return waitingFor().length === 0;
     };
     if (await reconciler.until(isReady, { deadline: plan.params.deadline, signal })) return;
@@ -202,7 +208,11 @@ export class PlanRunner {
     });
   }
 
-  async #apply(plan: Plan, signal: AbortSignal, call?: Proposing): Promise<void> {
+  /**
+   * Executes a plan that has consent. Retries after failures that may pass: a lost lock, a timeout,
+   * a device that went offline, or a concurrent membership change.
+   */
+  async #apply(plan: Plan, signal: AbortSignal, call?: ProposalOptions): Promise<void> {
     const { ledger, reconciler, time, device } = this.#context;
     const { state } = ledger;
     const usesLock = takesLock(plan.params);
@@ -213,7 +223,7 @@ export class PlanRunner {
       if (this.#isDone(plan.params)) return;
       const { height } = state.constitution;
       const token = state.nextToken("resharing");
-      const isReady = readiness(this.#context, plan);
+      const isReady = readinessTest(this.#context, plan);
       try {
         return await this.#execute({ plan, isReady, signal });
       } catch (error) {
@@ -224,7 +234,7 @@ export class PlanRunner {
           (state.nextToken("resharing") === token || state.lock("resharing")?.holder !== device.id);
         const timedOut = error.code === "Timeout" || TRANSIENT_REASONS.has(error.reason);
         const wentOffline =
-          planBlockers(this.#context, plan, readiness(this.#context, plan)).length > 0;
+          planBlockers(this.#context, plan, readinessTest(this.#context, plan)).length > 0;
         const isTransient =
           missedLock || wentOffline || timedOut || state.constitution.height > height;
         if (!isTransient || time.epoch() >= plan.params.deadline) throw error;
@@ -263,9 +273,9 @@ export class PlanRunner {
    * Aborts the plan, so that it is proposed again, if the devices that were asked are offline or
    * silent and a device being removed could complete the quorums.
    */
-  #requireAsked(
+  #abortIfLeaverNeeded(
     { id: session, params }: Plan,
-    call: Proposing,
+    call: ProposalOptions,
     silent: readonly string[] = [],
   ): void {
     const online = new Set(onlineMembers(this.#context).filter((id) => !silent.includes(id)));
@@ -273,8 +283,10 @@ export class PlanRunner {
       (id) => !params.asked.includes(id) && (call.devices?.includes(id) ?? true),
     );
     const suffice = (devices: readonly string[]): boolean =>
-      blockers(quorumsOf(this.#context, params), (id) => devices.includes(id) && online.has(id))
-        .length === 0;
+      blockers(
+        requiredQuorums(this.#context, params),
+        (id) => devices.includes(id) && online.has(id),
+      ).length === 0;
     if (
       call.asksLeaver === true ||
       suffice(params.asked) ||
@@ -308,6 +320,7 @@ export class PlanRunner {
     );
   }
 
+  /** Throws if a planned key or its intended holders have changed since the plan was made. */
   #requireCurrent(plan: KeyPlan): void {
     const { keys, ledger } = this.#context;
     for (const key of remainingKeys(this.#context, plan)) {
@@ -321,7 +334,7 @@ export class PlanRunner {
     }
   }
 
-  #requireUnrefused(plan: Plan): void {
+  #throwIfRefused(plan: Plan): void {
     const answers = answersTo(this.#context, plan);
     const refusers = refusersOf(this.#context, plan).map(
       (id) => id + quotedReason(answers.get(id)?.reason),
@@ -335,7 +348,7 @@ export class PlanRunner {
     });
   }
 
-  #unavailable(
+  #unavailableError(
     code: "InvalidState" | "Timeout",
     what: string,
     missing: readonly string[],

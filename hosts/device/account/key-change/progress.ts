@@ -4,14 +4,14 @@
 import type { KeyPlan } from "../../../../protocols/key-change/context.ts";
 import { onlineMembers } from "../context.ts";
 import type { KeyContext, Plan } from "./context.ts";
-import { blockers, hasConsented, quorumsOf } from "./quorums.ts";
+import { blockers, hasConsented, requiredQuorums } from "./quorums.ts";
 import type { DutyTest } from "./quorums.ts";
 
 /**
  * Returns a test for whether a device has consented to the plan and is online. With a `pace` above
  * 1, it need not be online.
  */
-export function readiness(context: KeyContext, plan: Plan): DutyTest {
+export function readinessTest(context: KeyContext, plan: Plan): DutyTest {
   const consented = hasConsented(context, plan);
   const online = onlineMembers(context);
   return (id, duty) => consented(id, duty) && (plan.params.pace > 1 || online.includes(id));
@@ -26,7 +26,7 @@ export function planBlockers(
   { params }: Plan,
   test: DutyTest,
 ): readonly string[] {
-  const all = blockers(quorumsOf(context, params), test);
+  const all = blockers(requiredQuorums(context, params), test);
   const asked = all.filter((id) => params.asked.includes(id));
   return asked.length > 0 ? asked : all;
 }

@@ -7,8 +7,8 @@ import { ROUND_TRIP, takesLock } from "./context.ts";
 import type { KeyContext } from "./context.ts";
 import { PlanRunner } from "./plan-runner.ts";
 import { hasConsented } from "./quorums.ts";
-import { describePlan, planBlockers, readiness } from "./progress.ts";
-import type { Draft, Execution, Proposing } from "./plan-runner.ts";
+import { describePlan, planBlockers, readinessTest } from "./progress.ts";
+import type { Draft, Execution, ProposalOptions } from "./plan-runner.ts";
 import { keyLockSkew } from "../locks/refusal.ts";
 
 export class Proposer {
@@ -44,7 +44,7 @@ export class Proposer {
       // restarting.
       reconciler.wake();
     });
-    reconciler.add({ kind: "key-change", due: () => pending(context) });
+    reconciler.add({ kind: "key-change", due: () => pendingPlans(context) });
   }
 
   /**
@@ -70,7 +70,7 @@ export class Proposer {
    * @param draft called when this call reaches the front of the queue; returns `undefined` if
    * nothing is left to do
    */
-  propose(draft: () => Promise<Draft | undefined>, options: Proposing): Promise<void> {
+  propose(draft: () => Promise<Draft | undefined>, options: ProposalOptions): Promise<void> {
     return this.enqueue(async () => {
       if (!(await this.#runner.tryPlan(await draft(), options)))
         await this.#runner.tryPlan(await draft(), { ...options, asksLeaver: true });
@@ -78,7 +78,7 @@ export class Proposer {
   }
 }
 
-function pending(context: KeyContext): readonly DueWork[] {
+function pendingPlans(context: KeyContext): readonly DueWork[] {
   const { plans, time } = context;
   return plans.open(time.epoch()).map((plan) => {
     const online = onlineMembers(context);
@@ -86,7 +86,7 @@ function pending(context: KeyContext): readonly DueWork[] {
       .flatMap(({ members }) => members)
       .filter((id) => !online.includes(id));
     const waitingFor = [
-      ...new Set([...planBlockers(context, plan, readiness(context, plan)), ...offline]),
+      ...new Set([...planBlockers(context, plan, readinessTest(context, plan)), ...offline]),
     ];
     const isAtLock = waitingFor.length === 0 && takesLock(plan.params);
     const obstacle = isAtLock ? keyLockSkew(context, plan.leader) : undefined;

@@ -10,7 +10,7 @@ import { boolean, optional, record, text } from "../../../../runtime/schema.ts";
 import { idsOf, isSameSharing } from "../sharing.ts";
 import { generatesKey, isUpgraded } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
-import { sourceOf } from "./targets.ts";
+import { dealersFor } from "./targets.ts";
 
 export interface Answer {
   /** True if the device agrees to contribute its key shares. */
@@ -63,8 +63,13 @@ export function answersTo(
   return answers;
 }
 
+/**
+ * A device's part in a key change: contributing its share, voting for the new constitution, or
+ * receiving a new share.
+ */
 type Duty = "deals" | "votes" | "receives";
 
+/** A requirement that `count` of the `devices` perform a duty. */
 export interface Quorum {
   readonly duty: Duty;
   readonly devices: readonly string[];
@@ -92,7 +97,7 @@ export function remainingKeys(
   });
 }
 
-export function quorumsOf(context: KeyContext, plan: KeyPlan): readonly Quorum[] {
+export function requiredQuorums(context: KeyContext, plan: KeyPlan): readonly Quorum[] {
   const { voters, quorum } = context.ledger.state.constitution;
   const isEntrust = plan.operation === "entrust";
   const quorums: Quorum[] = isEntrust
@@ -101,7 +106,7 @@ export function quorumsOf(context: KeyContext, plan: KeyPlan): readonly Quorum[]
   for (const { keyset, members } of remainingKeys(context, plan)) {
     const source = generatesKey(plan)
       ? { members, threshold: members.length }
-      : sourceOf(context, keyset);
+      : dealersFor(context, keyset);
     if (source !== undefined)
       quorums.push({ duty: "deals", devices: source.members, count: source.threshold });
     if (!isEntrust) quorums.push({ duty: "receives", devices: members, count: members.length });
@@ -138,7 +143,9 @@ export function refusersOf(context: KeyContext, plan: Plan): readonly string[] {
   const { asked } = plan.params;
   const mayConsent: DutyTest = (id, duty) =>
     asked.includes(id) && (duty === "receives" || answers.get(id)?.[duty] !== false);
-  return blockers(quorumsOf(context, plan.params), mayConsent).filter((id) => asked.includes(id));
+  return blockers(requiredQuorums(context, plan.params), mayConsent).filter((id) =>
+    asked.includes(id),
+  );
 }
 
 export function ownAnswer(context: KeyContext, plan: Plan): Answer | undefined {

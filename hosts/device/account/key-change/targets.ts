@@ -1,9 +1,10 @@
 /**
- * Computes how each key is shared, and how it should be after a removal or recovery. Every device
- * derives the same result from the ledger, so no user has to be asked.
+ * Computes each threshold key's *sharing* (its holders and threshold), and the sharing that it
+ * should have after a removal or recovery. Every device derives the same result from the ledger, so
+ * no user has to be asked.
  */
 import type { Sharing } from "../options.ts";
-import { filledUp, idsOf, withoutFormer } from "../sharing.ts";
+import { fillToThreshold, idsOf, withoutFormer } from "../sharing.ts";
 import type { KeyContext } from "./context.ts";
 import { lacksShare } from "./missing-shares.ts";
 
@@ -58,7 +59,7 @@ export function isLost(context: KeyContext, keyset: string): boolean {
  * Returns the devices that can deal the key in a resharing. After a recovery that left too few
  * holders, these are the new devices.
  */
-export function sourceOf(context: KeyContext, keyset: string): Sharing | undefined {
+export function dealersFor(context: KeyContext, keyset: string): Sharing | undefined {
   if (context.keys.entryOf(keyset) === undefined) return undefined;
   const recovery = context.recoveries.awaitingKey(keyset);
   return recovery !== undefined && isStranded(context, keyset)
@@ -86,7 +87,7 @@ export function dueSharing(context: KeyContext, keyset: string): Sharing | undef
   const added = withoutFormer(ledger, recovery.newDevices);
   const threshold = Math.max(before.threshold, added.threshold);
   const holders = { members: [...remaining.members, ...added.members], threshold };
-  const { members } = filledUp(
+  const { members } = fillToThreshold(
     holders,
     idsOf(recovery.constitution.voters).filter((id) => ledger.state.member(id)),
   );

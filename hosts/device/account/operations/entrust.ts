@@ -1,6 +1,9 @@
 /**
- * Plans the dealing of key shares to guardians: on a call to `entrust`, and automatically when keys
- * or guardians change.
+ * Decides when guardians get key shares, and which guardians: on a call to `entrust`, and
+ * automatically when keys or guardians change. A *plan* is the proposal on the ledger, and its
+ * *dealing* is the resharing session from the devices to the guardians. A dealing needs every
+ * receiving guardian online twice, which can take weeks, so one that makes no progress is restarted
+ * with the guardians that have responded.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import type { PlannedKey } from "../../../../protocols/key-change/context.ts";
@@ -23,13 +26,13 @@ import type { KeyContext, Plan } from "../key-change/context.ts";
 import type { Draft } from "../key-change/plan-runner.ts";
 import type { Proposer } from "../key-change/proposer.ts";
 import { answersTo, blockers, refusersOf } from "../key-change/quorums.ts";
-import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
+import { dueSharing, isStranded, dealersFor } from "../key-change/targets.ts";
 import type { Sharing } from "../options.ts";
 import type { DueWork } from "../reconcile.ts";
 import { authorsOf } from "../session-log.ts";
 import type { LoggedSession } from "../session-log.ts";
 import {
-  filledUp,
+  fillToThreshold,
   guardiansOf,
   isSameSet,
   isSameSharing,
@@ -42,8 +45,8 @@ import { openedStep } from "../../../../runtime/event/record.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 
 /**
- * Epochs without progress after which an automatic dealing is restarted by its leader, or (below)
- * taken over by another device.
+ * Epochs without progress after which an automatic dealing is restarted by the device that proposed
+ * it, or (below) taken over by another device.
  */
 const RESTART_AFTER = 2 * WEEK;
 const TAKE_OVER_AFTER = 3 * WEEK;
@@ -57,7 +60,7 @@ export class Entrusting {
     this.#proposer = proposer;
     context.reconciler.add({
       kind: "guardians",
-      due: () => [...this.#due(), ...this.#dueRestarts()],
+      due: () => [...this.#dueDealings(), ...this.#dueRestarts()],
       dueAt: () => context.plans.open(context.time.epoch()).map((plan) => this.#stalledAt(plan)),
     });
   }
@@ -71,12 +74,12 @@ export class Entrusting {
     const epochs = ledger.state.constitution.keys.flatMap(({ keyset }) => {
       const held = packages.recoverable(keyset);
       if (held !== undefined && packages.holdersOf(held).includes(id)) return [];
-      const { before } = this.#planned(keyset, { members: [id], threshold: 1 });
+      const { before } = this.#plannedKey(keyset, { members: [id], threshold: 1 });
       const isForGuardian = (key: PlannedKey): boolean =>
         key.keyset === keyset && key.members.includes(id) && show(key.before) === show(before);
       const attempts = plans.all().filter(({ params }) => params.keys.some(isForGuardian));
       const isNeeded =
-        this.#target(keyset)?.members.includes(id) === true ||
+        this.#dueGuardians(keyset)?.members.includes(id) === true ||
         attempts.some((plan) => plans.isOpen(plan, time.epoch()));
       if (!isNeeded) return [];
       return attempts.length > 0
@@ -86,6 +89,10 @@ export class Entrusting {
     return epochs.length > 0 ? Math.min(...epochs, time.epoch()) : undefined;
   }
 
+  /**
+   * Builds the plan that deals these keys to these guardians. Throws if this device lacks a share
+   * of one of the keys.
+   */
   async draft(keysets: readonly string[], guardians: Sharing): Promise<Draft> {
     if (keysets.length === 0)
       throw new ProtocolError({
@@ -96,7 +103,7 @@ export class Entrusting {
     for (const keyset of keysets) await sourceShare(this.#context, keyset);
     return {
       operation: "entrust",
-      keys: [...new Set(keysets)].map((keyset) => this.#planned(keyset, guardians)),
+      keys: [...new Set(keysets)].map((keyset) => this.#plannedKey(keyset, guardians)),
       remove: [],
     };
   }
@@ -104,21 +111,26 @@ export class Entrusting {
   /** Waits up to a round trip for the automatic dealings whose participants are all online. */
   async settle(): Promise<void> {
     const { reconciler, time } = this.#context;
-    const isSettled = (): boolean => this.#due().every(({ waitingFor }) => waitingFor.length > 0);
+    const isSettled = (): boolean =>
+      this.#dueDealings().every(({ waitingFor }) => waitingFor.length > 0);
     await reconciler.until(isSettled, { deadline: time.epoch() + ROUND_TRIP });
   }
 
-  async #refresh(keyset: string, leaders: readonly string[]): Promise<void> {
+  /**
+   * Proposes the dealing that is due for a key, unless a device earlier in `leaders` does so first.
+   * Guardians that it leaves out are recorded, to get their shares later.
+   */
+  async #proposeAutomaticDealing(keyset: string, leaders: readonly string[]): Promise<void> {
     const { plans, time } = this.#context;
     if (plans.open(time.epoch()).some((plan) => this.#isStalled(plan))) await this.#catchUp();
     await standBy(
       this.#context,
       leaders,
-      () => this.#isUnderWay(keyset) || this.#target(keyset) === undefined,
+      () => this.#isUnderWay(keyset) || this.#dueGuardians(keyset) === undefined,
     );
     let receivers: readonly string[] = [];
     const draft = async (): Promise<Draft | undefined> => {
-      const target = this.#isUnderWay(keyset) ? undefined : this.#target(keyset);
+      const target = this.#isUnderWay(keyset) ? undefined : this.#dueGuardians(keyset);
       if (target === undefined) return undefined;
       const first = this.#firstReceivers(keyset, target);
       receivers = first.members;
@@ -143,11 +155,11 @@ export class Entrusting {
     if (current !== undefined && packages.isOfCurrentKey(current)) return target;
     const answering = new Set([
       ...onlineMembers(this.#context),
-      ...this.#lastAnswers(keyset, target).map(({ author }) => author),
+      ...this.#lastResponses(keyset, target).map(({ author }) => author),
     ]);
     const first = { ...target, members: target.members.filter((id) => answering.has(id)) };
     const isPossible =
-      first.members.length >= first.threshold && !this.#wasRefused(this.#planned(keyset, first));
+      first.members.length >= first.threshold && !this.#wasRefused(this.#plannedKey(keyset, first));
     return isPossible ? first : target;
   }
 
@@ -171,8 +183,8 @@ export class Entrusting {
   }
 
   /**
-   * Returns the epoch at which an automatic plan counts as stalled, unless its dealing makes
-   * progress before then.
+   * Returns the epoch at which an automatic plan counts as stalled, which means that its dealing
+   * has had no event for too long. Returns `Infinity` for a plan that the user requested.
    */
   #stalledAt(plan: Plan): number {
     const { ledger, device, packages } = this.#context;
@@ -202,9 +214,10 @@ export class Entrusting {
   }
 
   /**
-   * Returns the guardians' events in the furthest step of the key's latest dealing, oldest first.
+   * Returns the guardians' events in the furthest step that the key's latest dealing has reached,
+   * oldest first. They show which guardians respond.
    */
-  #lastAnswers(keyset: string, guardians: Sharing): readonly SignedEvent[] {
+  #lastResponses(keyset: string, guardians: Sharing): readonly SignedEvent[] {
     const { ledger } = this.#context;
     const last = this.#lastDealing(keyset, guardians);
     if (last === undefined) return [];
@@ -216,10 +229,10 @@ export class Entrusting {
   }
 
   /**
-   * Returns the restarts that are due. A dealing restarts without its absent guardians once a
-   * threshold has answered and an earlier responder is online again. Restarting sooner would cost
-   * an extra visit to guardians that come online one after another. A stalled dealing always
-   * restarts.
+   * Returns the restarts of this device's automatic dealings that are due. A stalled dealing always
+   * restarts. Another restarts, without its absent guardians, once a threshold of guardians has
+   * responded and one of the earlier responders is online again. A restart makes the guardians
+   * respond anew, so restarting sooner would cost each of them an extra visit.
    */
   #dueRestarts(): readonly DueWork[] {
     const { plans, agent, device, time } = this.#context;
@@ -227,7 +240,7 @@ export class Entrusting {
       const { id, leader, params } = plan;
       const [key] = params.keys;
       if (key === undefined || !params.automatic || leader !== device.id) return [];
-      const answers = this.#lastAnswers(key.keyset, key);
+      const answers = this.#lastResponses(key.keyset, key);
       const online = onlineMembers(this.#context);
       const isHeldUp =
         answers.length >= key.threshold &&
@@ -248,19 +261,23 @@ export class Entrusting {
             : "the dealing has stalled",
         );
         await Promise.allSettled([playing.result]);
-        await this.#refresh(key.keyset, [device.id]);
+        await this.#proposeAutomaticDealing(key.keyset, [device.id]);
       };
       return { subject: `restart of ${id}`, waitingFor: [], run };
     });
   }
 
+  /**
+   * Returns the key's offline holders if too few are online to deal it, and otherwise an empty
+   * list.
+   */
   #absentDealers(keyset: string): readonly string[] {
-    const { members: devices = [], threshold: count = 0 } = sourceOf(this.#context, keyset) ?? {};
+    const { members: devices = [], threshold: count = 0 } = dealersFor(this.#context, keyset) ?? {};
     const online = onlineMembers(this.#context);
     return blockers([{ duty: "deals", devices, count }], (id) => online.includes(id));
   }
 
-  #planned(keyset: string, guardians: Sharing): PlannedKey {
+  #plannedKey(keyset: string, guardians: Sharing): PlannedKey {
     const { keys, packages } = this.#context;
     const { groupKey, packageHash, threshold } = keys.require(keyset);
     const before = {
@@ -271,11 +288,15 @@ export class Entrusting {
     return { keyset, ...sharingOf(guardians), before };
   }
 
-  #due(): readonly DueWork[] {
+  /**
+   * Lists the keys whose guardians need new shares. This device can start a dealing if enough
+   * holders are online and the devices need not reshare the key first.
+   */
+  #dueDealings(): readonly DueWork[] {
     const { ledger, device } = this.#context;
     return ledger.state.constitution.keys.flatMap(({ keyset }) => {
-      const target = this.#target(keyset);
-      const source = target && sourceOf(this.#context, keyset);
+      const target = this.#dueGuardians(keyset);
+      const source = target && dealersFor(this.#context, keyset);
       if (target === undefined || source === undefined) return [];
       const online = onlineMembers(this.#context);
       const dealers = this.#absentDealers(keyset);
@@ -287,18 +308,22 @@ export class Entrusting {
         !this.#isUnderWay(keyset) &&
         dealers.length === 0 &&
         dueSharing(this.#context, keyset) === undefined &&
-        // A format 1 guardian does not wait for offline guardians, so with such a guardian all must
-        // be online.
+        // A guardian on an old release (format 1) does not wait for offline guardians, so with such
+        // a guardian all must be online.
         (offline.length === 0 || target.members.every((id) => isUpgraded(this.#context, id))) &&
         leaders.includes(device.id);
       return {
         subject: keyset,
         waitingFor: [...dealers, ...offline],
-        run: canRun ? () => this.#refresh(keyset, leaders) : undefined,
+        run: canRun ? () => this.#proposeAutomaticDealing(keyset, leaders) : undefined,
       };
     });
   }
 
+  /**
+   * Returns true if an open plan deals this key to guardians. Another device's stalled plan does
+   * not count, so that this device can take over.
+   */
   #isUnderWay(keyset: string): boolean {
     const { plans, time, device } = this.#context;
     return plans
@@ -312,12 +337,13 @@ export class Entrusting {
 
   /**
    * Returns the guardians that should get fresh shares of the key, or `undefined` if no dealing is
-   * due. The threshold never changes.
+   * due. It prefers to include new guardians, and falls back to a smaller group if a user has
+   * refused that. The threshold never changes.
    */
-  #target(keyset: string): Sharing | undefined {
+  #dueGuardians(keyset: string): Sharing | undefined {
     const { packages, ledger } = this.#context;
     const current = packages.ofGuardians(keyset);
-    const intended = current ?? this.#inherited(keyset);
+    const intended = current ?? this.#guardiansFromKeyGeneration(keyset);
     if (intended === undefined || isStranded(this.#context, keyset)) return undefined;
     const remaining = withoutFormer(ledger, intended);
     const { threshold } = remaining;
@@ -329,17 +355,17 @@ export class Entrusting {
       current !== undefined &&
       packages.isOfCurrentKey(current) &&
       isSameSet(packages.holdersOf(current), current.members);
-    const all = filledUp({ members, threshold }, guardiansOf(ledger));
+    const all = fillToThreshold({ members, threshold }, guardiansOf(ledger));
     return [all, ...(threshold === 1 ? [] : [{ members: [...meant], threshold }]), remaining].find(
       (target) =>
         target.members.length >= threshold &&
         !(isIntact && isSameSharing(target, current)) &&
-        !this.#wasRefused(this.#planned(keyset, target)),
+        !this.#wasRefused(this.#plannedKey(keyset, target)),
     );
   }
 
   /** Returns the guardians named in the plan that generated the key. */
-  #inherited(keyset: string): Sharing | undefined {
+  #guardiansFromKeyGeneration(keyset: string): Sharing | undefined {
     return this.#context.plans
       .all()
       .filter(({ params }) => generatesKey(params))

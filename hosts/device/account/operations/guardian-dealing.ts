@@ -1,4 +1,7 @@
-/** Executes a planned key change that deals shares to guardians. */
+/**
+ * Executes an approved plan to give guardians key shares: runs one resharing session per key, from
+ * the devices to the guardians.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { aboutKey, resharingProtocol } from "../../../../protocols/index.ts";
 import type { ResharingParams } from "../../../../protocols/index.ts";
@@ -42,6 +45,10 @@ export class GuardianDealing {
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
+  /**
+   * Runs one key's resharing until it ends or the plan is superseded. If it fails, the error names
+   * the guardians that did not respond.
+   */
   async #deal(key: PlannedKey, execution: Execution): Promise<void> {
     const { agent, packages, reconciler, time, ledger, keys, signal: closing } = this.#context;
     const { plan, signal } = execution;
@@ -116,6 +123,10 @@ export class GuardianDealing {
     return { ...session, params, leader: device.id, caller: undefined };
   }
 
+  /**
+   * Returns true if the dealing is obsolete: the key has changed, a participant has left the
+   * account, or an explicit `entrust` that takes precedence has completed.
+   */
   #isSuperseded({ params }: Plan, key: PlannedKey): boolean {
     const { ledger, keys, plans } = this.#context;
     const hasLeft = (id: string): boolean => ledger.state.member(id) === undefined;

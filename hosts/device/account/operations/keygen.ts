@@ -105,6 +105,10 @@ export class KeyGeneration {
     };
   }
 
+  /**
+   * Generates each planned key and has the account vote to adopt it. A replacement holds the
+   * `resharing` lock meanwhile.
+   */
   async execute(execution: Execution): Promise<void> {
     const { keeper, keys, ledger } = this.#context;
     const {
@@ -122,7 +126,8 @@ export class KeyGeneration {
         if (isOutdated(params, key, keys.entryOf(key.keyset)))
           throw keys.concurrentKeygenError(key.keyset);
         const made =
-          (await this.#resumed(key, execution)) ?? (await this.#generate(key, execution));
+          (await this.#keyGeneratedBeforeRestart(key, execution)) ??
+          (await this.#generate(key, execution));
         this.#context.packages.record(made);
         await keeper.change(
           { keys: [groupKeyOf(made, lock?.token ?? 0)], remove: params.remove },
@@ -138,7 +143,10 @@ export class KeyGeneration {
    * Returns the key from a generation that this plan started before a restart, if there is one. The
    * session is recognised by having the plan's expiry.
    */
-  async #resumed(key: PlannedKey, { plan, signal }: Execution): Promise<PublicPackage | undefined> {
+  async #keyGeneratedBeforeRestart(
+    key: PlannedKey,
+    { plan, signal }: Execution,
+  ): Promise<PublicPackage | undefined> {
     const { ledger, reconciler, shares, device } = this.#context;
     if (plan.params.operation !== "make") return undefined;
     for (const { id: session, protocol, expires } of recentSessions(ledger)) {

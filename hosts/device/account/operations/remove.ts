@@ -6,7 +6,7 @@ import type { KeyContext } from "../key-change/context.ts";
 import type { Proposer } from "../key-change/proposer.ts";
 import { blockers } from "../key-change/quorums.ts";
 import type { Quorum } from "../key-change/quorums.ts";
-import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
+import { dueSharing, isStranded, dealersFor } from "../key-change/targets.ts";
 import { recordForcedThreshold } from "../lowered-threshold.ts";
 import type { DueWork } from "../reconcile.ts";
 import { idsOf } from "../sharing.ts";
@@ -43,13 +43,17 @@ export class Removals {
     });
   }
 
+  /**
+   * Lists the keys that need resharing, each with the offline devices that it waits for. This
+   * device can run one if it has a share and no other resharing open.
+   */
   async #due(): Promise<readonly DueWork[]> {
     const { ledger, device, lockedResharings, time } = this.#context;
     const { keys, voters, quorum } = ledger.state.constitution;
     const work: DueWork[] = [];
     for (const { keyset } of keys) {
       const target = dueSharing(this.#context, keyset);
-      const source = target && sourceOf(this.#context, keyset);
+      const source = target && dealersFor(this.#context, keyset);
       if (target === undefined || source === undefined) continue;
       const online = onlineMembers(this.#context);
       const quorums: readonly Quorum[] = [

@@ -97,6 +97,11 @@ export class Resharings {
     await keys.saveReshared(share);
   }
 
+  /**
+   * Decides whether this member contributes its share. A device follows its user's consent. A
+   * guardian asks its policy before dealing to other guardians, and deals to devices only in a
+   * recovery.
+   */
   async #approve(request: Resharing, asking: Asking): Promise<Verdict> {
     const { ledger, device, policy } = this.#context;
     const guardians = guardiansOf(ledger);

@@ -32,7 +32,7 @@ export class Sponsor {
    * `dkd`, the only key that format 1 can recover. If the guardians hold no current key, it picks
    * the most recently replaced one, which opens the most escrows.
    */
-  async #share(): Promise<KeyShare> {
+  async #shareToRecover(): Promise<KeyShare> {
     const { ledger, packages, shares, keys, device } = this.#context;
     const keysets = ledger.state.constitution.keys.map(({ keyset }) => keyset);
     if (keysets.length === 0) keys.require("dkd");
@@ -74,7 +74,7 @@ export class Sponsor {
    */
   async requireSponsoring(): Promise<void> {
     const { ledger, device, keys, recoveries, time } = this.#context;
-    const { threshold } = (await this.#share()).publicPackage;
+    const { threshold } = (await this.#shareToRecover()).publicPackage;
     for (const attempt of recoveries.sessions.open(time.epoch())) {
       if (attempt.leader === device.id || recoveries.isCommitted(attempt)) continue;
       const supporters = remainingGuardians(this.#context, attempt).filter(
@@ -91,12 +91,13 @@ export class Sponsor {
     }
   }
 
+  /** Opens the recovery session, and returns its run and its description. */
   async #start({
     signal,
     ...recovery
   }: NewRecovery): Promise<readonly [SessionRun<unknown>, Attempt]> {
     const { ledger, agent, device, time } = this.#context;
-    const share = await this.#share();
+    const share = await this.#shareToRecover();
     if (!this.#context.keys.isOwn(share)) this.#requireUpgradedSurvivors(recovery.remove);
     let id = "";
     const inputs = await this.#recoveries.inputs(share, () => id);
@@ -161,7 +162,7 @@ export class Sponsor {
     }
     if (recoveries.isCommitted(attempt)) return;
     await run.result.catch((error: unknown) => {
-      throw time.epoch() >= (attempt.expires ?? Infinity) ? this.#expired(attempt) : error;
+      throw time.epoch() >= (attempt.expires ?? Infinity) ? this.#expiredError(attempt) : error;
     });
   }
 
@@ -189,7 +190,7 @@ export class Sponsor {
       await this.#recoveries.outcomes.follow(attempt);
   }
 
-  #expired(attempt: Attempt): ProtocolError {
+  #expiredError(attempt: Attempt): ProtocolError {
     const missing = awaitedIn(this.#context, attempt).filter((id) => id !== attempt.leader);
     return new ProtocolError({
       code: "Timeout",

@@ -1,6 +1,8 @@
 /**
- * Escrows every data key to the threshold keys that guardians hold, and opens the escrows after a
- * recovery.
+ * Makes encrypted data survive the loss of all devices. An *escrow* is a data key encrypted to the
+ * public half of a threshold key that guardians can recover, and published on the ledger. After a
+ * recovery, the new devices hold shares of that threshold key, and exchange partial decryptions to
+ * open each escrow.
  */
 import type { Awaitable } from "../../../../dsl/model/action.ts";
 import { packageHash } from "../../../../protocols/index.ts";
@@ -16,7 +18,7 @@ import type { KeyContext } from "../key-change/context.ts";
 import { isLost } from "../key-change/targets.ts";
 import { guardiansOf } from "../sharing.ts";
 import type { DataKey, DataKeys } from "./data-keys.ts";
-import { decryptionShare, escrowOf, isWellFormed, openEscrow } from "./escrow.ts";
+import { decryptionShare, createEscrow, isWellFormed, openEscrow } from "./escrow.ts";
 import type { Escrow } from "./escrow.ts";
 import { recipientKeys, sealTo, unseal } from "./recipients.ts";
 import { readRecords, secretNotes, writeRecord } from "../secret-records.ts";
@@ -25,27 +27,37 @@ import { readRecords, secretNotes, writeRecord } from "../secret-records.ts";
 export type Step = () => Awaitable<unknown>;
 
 const escrows = secretNotes.EscrowedDataKey;
-const FIELDS = ["groupKey", "ephemeral", "proof", "sealed"] as const;
+const ESCROW_FIELDS = ["groupKey", "ephemeral", "proof", "sealed"] as const;
 
 /**
  * Returns true if a recovery now would obtain this data key, or if no recovery is possible anyway.
- * While it is false, data must also stay under its earlier keys.
+ * While it is false, the copies of data under earlier data keys must be kept.
  */
 export function isRecoverableWith(context: KeyContext, dataKeyId: string): boolean {
   const { ledger, packages, recoverySet } = context;
   const held = ledger.state.constitution.keys.flatMap(({ keyset }) => packages.held(keyset) ?? []);
   const current = held.filter((shared) => packages.isOfCurrentKey(shared));
   const own = recoverySet.trusted(escrows).filter(({ payload }) => payload.id === dataKeyId);
-  // A recovery fetches every current key, but at most one replaced key.
+  // A recovery restores every current key that the guardians hold. If they hold only replaced keys,
+  // it restores one of those, so check all of them.
   return (current.length > 0 ? current : held).every(({ groupKey }) =>
     own.some(({ payload }) => equalBytes(payload.groupKey, groupKey)),
   );
 }
 
+/**
+ * Works out which escrows this device must write (`deposits`) or help to open (`withdrawals`), and
+ * returns that work as steps for the caller to run.
+ */
 export class EscrowSteps {
   readonly #context: KeyContext;
   readonly #keys: DataKeys;
+  /**
+   * The escrow that each data key must have, by data key id and group key. Escrows are
+   * deterministic, so a published one is checked by comparing it with this.
+   */
   readonly #expected = new Map<string, Escrow>();
+  /** Caches whether each escrow's proof is valid, by the hash of its note. */
   readonly #wellFormed = new Map<string, boolean>();
   /**
    * Identifies the sets of decryption shares that have already been combined, so that a failed set
@@ -59,8 +71,8 @@ export class EscrowSteps {
   }
 
   /**
-   * Returns the steps that escrow the data keys to every entrusted key, since any one of those may
-   * be the only key that a recovery restores.
+   * Returns the steps that publish the missing escrows. Each data key is escrowed to every key that
+   * guardians hold, since any one of those may be the only key that a recovery restores.
    */
   deposits(keys: readonly DataKey[]): readonly Step[] {
     const { ledger, packages } = this.#context;
@@ -69,7 +81,7 @@ export class EscrowSteps {
         (key) => packages.ofGuardians(key.keyset) !== undefined || this.#isBeingEntrusted(key),
       )
       .filter(({ keyset }) => !isLost(this.#context, keyset))
-      .flatMap(({ groupKey }) => this.#depositsTo(groupKey, keys));
+      .flatMap(({ groupKey }) => this.#missingEscrowsTo(groupKey, keys));
   }
 
   /**
@@ -88,20 +100,24 @@ export class EscrowSteps {
       );
   }
 
-  #depositsTo(groupKey: Uint8Array, keys: readonly DataKey[]): readonly Step[] {
+  #missingEscrowsTo(groupKey: Uint8Array, keys: readonly DataKey[]): readonly Step[] {
     const published = this.#context.recoverySet.trusted(escrows).map(({ payload }) => payload);
     return keys.flatMap(({ id, key }) => {
       const escrow = getOrMake(this.#expected, id + toHex(groupKey), () =>
-        escrowOf(id, key, groupKey),
+        createEscrow(id, key, groupKey),
       );
       const isSame = (other: Escrow): boolean =>
-        other.id === id && FIELDS.every((field) => equalBytes(other[field], escrow[field]));
+        other.id === id && ESCROW_FIELDS.every((field) => equalBytes(other[field], escrow[field]));
       return published.some(isSame)
         ? []
         : [() => writeRecord(this.#context, "EscrowedDataKey", escrow)];
     });
   }
 
+  /**
+   * Returns the next steps in opening the escrows of the data keys that this device lacks, if it
+   * has a share of the threshold key that they are encrypted to.
+   */
   async withdrawals(): Promise<readonly Step[]> {
     const { ledger } = this.#context;
     const held = new Set((await this.#keys.all()).map(({ id }) => id));
@@ -112,7 +128,7 @@ export class EscrowSteps {
       const escrow = note.payload;
       const share = held.has(escrow.id) ? undefined : await this.#shareFor(escrow);
       if (share !== undefined && getOrMake(this.#wellFormed, note.hash, () => isWellFormed(escrow)))
-        steps.push(...this.#withdrawal(escrow, share));
+        steps.push(...this.#stepsToOpen(escrow, share));
     }
     return steps;
   }
@@ -133,7 +149,7 @@ export class EscrowSteps {
    * Returns the next steps in opening an escrow: combining the decryption shares if there are
    * enough, or else sending this device's share to the other holders.
    */
-  #withdrawal(escrow: Escrow, share: KeyShare): readonly Step[] {
+  #stepsToOpen(escrow: Escrow, share: KeyShare): readonly Step[] {
     const context = this.#context;
     const self = context.device.id;
     const { publicPackage } = share;

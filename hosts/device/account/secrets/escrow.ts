@@ -20,7 +20,7 @@ const LABEL = "aura/escrow/v1";
  * Encrypts a data key to a group key. The result is deterministic, so that every device with the
  * data key can verify another device's escrow.
  */
-export function escrowOf(id: string, key: Uint8Array, groupKey: Uint8Array): Escrow {
+export function createEscrow(id: string, key: Uint8Array, groupKey: Uint8Array): Escrow {
   const random = deriveEntropy(key, LABEL, groupKey);
   const factor = scalarFrom(random(64));
   const ephemeral = times(baseElement, factor);

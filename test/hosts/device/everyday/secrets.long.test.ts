@@ -4,7 +4,7 @@ import { Keyring, rewrapProtocol, verifyStatement } from "../../../../protocols/
 import { memorySecrets } from "../../../../runtime/event/erasable.ts";
 import { labelled, toHex, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
 import { SECRETS_SESSION } from "../../../../hosts/device/account/secret-records.ts";
-import { escrowOf } from "../../../../hosts/device/account/secrets/escrow.ts";
+import { createEscrow } from "../../../../hosts/device/account/secrets/escrow.ts";
 import { noteType } from "../../../../runtime/ledger/notes.ts";
 import { anything } from "../../../../runtime/schema.ts";
 import { found } from "../../../runtime/stage.ts";
@@ -115,7 +115,7 @@ it("opens an escrow with two shares, but not one without a valid proof", async (
   const { agent } = on("laptop");
   const [valid, forged] = [1, 2].map((byte) => {
     const key = new Uint8Array(32).fill(byte);
-    return escrowOf(toHex(labelled("aura/data-key/id/v1", key).subarray(0, 16)), key, groupKey);
+    return createEscrow(toHex(labelled("aura/data-key/id/v1", key).subarray(0, 16)), key, groupKey);
   });
   const escrows = noteType("secrets", "EscrowedDataKey", anything());
   const written = (type: string): number =>
