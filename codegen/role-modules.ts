@@ -10,7 +10,7 @@ import { generatedFolder } from "./read/source.ts";
 import { calleeRoles, hasPrivateCode } from "./write/role-code.ts";
 import type { Role } from "./write/role-code.ts";
 import { outlinesFile, roleProtocolFile } from "./files/script-names.ts";
-import { runsOf } from "./write/instructions.ts";
+import { calleeScriptsIn } from "./write/instructions.ts";
 import { printOutlines } from "./write/outlines.ts";
 import { printRoleProtocol } from "./write/role-protocol.ts";
 
@@ -71,7 +71,7 @@ function filesOf(roles: readonly Role[]): readonly File[] {
 
 function calleesOf(roles: readonly Role[]): readonly (readonly Role[])[] {
   const called = roles.flatMap(({ choreography, body }) =>
-    runsOf(body).map(({ scripts }) => calleeRoles(choreography, scripts)),
+    calleeScriptsIn(body).map(({ scripts }) => calleeRoles(choreography, scripts)),
   );
   return [...new Set(called)].filter(hasPrivateCode).flatMap((each) => [each, ...calleesOf(each)]);
 }

@@ -51,13 +51,13 @@ export function printImports(
     [JSON.stringify(relocate(languageModule)), new Set<string>(scriptTypes)],
     [JSON.stringify(sourceModule(choreography)), new Set([exportName])],
   ]);
-  return printPlaced(names, choreography, types);
+  return printRelocatedImports(names, choreography, types);
 }
 
 /**
  * Prints import statements for `names`, whose specifiers are relative to the choreography's file.
  */
-export function printPlaced(
+export function printRelocatedImports(
   names: readonly ImportedName[],
   choreography: SourceChoreography,
   types?: Map<string, Set<string>>,
@@ -167,7 +167,7 @@ export function printImport(names: readonly string[], from: string, typeOnly: bo
 }
 
 /** Returns the names that the user code in a role's script needs to import. */
-export function ownNames(
+export function importsOfUserCode(
   { choreography, body }: ProjectedRole<SourceChoreography>,
   params: SourceChoreography["params"],
 ): readonly ImportedName[] {
@@ -209,7 +209,7 @@ export function refuseClashes(script: ProjectedRole<SourceChoreography>): void {
   if (role === exportName) {
     throw clash(`'${role}' is the name of a role and of the choreography`);
   }
-  const names = ownNames(script, scriptParams(script.choreography));
+  const names = importsOfUserCode(script, scriptParams(script.choreography));
   for (const { local, module } of names) {
     if (names.some((other) => other.local === local && other.module !== module)) {
       throw clash(`'${local}' is the event of a pin, and something else in an action`);
@@ -234,6 +234,7 @@ export const reservedWords: ReadonlySet<string> = new Set(
   ).split(" "),
 );
 
+/** The imports of the callee scripts that one script runs, and the expression for each. */
 export interface ScriptNames {
   readonly names: readonly ImportedName[];
   readonly nameOf: NameOfScript;
@@ -270,6 +271,7 @@ export function nameScripts(
   };
 }
 
+/** Returns the specifier of a callee's script for `role`, relative to the caller's file. */
 export function moduleOf(
   { folder, name, roles, extension, protocol }: CalleeScripts,
   role: string,
@@ -279,6 +281,10 @@ export function moduleOf(
   return module.startsWith(".") ? module : `./${module}`;
 }
 
+/**
+ * Returns `role` as an identifier or, if it is in `used`, one made of both names, such as
+ * `lockingVoter`, with a number if needed.
+ */
 export function freeName(choreography: string, role: string, used: ReadonlySet<string>): string {
   if (!used.has(role)) return role;
   const words = [...choreography.split(/[-_]/), role].map(capitalized).join("");

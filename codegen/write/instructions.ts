@@ -99,7 +99,7 @@ function delayedCode(node: ProjectedNode<SourceCode>): readonly SourceCode[] {
  * Returns the callees that the instructions of `body` run, each with the callee's role that is
  * played.
  */
-export function runsOf(
+export function calleeScriptsIn(
   body: ProjectedBody<SourceCode>,
 ): readonly { readonly scripts: CalleeScripts; readonly role: string }[] {
   return allNodes(body).flatMap((node) => {

@@ -16,8 +16,15 @@ import { quoted } from "../read/option-text.ts";
 import { withCopies } from "./copies.ts";
 import { printDates } from "./dates.ts";
 import { stepsByLabel } from "./describe.ts";
-import { capitalized, freeName, nameScripts, ownNames, printPlaced, typeName } from "./imports.ts";
-import { runsOf, writeBody } from "./instructions.ts";
+import {
+  capitalized,
+  freeName,
+  nameScripts,
+  importsOfUserCode,
+  printRelocatedImports,
+  typeName,
+} from "./imports.ts";
+import { calleeScriptsIn, writeBody } from "./instructions.ts";
 import type { NameOfScript } from "./instructions.ts";
 import { indented, printValue } from "./layout.ts";
 import type { Written } from "./layout.ts";
@@ -34,7 +41,7 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
   const { global, exportName, languageModule, params } = choreography;
   const source = capitalized(`${exportName}Choreography`);
   const outlined = roles.map((role) => ({ ...role, body: outlineOf(role.body, choreography) }));
-  const own = outlined.flatMap((role) => ownNames(role, params));
+  const own = outlined.flatMap((role) => importsOfUserCode(role, params));
   const used = new Set(own.map(({ local }) => local));
   const shared = freeName("shared", "head", used);
   const all = freeName("role", "outlines", used);
@@ -61,7 +68,7 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
   return [
     firstLine(choreography),
     "",
-    printPlaced([...copies.names, ...imports], choreography),
+    printRelocatedImports([...copies.names, ...imports], choreography),
     "",
     ...copies.lines,
     `const ${shared} = {`,
@@ -102,6 +109,7 @@ function writeOutline(
   });
 }
 
+/** Returns `body` with each of the role's functions replaced by a placeholder. */
 function outlineOf(
   body: ProjectedBody<SourceCode>,
   choreography: SourceChoreography,
@@ -133,7 +141,7 @@ function withoutComments(value: Written): Written {
  * role's code.
  */
 function nameCallees(caller: SourceChoreography, roles: readonly Role[], taken: readonly string[]) {
-  const runs = roles.flatMap(({ body }) => runsOf(body));
+  const runs = roles.flatMap(({ body }) => calleeScriptsIn(body));
   const isOutlined = (scripts: CalleeScripts) => hasPrivateCode(calleeRoles(caller, scripts));
   const whole = nameScripts(
     runs.filter(({ scripts }) => !isOutlined(scripts)),

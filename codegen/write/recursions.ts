@@ -1,6 +1,7 @@
 /**
- * Prints the `recursions` and `streams` fields of a script, which tell a role how to count
- * iterations and segments.
+ * Prints two fields of a script. `recursions` tells a role how to count the iterations of each
+ * loop. `streams` tells it when an unbounded loop continues in a new session (a segment), so that
+ * old events can be forgotten.
  */
 import type { AmountCode } from "../../dsl/model/global.ts";
 import type { Recursion, Stream } from "../../dsl/projection/script.ts";

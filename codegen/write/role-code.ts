@@ -11,7 +11,7 @@ import type { SourceChoreography } from "../read/choreography.ts";
 import { expressionOf } from "../read/source.ts";
 import type { CalleeScripts, ProjectedRole } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
-import { runsOf } from "./instructions.ts";
+import { calleeScriptsIn } from "./instructions.ts";
 
 export type Role = ProjectedRole<SourceChoreography>;
 
@@ -53,7 +53,7 @@ export function calleeRoles(caller: SourceChoreography, scripts: CalleeScripts):
 export function rolesWithin(role: Role): readonly Role[] {
   const found = new Map([[keyOf(role), role]]);
   for (const { choreography, body } of found.values()) {
-    for (const { scripts, role: played } of runsOf(body)) {
+    for (const { scripts, role: played } of calleeScriptsIn(body)) {
       const inner = calleeRoles(choreography, scripts).find((each) => each.role === played);
       if (inner !== undefined && !found.has(keyOf(inner))) found.set(keyOf(inner), inner);
     }

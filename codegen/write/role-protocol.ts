@@ -1,6 +1,7 @@
 /**
- * Prints the protocol module for a device that plays one role. It has that role's script, and
- * outlines of the others.
+ * Prints the protocol module for a device that plays one role. It has that role's script, and only
+ * outlines of the others (their scripts without functions), so that a bundle contains no other
+ * role's code.
  */
 import { posix } from "node:path";
 import type { ImportedName } from "../read/source.ts";
@@ -20,12 +21,12 @@ import {
   capitalized,
   freeName,
   moduleOf,
-  printPlaced,
+  printRelocatedImports,
   scriptTypes,
   typeName,
   typesOfScript,
 } from "./imports.ts";
-import { runsOf } from "./instructions.ts";
+import { calleeScriptsIn } from "./instructions.ts";
 import { printRecord, printRoles } from "./protocol.ts";
 import { firstLine, scriptParts } from "./script.ts";
 import { uncountedLoops } from "./uncounted.ts";
@@ -38,7 +39,7 @@ export function printRoleProtocol(local: Role): string {
     ...typeName(imported, `./${generatedFolder}/${name}${moduleExtension(file)}`, as),
     typeOnly: false,
   });
-  const own = ownScript(local) ?? {
+  const own = inlinedScript(local) ?? {
     names: [beside(scriptFile(global.name, role, Object.keys(global.roles)), role, script)],
     lines: [],
   };
@@ -60,7 +61,7 @@ export function printRoleProtocol(local: Role): string {
   return [
     firstLine(choreography),
     "",
-    printPlaced(names, choreography),
+    printRelocatedImports(names, choreography),
     "",
     ...own.lines,
     `/** The protocol ${global.name} for a device that plays only ${role}, without the other roles' code. */`,
@@ -81,14 +82,14 @@ export function printRoleProtocol(local: Role): string {
  * import from a choreography's file. Returns `undefined` if there is nothing to copy, so that the
  * script's own module can be imported.
  */
-function ownScript(local: Role): Copies | undefined {
+function inlinedScript(local: Role): Copies | undefined {
   const { choreography, role, body } = local;
   const { names, lines } = scriptParts(local, 2);
   const copied = new Map(
-    runsOf(body).flatMap(({ scripts, role: played }) => {
+    calleeScriptsIn(body).flatMap(({ scripts, role: played }) => {
       const roles = calleeRoles(choreography, scripts);
       const callee = roles.find((each) => each.role === played);
-      if (callee === undefined || !hasPrivateCode(roles) || ownScript(callee) === undefined)
+      if (callee === undefined || !hasPrivateCode(roles) || inlinedScript(callee) === undefined)
         return [];
       const file = posix.join(
         scripts.folder,

@@ -15,13 +15,13 @@ import { stepsByLabel } from "./describe.ts";
 import {
   expectedTypeName,
   nameScripts,
-  ownNames,
+  importsOfUserCode,
   printImports,
   scriptParams,
   typesOfScript,
   checkTypeName,
 } from "./imports.ts";
-import { runsOf, writeBody } from "./instructions.ts";
+import { calleeScriptsIn, writeBody } from "./instructions.ts";
 import { indented, printValue } from "./layout.ts";
 import { writeRecursions, writeStreams } from "./recursions.ts";
 import { scriptBinding } from "../files/script-names.ts";
@@ -84,9 +84,9 @@ export function scriptParts(
   const { global, exportName } = choreography;
   const params = format === 1 ? undefined : scriptParams(choreography);
   const binding = scriptBinding(role);
-  const own = ownNames(script, params);
+  const own = importsOfUserCode(script, params);
   const taken = [role, exportName, ...typesOfScript, ...own.map(({ local }) => local)];
-  const scripts = nameScripts(runsOf(body), taken);
+  const scripts = nameScripts(calleeScriptsIn(body), taken);
   const steps = writeBody(body, stepsByLabel(global.steps), scripts.nameOf);
   const recursions = writeRecursions(recursionsOf(global, body));
   const streams = writeStreams(streamsOf(global, role));
@@ -118,6 +118,7 @@ export function scriptParts(
   return { names: [...own, ...scripts.names], lines };
 }
 
+/** Prints the fields that identify a script's version: its digests and its format. */
 export function versionLines(choreography: SourceChoreography): readonly string[] {
   const { legacy, remembered } = carriedLegacyDigest(choreography);
   return [

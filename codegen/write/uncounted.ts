@@ -1,7 +1,8 @@
 /**
- * Finds the loops whose iterations a role of a contract cannot count. An inline action that reads
- * `turn` there is rejected (AURA1808). A passed action is not in the source, so the protocol's type
- * omits `turn` from its context instead.
+ * Finds the loops whose iterations a role cannot count, because it has no step in some of them. An
+ * inline action that reads `turn` (the iteration number) there is rejected (AURA1808). An action
+ * that is passed at run time is not in the source, so the protocol's type omits `turn` from its
+ * context instead.
  */
 import { isPassed } from "../../dsl/model/contract.ts";
 import { allSteps, calleesIn, optionsIn } from "../../dsl/model/global.ts";

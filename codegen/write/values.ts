@@ -1,6 +1,7 @@
 /**
- * Prints the generated modules that hold a fragment instance's arguments and its fragment's
- * constants.
+ * Prints the generated modules that hold the values of a fragment instance. A fragment is a
+ * function that returns a choreography, and the scripts for one call of it import that call's
+ * arguments and the function's constants from these modules.
  */
 import type { Name, Uses } from "../fragments/copier.ts";
 import { textOf } from "../fragments/origin.ts";

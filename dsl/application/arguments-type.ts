@@ -13,13 +13,19 @@ export type Generated<P, Digest> = string extends Digest
     : P;
 
 /**
- * Infers the written option names as `Given`, and requires those of `Needed` that are missing. Put
- * it first in an intersection, so that the compiler prints it. For type parameters the key falls
- * back to `string`, and it requires nothing.
+ * Makes the compiler name the missing options of a call. `Given` is inferred as the option names
+ * that were written, and the result requires each name of `Needed` that is not among them:
+ * `Complete<"a" | "b", "a">` requires `b`.
+ * Put it first in an intersection, so that the compiler prints it. If `Needed` is a type parameter,
+ * it requires nothing.
  */
 export type Complete<Needed, Given extends PropertyKey> = Inferring<Given, Record<Given, unknown>> &
   Demands<Needed, Given>[[Needed] extends [Given] ? string : "missing"];
 
+/**
+ * The lookup table of `Complete`: the key `missing` requires the absent options, and any other key
+ * requires nothing.
+ */
 interface Demands<Needed, Given> {
   readonly [complete: string]: unknown;
   readonly missing: MissingOption<Exclude<Needed, Given>>;

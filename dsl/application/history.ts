@@ -1,4 +1,7 @@
-/** The types of a session's message history, computed from the steps of its contract. */
+/**
+ * The types of a session's message history. They are computed from the steps of its contract, a
+ * choreography whose roles pass their actions at run time.
+ */
 import type { AnyEvent, PayloadOf } from "../model/event.ts";
 import type { ProtocolFromGeneratedFolder } from "../model/hints.ts";
 import type { PassedTo } from "../model/actions-option.ts";
@@ -70,6 +73,10 @@ export type HistoryIn<Actions> = unknown extends Actions
     ? HistoryEntry
     : { [R in keyof Actions]-?: KnownTo<NonNullable<Actions[R]>> }[keyof Actions];
 
+/**
+ * The history entries of one role, found through the type of that role's `actions`, which carries
+ * the role's name and the contract.
+ */
 type KnownTo<OfRole> =
   OfRole extends ActionsOfRole<infer Role, infer G>
     ? unknown extends G
@@ -89,13 +96,18 @@ type EntriesOf<G, Role, Prefix extends string, Outer> = EntryAt<
   Outer
 >;
 
+/**
+ * The history entry for one occurrence of a step (`Site`), or `never` if `Role` neither sends nor
+ * receives it. `Declared` maps labels to events, and `Prefix` is the path of the enclosing calls,
+ * such as `"Pay."`.
+ */
 type EntryAt<Site, Declared, Role, Prefix extends string, Outer> = Site extends {
   readonly step: infer Step extends { readonly label: string; readonly by: unknown };
   readonly beside: infer Beside;
 }
   ? Step extends { readonly verb: "call"; readonly roles: infer Players }
     ? InCall<Beside, Players, Role, `${Prefix}${Step["label"]}.`, Outer>
-    : Concerns<Step, Role> extends true
+    : SendsOrReceives<Step, Role> extends true
       ? HistoryEntry<
           `${Prefix}${Step["label"]}`,
           | PayloadOf<Extract<Declared[Step["label"] & keyof Declared], AnyEvent>>
@@ -105,7 +117,8 @@ type EntryAt<Site, Declared, Role, Prefix extends string, Outer> = Site extends 
       : never
   : never;
 
-type Concerns<Step, Role> = Step extends { readonly verb: "broadcast" | "collect" }
+/** `true` if `Step` is a message that `Role` sends or receives. */
+type SendsOrReceives<Step, Role> = Step extends { readonly verb: "broadcast" | "collect" }
   ? true
   : Step extends { readonly by: infer By; readonly to: infer To }
     ? Role extends By | To
@@ -125,4 +138,5 @@ type InCall<Callee, Players, Role, Prefix extends string, Outer> = {
     : never;
 }[keyof Players];
 
+/** The name that the callee's `Role` has in the outermost contract. */
 type OuterName<Role, Outer> = ([Outer] extends [never] ? Role : Outer[Role & keyof Outer]) & string;

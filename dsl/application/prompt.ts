@@ -67,6 +67,10 @@ type PromptsAmong<Entries, Role extends string, Prefix extends string> = {
     : PromptAt<Entries[L], Role, `${Prefix}${L}`>;
 }[keyof Entries & string];
 
+/**
+ * The labels of the branches that the choices among one role's `Entries` can return. A choice's
+ * label contains `" | "`.
+ */
 type BranchesIn<Entries> = ReturnedBy<Entries[keyof Entries & `${string} | ${string}`]>;
 
 type ReturnedBy<Entry> = Entry extends (context: never) => infer Returned ? Returned : never;
@@ -88,6 +92,10 @@ type OptionalPrompt<Entry, Role extends string, Step extends string> = Entry ext
 /** The answer for an empty message. It takes any value, so that it does not restrict the answers of a union of prompts. */
 export type Ignored = void | {} | null;
 
+/**
+ * The prompt for the required `Entry` of `actions` at `Step`. For a call, whose entry is a table of
+ * actions, the callee's prompts.
+ */
 type PromptAt<Entry, Role extends string, Step extends string> = [
   Extract<Entry, CallableFunction>,
 ] extends [never]
@@ -96,6 +104,7 @@ type PromptAt<Entry, Role extends string, Step extends string> = [
     ? StepPrompt<Step, Context, Exclude<Returned, Promise<unknown>>, Role>
     : never;
 
+/** A `Prompt` for `Step`. For a choice, `branches` is required. */
 type StepPrompt<
   Step extends string,
   Context,
@@ -122,6 +131,7 @@ export type Values = Readonly<Record<string, unknown>>;
 
 type ValueOf<T> = T[keyof T];
 
+/** Merges the union of objects `Known` into one object with all of their keys, each optional. */
 type Merged<Known> = {
   readonly [L in Known extends unknown ? keyof Known : never]?: Known extends unknown
     ? Known[L & keyof Known]

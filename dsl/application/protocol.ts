@@ -11,7 +11,12 @@ import type { ActionsIn } from "../projection/actions-type.ts";
 import type { Script, ScriptIn } from "../projection/script.ts";
 import type { Participants } from "../model/role.ts";
 
-/** @tier advanced */
+/**
+ * A compiled choreography, with the script of each role. `Who` is the type of a session's
+ * participants, `Device` of a device's private inputs, `Input` of the params before parsing, and
+ * `Actions` of the option `actions`.
+ * @tier advanced
+ */
 export interface Protocol<
   Params,
   Who extends Participants,
@@ -142,6 +147,10 @@ export type AmountsOf<G> =
       >
     : never;
 
+/**
+ * Matches a script or an instruction, and types each of its timeouts and counts as `Amount`, at any
+ * depth.
+ */
 interface WithAmounts<Amount> {
   readonly [field: string]: unknown;
   readonly within?: Amount;
@@ -156,6 +165,9 @@ interface WithAmounts<Amount> {
   readonly blocks?: Readonly<Record<string, readonly WithAmounts<Amount>[]>>;
 }
 
+/**
+ * The `Protocol` type of the choreography `G`, with `Actions` as the type of its `actions` option.
+ */
 type ProtocolWith<G, Actions> =
   G extends ChoreographyType<infer H, unknown, unknown, infer Declared, infer Result>
     ? Protocol<

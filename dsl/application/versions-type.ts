@@ -1,7 +1,10 @@
 /**
- * The types of `withVersions`, which serves several versions of a protocol as one. Comparisons wrap
- * their operands, as in `{ is: A } extends { is: B }`, because the compiler defers a comparison of
- * bare type parameters.
+ * The types of `withVersions`, which serves several versions of a protocol as one, so that old
+ * sessions can finish after an upgrade. They check that each earlier version is compatible with the
+ * current one, and compute one `device` type and one `actions` type that fit all versions.
+ * `Now` belongs to the current version, and `Then` to an earlier one. `All` is a union with one
+ * member per version, and `One` is a single member of it. A "contract" is a version whose roles
+ * pass actions at run time; any other has its code inline.
  */
 import type { Awaitable, Verdict } from "../model/action.ts";
 import type { BeforeEmpty, Undone } from "../projection/actions-type.ts";
@@ -12,6 +15,7 @@ import type { Participants } from "../model/role.ts";
 
 export type AnyVersion = Protocol<unknown, Participants, unknown, unknown>;
 
+/** The type parameters of a `Protocol`, as a record. */
 interface Types<Params, Who, Device, Result, Input, Actions> {
   readonly params: Params;
   readonly who: Who;
@@ -40,33 +44,53 @@ export type EarlierVersion<Current, Earlier> = [Fault<TypesOf<Current>, TypesOf<
   ? Earlier
   : `${Fault<TypesOf<Current>, TypesOf<Earlier>>}: serve this version with a handler of its own`;
 
+/**
+ * `true` if `A` is assignable to `B`. The operands are wrapped, because the compiler defers a
+ * comparison of bare type parameters.
+ */
 type Fits<A, B> = { readonly is: A } extends { readonly is: B } ? true : false;
 
+/**
+ * The first reason why the version `Then` cannot be served with `Now`, as an error message, or
+ * `never`. It compares params, roles, result, private inputs and actions, in that order.
+ */
 type Fault<Now, Then> =
   Now extends Types<infer Params, infer Who, infer Device, infer Result, infer Input, infer Actions>
-    ? Then extends Types<infer Had, infer Played, infer Took, infer Gave, infer Sent, infer Passed>
-      ? TakesParams<Params, Input, Had, unknown extends Sent ? Had : Sent> extends false
+    ? Then extends Types<
+        infer EarlierParams,
+        infer Played,
+        infer EarlierDevice,
+        infer EarlierResult,
+        infer EarlierInput,
+        infer EarlierActions
+      >
+      ? TakesParams<
+          Params,
+          Input,
+          EarlierParams,
+          unknown extends EarlierInput ? EarlierParams : EarlierInput
+        > extends false
         ? "a later version may only add optional or defaulted params"
         : Fits<Played, Who> extends false
           ? "this version's roles differ from the current version's"
-          : Fits<Gave, Result> extends false
+          : Fits<EarlierResult, Result> extends false
             ? "the result of this version does not fit the current one"
-            : SharesInputs<Device, Took> extends false
+            : SharesInputs<Device, EarlierDevice> extends false
               ? "a private input has a different type in this version"
-              : `the action of '${ConflictingLabels<Actions, Passed>}' returns a different type in this version`
+              : `the action of '${ConflictingLabels<Actions, EarlierActions>}' returns a different type in this version`
       : never
     : never;
 
 /**
- * `true` if the current version accepts an earlier version's params (`Had` as parsed, `Sent` as
- * sent). A missing field is allowed if the current schema has a default for it.
+ * `true` if the current version (`Params` as parsed, `Input` as sent) accepts an earlier version's
+ * params. A missing field is allowed if the current schema has a default for it.
  */
-type TakesParams<Params, Input, Had, Sent> =
-  Fits<Had, Params> extends true
+type TakesParams<Params, Input, EarlierParams, EarlierInput> =
+  Fits<EarlierParams, Params> extends true
     ? true
     : unknown extends Input
       ? false
-      : Fits<[Sent, Had], [Input, DeepOptional<Params>]>;
+      : Fits<[EarlierInput, EarlierParams], [Input, DeepOptional<Params>]>;
 
 /**
  * `T` with all fields optional, at any depth. The `object` disables the compiler's weak type check,
@@ -78,6 +102,10 @@ type DeepOptional<T> = T extends readonly (infer Item)[]
     ? object & { readonly [K in keyof T]?: DeepOptional<T[K]> }
     : T;
 
+/**
+ * `true` if one `device` value can serve both versions: one type extends the other, or their common
+ * fields are compatible.
+ */
 type SharesInputs<Now, Then> =
   Fits<Then, Now> extends true
     ? true
@@ -113,6 +141,10 @@ type ConflictingLabels<Now, Then> = {
         : L;
 }[keyof (Now | Then) & string];
 
+/**
+ * The awaited return type of the action `One`. It is `never` if `One` is not a function, or is the
+ * optional action of an empty message.
+ */
 type AnswerOf<One> = One extends (context: never) => infer Answer
   ? "~empty" extends keyof One
     ? never
@@ -179,15 +211,16 @@ type Contracts<Version> = Version extends {
   : never;
 
 /**
- * The keys that any member of `All` has. Here and below, `All` is a union with one member per
- * version.
+ * The keys that any member of the union `All` has: `KeysIn<{ a: 1 } | { b: 2 }>` is `"a" | "b"`.
  */
 type KeysIn<All> = All extends unknown ? keyof All : never;
 
+/** The keys that at least one member of the union `All` requires. */
 type NeededIn<All> = All extends unknown
   ? { [K in keyof All]-?: object extends Pick<All, K> ? never : K }[keyof All]
   : never;
 
+/** The union of the property `K` over the members of `All` that have it. */
 type At<All, K> = All extends unknown ? All[K & keyof All] : never;
 
 /**
@@ -225,8 +258,8 @@ type ByRole<All, Given, HasInline> = ActionsByRole<
 >;
 
 /**
- * Merges one role's actions across versions. The condition only keeps this alias's name out of
- * error messages.
+ * Merges one role's actions across versions, label by label. The condition is always true, and only
+ * keeps this alias's name out of error messages.
  */
 type Entries<All, Given, HasInline> = HasInline extends unknown
   ? OneActionPerStep<
@@ -237,6 +270,11 @@ type Entries<All, Given, HasInline> = HasInline extends unknown
     >
   : never;
 
+/**
+ * Merges the entries that the versions have for one label. It is an action if any version needs an
+ * answer. Otherwise it is an optional action or an `accept` check, a nested table for a call, or
+ * the error message that forbids an entry.
+ */
 type Entry<All, Given, HasInline> = [AnswerOf<All>] extends [never]
   ? [ContextOf<All> | ChecksIn<All>] extends [never]
     ? [Nested<All>] extends [never]
@@ -249,14 +287,20 @@ type Entry<All, Given, HasInline> = [AnswerOf<All>] extends [never]
       AcceptOf<All, Given, HasInline>
     >;
 
+/** Drops the optional actions of empty messages from the union `One`. */
 type WithAnswer<One> = One extends unknown ? ("~empty" extends keyof One ? never : One) : never;
 
+/**
+ * The merged entry for an empty message that the role sends, whose action is optional and may
+ * return anything.
+ */
 type EmptyEntry<All, Given, HasInline> = [ContextOf<All>] extends [never]
   ? never
   :
       | BeforeEmpty<Known<ContextOf<All>, Given>>
       | ActionParts<Known<ContextOf<All>, Given>, unknown, AcceptOf<All, Given, HasInline>>;
 
+/** The merged entry `{ accept }` for a step at which the role only receives. */
 type CheckEntry<All, Given, HasInline> = [ChecksIn<All>] extends [never]
   ? never
   : {
@@ -266,10 +310,15 @@ type CheckEntry<All, Given, HasInline> = [ChecksIn<All>] extends [never]
       readonly retry?: never;
     };
 
+/**
+ * The merged type of an entry's `accept`: a function if any version allows one, and otherwise the
+ * error message that forbids it.
+ */
 type AcceptOf<All, Given, HasInline> = [ChecksIn<All>] extends [never]
   ? Extract<AcceptIn<All>, string>
   : Check<ChecksIn<All>, Given, HasInline>;
 
+/** A merged action: a function from `Context` to `Answer`, or `{ run }` with options. */
 type Action<Context, Answer, Accept> =
   | ((context: Context) => Awaitable<Answer>)
   | ActionParts<Context, Answer, Accept>;
@@ -287,8 +336,10 @@ type ContextOf<One> = One extends (context: infer Context) => unknown ? Context 
 /** The `accept` member of an entry: a function type, or the error message that forbids one. */
 type AcceptIn<One> = One extends string ? never : At<One, "accept">;
 
+/** The `accept` function types of the entries in the union `One`. */
 type ChecksIn<One> = Extract<AcceptIn<One>, (payload: never, context: never) => unknown>;
 
+/** One `accept` function that can take the place of every function in the union `All`. */
 type Check<All, Given, HasInline> = (
   // The type of a version with inline code does not expose its payloads.
   payload: HasInline extends true ? unknown : ArgumentsOf<All>[0],
@@ -305,10 +356,15 @@ type ArgumentsOf<Accept> = Accept extends (
   ? [Payload, Context]
   : never;
 
+/**
+ * `Context` without the values of steps and loops. An inline version's type does not say which of
+ * them exist.
+ */
 type WithoutStepValues<Context> = Omit<Context, Capitalize<string> | "turn" | "last">;
 
 /**
- * Merges an action's contexts across versions. A value that only some versions have is optional.
+ * Merges an action's contexts across versions. A value that only some versions have is optional:
+ * `{ A: 1 } | { A: 1; B: 2 }` gives `{ A: 1; B?: 2 }`.
  */
 type Known<All, Given> = KnownAtStep<
   "the values that the role knows here in some version: the earlier steps that it sent, received or computed, turn if it sees every iteration, and last if the rec also declares it",

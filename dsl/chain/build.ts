@@ -20,6 +20,7 @@ import { everyone } from "../model/role.ts";
 import { UNTIL_CANCELLED } from "../model/stream.ts";
 import type { Roles } from "../model/role.ts";
 
+/** A global type that `returns` has not ended yet. */
 type OpenType = Omit<GlobalType<unknown>, "result">;
 
 /** The options of any verb, untyped. */
@@ -80,6 +81,10 @@ export function buildChain(
   return extend({ name, roles: byName, session, abort, steps: Object.freeze([]) }, within);
 }
 
+/**
+ * Returns the chain whose steps so far are those of `open`. Each verb validates its options and
+ * returns a new chain, so chains are immutable.
+ */
 function extend(open: OpenType, within: unknown): UntypedChain {
   const add = (step: StepOptions): UntypedChain => {
     const frozen: unknown = Object.freeze(step);
@@ -162,6 +167,10 @@ function withDefaults(
   return { event: { name: label }, payload: isEmpty ? () => ({}) : passedAction, ...timed };
 }
 
+/**
+ * Sets a step's `within`: 0 if it has `until` or `interrupts`, and otherwise its own or the
+ * header's default.
+ */
 function withDeadline(options: StepOptions, headerWithin: unknown): StepOptions {
   if ("until" in options || "interrupts" in options) return { ...options, within: 0 };
   if (headerWithin === undefined || options["within"] !== undefined) return options;
@@ -169,8 +178,12 @@ function withDeadline(options: StepOptions, headerWithin: unknown): StepOptions 
 }
 
 /**
- * Returns the error for a step that omits a function which no role can pass in `actions`, or omits
- * the type declaration that its function needs.
+ * Returns the error for a step whose functions do not fit its other options, or `undefined`. The
+ * cases are:
+ * - `payload` without `schema` or `event`
+ * - `undo` at `everyone`
+ * - a `local` at `everyone` without `action`, or a `choice` by `everyone` without `decide`
+ * - a `local` at one role with neither `action` nor `result`
  */
 function codeFault(verb: string, options: StepOptions) {
   const has = (name: string): boolean => name in options;
@@ -184,7 +197,10 @@ function codeFault(verb: string, options: StepOptions) {
   return isShared && !has("decide") ? sharedWithout("decide") : undefined;
 }
 
-/** Returns the built-in event and payload function of a broadcast with `pins`. */
+/**
+ * Returns the built-in event and payload function of a broadcast with `pins`, which lists the
+ * contributions to a `collect` that count.
+ */
 function pinOf({ pins }: StepOptions): StepOptions {
   return typeof pins === "string" ? { event: Pinned, payload: hashesOf(pins) } : {};
 }
@@ -205,6 +221,10 @@ function calleeOf({ name, roles, result, steps }: GlobalType<unknown>): Callee {
  */
 const generatorOnly: ReadonlySet<string> = new Set(["AURA1514", "AURA1515"]);
 
+/**
+ * Checks the finished choreography against the language's rules, and throws for the first
+ * violation.
+ */
 function finish(global: GlobalType<unknown>): GlobalType<unknown> {
   const problem = checkGlobal(global).find(({ code }) => !generatorOnly.has(code));
   if (problem === undefined) return Object.freeze(global);
@@ -219,7 +239,7 @@ function finish(global: GlobalType<unknown>): GlobalType<unknown> {
 
 type Verb = GlobalStep<unknown>["verb"];
 
-const communication = [
+const messageOptions = [
   "by",
   "event",
   "schema",
@@ -235,18 +255,18 @@ const communication = [
   "commits",
 ];
 
-const single = [...communication, "only"];
+const singleSenderOptions = [...messageOptions, "only"];
 
 /** The options that a step with `pins` must omit, because the runtime supplies them. */
 const suppliedByPin = ["event", "payload"];
 
-const nested = ["choreography", "roles", "params"];
+const calleeOptions = ["choreography", "roles", "params"];
 
 const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
-  broadcast: [...single, "pins", "failover"],
-  send: [...single, "to", "toOnly", "sealed"],
-  collect: [...communication, "atLeast"],
-  distribute: [...communication, "to", "atLeast", "sealed"],
+  broadcast: [...singleSenderOptions, "pins", "failover"],
+  send: [...singleSenderOptions, "to", "toOnly", "sealed"],
+  collect: [...messageOptions, "atLeast"],
+  distribute: [...messageOptions, "to", "atLeast", "sealed"],
   local: ["at", "action", "result", "combines", "unblinds", "once", "undo", "retry"],
   wait: ["at", "epochs", "until", "vetoedBy", "atLeast"],
   check: ["at", "of"],
@@ -254,9 +274,9 @@ const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
   rec: ["atMost", "until", "last"],
   again: [],
   parallel: ["first"],
-  call: [...nested, "inputs", "each", "atLeast", "within", "onTimeout", "onAbort"],
-  acquire: [...nested, "lock"],
-  release: [...nested, "lock"],
+  call: [...calleeOptions, "inputs", "each", "atLeast", "within", "onTimeout", "onAbort"],
+  acquire: [...calleeOptions, "lock"],
+  release: [...calleeOptions, "lock"],
   abort: ["by", "reason", "within"],
 });
 

@@ -1,4 +1,8 @@
-/** Types of the options `each` and `inputs` of a `call` step. */
+/**
+ * Types of two options of a `call` step: `each`, which runs the callee once per member of a family,
+ * and `inputs`, which computes a role's private inputs for the callee. See `chain.ts` for `H`,
+ * `Rest` and `Facts`.
+ */
 import type { Awaitable, View } from "../model/action.ts";
 import type { WithMember } from "../model/call-marks.ts";
 import type { AnyFacts, HeadType } from "../model/global-type.ts";
@@ -33,6 +37,10 @@ export interface EachOptions<H extends HeadType, Rest extends SessionRest, Playe
   readonly onTimeout?: OnlyWithEach<Each, Rest["late"]>;
 }
 
+/**
+ * `T` if the call has `each`, and otherwise an error message. `Each` is the family that `each`
+ * names, or `never`.
+ */
 type OnlyWithEach<Each, T> = [Each] extends [never]
   ? "this option is for a call with each: add each, or leave it out"
   : T;
@@ -43,8 +51,9 @@ export type MemberResults<Result> = View<
 >;
 
 /**
- * The `inputs` option of a call. `Given` is inferred as the whole option. `Fed` is inferred as its
- * keys, which the compiler knows before it has typed the functions.
+ * The `inputs` option of a call. `Players` are the caller's roles that take part, and `Device` is
+ * the callee's private input type. `Given` is inferred as the whole option. `Fed` is inferred as
+ * its keys, the roles that get inputs, which the compiler knows before it has typed the functions.
  */
 export interface InputsOption<
   H extends HeadType,

@@ -1,6 +1,9 @@
 /**
  * Signatures of the verbs that run a nested choreography: `call`, `acquire` and `release`. See
- * `chain.ts` for the type parameters and for how errors are reported.
+ * `chain.ts` for the chain's type parameters and for how errors are reported.
+ * `G` is the callee. `M` is the option `roles`, which maps each role of the callee to the caller's
+ * role that plays it (its "player"). `Each` is the family in `each`, `Inputs` the option `inputs`,
+ * and `Fed` the roles that it lists.
  */
 import type {
   AnyFacts,
@@ -108,7 +111,10 @@ type PlayersInSession<M, InSession> = [Exclude<keyof InSession, keyof M>] extend
   ? { readonly [K in keyof M]: K extends keyof InSession ? InSession[K] : M[K] }
   : `the session type maps '${Exclude<keyof InSession, keyof M> & string}', which is not a role of the callee`;
 
-/** The role that plays the callee's `holder`, or else its only single-device role. */
+/**
+ * The caller's role that holds the lock after the callee `G` has run: the one that plays the
+ * callee's `holder`, or else its only single-device role.
+ */
 type HolderOf<G, M> = M[HolderRole<HeaderOf<G>["ones"]> & keyof M] & string;
 
 type HolderRole<Role, All = Role> = Role extends "holder"
@@ -127,8 +133,13 @@ type Single<Role, All = Role> = Role extends unknown
     : never
   : never;
 
+/** The error message `Fault`, or `T` if there is none. */
 type FaultOr<Fault, T> = [Fault] extends [never] ? T : Fault;
 
+/**
+ * An error message if the entry `K` of the role mapping `M` is invalid: an unknown role, a role
+ * that is used twice, or a family for a single-device role. Otherwise `never`.
+ */
 type PlayerFault<G, H extends HeadType, M, K extends keyof M, Each> = K extends HeaderOf<G>["roles"]
   ? M[K] extends H["roles"]
     ? M[K] extends M[Exclude<keyof M, K>]
@@ -153,6 +164,7 @@ type DeviceFault<Here, There, Name extends string> = Here extends There
   ? never
   : `${Name} needs '${Undeclared<Here, There> & string}' on each device: declare it in device, or give a call inputs`;
 
+/** The fields that the type `There` requires and that `Here` lacks or gives another type. */
 type Undeclared<Here, There> = {
   readonly [K in keyof There]-?: K extends keyof Here
     ? Here[K] extends There[K]
@@ -163,7 +175,10 @@ type Undeclared<Here, There> = {
       : K;
 }[keyof There];
 
-/** Why `G` cannot be called with `onAbort` or `each`; `never` if it can. */
+/**
+ * The error message for calling `G` with `onAbort` or `each` although it has a commit point (a
+ * message with `commits: true`), or `never`.
+ */
 type CommitFault<G> =
   "commits" extends CommitMark<G>
     ? `the session can continue without this call, so '${HeaderOf<G>["name"]}' cannot commit: move commits to a message after the call`
@@ -172,6 +187,7 @@ type CommitFault<G> =
 /**
  * The type of a call's label argument: the expected label, or an error message if the callee `G`
  * has a lock conflict with the caller or needs private inputs that the caller lacks.
+ * `WithoutInputs` are the participating roles that the option `inputs` does not list.
  */
 type CallLabel<
   H extends HeadType,

@@ -4,16 +4,23 @@
  * parameters.
  *
  * - `H`: the header (roles, params, private inputs).
- * - `Rest`: the remainder of the session type.
- * - `Facts`: for each role, the values that it knows, by label.
+ * - `Rest`: the remainder of the session type, as a state of `session/expect-type.ts`.
+ * - `Facts`: for each role, the values that it knows, by label: `{ shop: { Order: Item } }`.
  * - `Views`: the labels whose values may differ between devices.
  * - `Steps`: the steps so far, as a type-level list.
  * - `Declared`: for each label, its event or the type of its value.
  * - `Open`: obligations that remain, namely held locks and choices whose check depends on later
  *   steps.
  *
+ * Each verb infers `L` (the label that was written), `Given` (the names of the options that were
+ * written, such as `"by" | "schema"`), the roles `By`, `To` or `At`, and for a message its schema
+ * `S` and event `E`.
+ *
  * To report a mistake, a verb changes the type of an argument to a string literal that holds the
- * error message, which the compiler then prints.
+ * error message, which the compiler then prints. `Rest` has the label type for each verb: `told`
+ * for `broadcast`, `sent` for `send`, `star` for `collect` and `dealt` for `distribute`. Each is
+ * the expected label, or a message if the verb does not fit. After a wrong label, a verb returns
+ * `Halted`, which accepts anything.
  */
 import type { Addressee, Collected, View } from "../model/action.ts";
 import type { EventType, PayloadOf } from "../model/event.ts";
@@ -100,10 +107,14 @@ import type { Duration } from "../model/duration.ts";
  */
 export type ExpectedLabel<Expected extends string, L> = Expected | (L & null);
 
-// The parameters are marked invariant (`in out`), which the compiler would otherwise work out by
-// comparing all verbs. The options that a message needs depend on the expected step, so a wrong
-// label is reported before a missing option. The compiler does not evaluate the type behind
-// `infer Fault` while it infers a call's types, so correct steps do not pay for the error messages.
+// The parameters are marked invariant (`in out`), because the compiler would otherwise work out
+// their variance by comparing all verbs.
+//
+// The `label` of each message verb reads as follows. `H["supplies"][Given]` is the set of
+// requirements that the written options satisfy. If it covers the step's needs, the label must be
+// the expected one. Otherwise the type is an error message: about the missing option if the label
+// is right, and about the label if it is not. That message is behind `infer Fault`, which the
+// compiler does not evaluate while it infers a call's types, so correct steps do not pay for it.
 /** A choreography under construction. Each verb adds the next step of the session type. @tier internal */
 export interface Chain<
   in out H extends HeadType,
@@ -604,7 +615,10 @@ export interface Chain<
   ): L extends Rest["abort"]
     ? Chain<H, Rest["next"], Facts, Views, Snoc<Steps, AbortStep<By>>, Declared, Open>
     : Halted;
-  /** Reports a call with one argument, for which the compiler would only count the arguments. */
+  /**
+   * A second overload that only produces an error: it explains a call with one argument, for which
+   * the compiler would merely report the wrong count.
+   */
   abort(
     hint: `abort takes a label and options: write .abort('abort', { by: ROLE, reason: '…' })${string}`,
   ): Halted;

@@ -22,8 +22,9 @@ import type { Halted } from "./halted.ts";
 import type { OptionsOf } from "./options.ts";
 
 /**
- * The type of a chain without steps, computed from the header. It is `Halted` if the session type
- * or the roles are invalid.
+ * The type of a chain without steps, computed from the header's roles `R`, its session type `S` and
+ * the names of its written options, `Given`. It is `Halted` if the session type or the roles are
+ * invalid.
  */
 type EmptyChain<
   Name extends string,
@@ -120,6 +121,7 @@ export function type<T>(): TypeWitness<T> {
  */
 type Misdeclared = readonly unknown[] | Readonly<Record<string, unknown>>;
 
+/** An error message if `R` is not a valid `roles` option, and otherwise `never`. */
 type RolesFault<R> = R extends Roles
   ? NamesFault<R>
   : "write roles as { buyer: one, seller: many }, and import one and many";
@@ -141,6 +143,9 @@ type ParticipantsOf<R> = {
   readonly [K in keyof R]: R[K] extends Many ? readonly string[] : string;
 };
 
+/**
+ * The type of `params`: a schema or a `type<T>()`. `_Example` only appears in the compiler's error.
+ */
 type SchemaSuchAs<_Example, Params, Input> = TypeWitness<Params> | PayloadSchema<Params, Input>;
 
 type HeaderOption = "roles" | "session" | "params" | "within" | "device" | "rerun" | "abort";

@@ -1,6 +1,7 @@
 /**
- * Finds commit points (messages with `commits: true`) in a type-level list of steps.
- * `check/commits.ts` and `check/races.ts` apply the same rules to values.
+ * Finds commit points in a type-level list of steps. A commit point is a message with
+ * `commits: true`, after which earlier side effects are never undone, so races and optional calls
+ * must not contain one. `check/commits.ts` and `check/races.ts` apply the same rules to values.
  */
 import type {
   ChoreographyType,
@@ -29,6 +30,7 @@ export type CommitLabels<Steps, Found extends string = never> =
       >
     : Found;
 
+/** The label of the last step in `Steps` if it commits, and otherwise `never`. */
 type LabelIfCommits<Steps> = Steps extends {
   readonly last: { readonly label: infer L extends string };
 }
@@ -37,6 +39,10 @@ type LabelIfCommits<Steps> = Steps extends {
     : never
   : never;
 
+/**
+ * The option names of the last step in `Steps`. A message keeps them in `beside`, and a call keeps
+ * its markers in `given`.
+ */
 type OptionsOfLast<Steps> = Steps extends { readonly beside: string }
   ? Steps["beside"]
   : Steps extends { readonly last: { readonly given: infer Marks } }

@@ -1,6 +1,9 @@
 /**
  * Types that compute the values which a step adds to each role's context ("facts"), and whether
- * each value is `Agreed` or only a `View`.
+ * each value is `Agreed` (equal on all devices) or only a `View`. See `chain.ts` for `H`, `Facts`,
+ * `Views`, `Declared` and `Given`.
+ * `Absence` is `undefined` for an optional step, and otherwise `never`. `IsView` is the step's
+ * label if its value is a view, and otherwise `never`.
  */
 import type { Agreed, Collected, View } from "../model/action.ts";
 import type { AnyEvent, EventType, NoPayload, PayloadOf, PayloadSchema } from "../model/event.ts";
@@ -28,7 +31,10 @@ export type OwnValueLabel<H extends HeadType, At extends string, L> = At extends
   ? L
   : never;
 
-/** @tier internal */
+/**
+ * `Agreed<T>` if `IsView` is `never`, and otherwise `View<T>`.
+ * @tier internal
+ */
 export type AgreedOrView<T, IsView> = [IsView] extends [never] ? Agreed<T> : View<T>;
 
 /**
@@ -120,13 +126,19 @@ export type SchemaEvent<
     ? EventType<Rest["event"] & Rest["label"], NoPayload>
     : EventType<Rest["event"], unknown>;
 
+/**
+ * The contributions to the collect `Of`, looked up in the values that everyone knows (`Shared`).
+ */
 type PinnedValue<Shared, Of> = Of extends keyof Shared
   ? Shared[Of] extends Collected<infer Payload>
     ? Collected<Payload>
     : unknown
   : unknown;
 
-/** @tier internal */
+/**
+ * The fact that the roles `To` know the contributions to the collect `L`, whose event is `E`.
+ * @tier internal
+ */
 export type CollectFact<To extends string, L extends string, E extends AnyEvent, IsView> = {
   readonly [R in To]: { readonly [K in L]: AgreedOrView<Collected<PayloadOf<E>>, IsView> };
 };

@@ -1,7 +1,8 @@
 /**
  * Compile-time checks of `acquire` and `release`. Held locks are tracked as strings in the chain's
- * `Open` union. The locks used and their order are tracked as keys of `Declared`, where callers can
- * see them. Most chains have no locks, so the checks test for that first.
+ * `Open` union, such as `"lock money"`. The locks used and their order are tracked as keys of
+ * `Declared`, such as `"~locks a < b"`, where callers can see them. Most chains have no locks, so
+ * the checks test for that first.
  */
 import type { DeclaredAround, HeadType, Snoc } from "../model/global-type.ts";
 import type { DeferredChoice } from "../projection/merge-type.ts";
@@ -65,6 +66,7 @@ export type LabelOfAgain<Expected extends string, Open extends string, L> = [Ope
       : `the loop repeats without the lock ${LockNames<Exclude<HeldAtStart<Open, Expected>, Open>>}, which was held when the iteration began: acquire it before again`
     : `the loop repeats while the lock ${LockNames<Exclude<HeldIn<Open>, HeldAtStart<Open, Expected>>>} is held: release it before again`;
 
+/** The locks that were held when the current iteration of the loop `Label` began. */
 type HeldAtStart<Open, Label extends string> =
   Open extends HeldAtLoopStart<Label, infer Lock> ? HeldLock<Lock> : never;
 
@@ -110,6 +112,9 @@ export type LockUse<Open, Lock extends string> = {
   readonly [K in UsedLock<Lock> | Above<Open, Lock>]: true;
 };
 
+/**
+ * The `LockOrder` keys which record that `Lock` is acquired after each other lock held in `Open`.
+ */
 type Above<Open, Lock extends string> =
   Open extends HeldLock<infer Lower>
     ? Lower extends Lock
@@ -126,6 +131,10 @@ export type LocksCalled<Open, Called> = {
   readonly [K in CalledFacts<Open, Extract<keyof Called, LockFacts>>]: true;
 };
 
+/**
+ * A callee's lock keys `Used`, and the order of each of its locks after those that the caller holds
+ * in `Open`.
+ */
 type CalledFacts<Open, Used> =
   | Used
   | (Used extends UsedLock<infer Lock> ? Above<Open, Lock> : never);
@@ -143,6 +152,7 @@ export type CalledLocksFault<Open, Declared, Called, Name extends string> = [
     ? OrderFault<Declared, CalledFacts<Open, Extract<keyof Called, LockFacts>>>
     : `${Name} takes the lock ${LockNames<HeldTwice<Open, keyof Called>>}, which is held here: release it before the call, or take it once`;
 
+/** The locks held in `Open` that the callee, with the keys `Used`, acquires again. */
 type HeldTwice<Open, Used> =
   Open extends HeldLock<infer Lock> ? (UsedLock<Lock> extends Used ? Open : never) : never;
 
@@ -214,8 +224,8 @@ export type BlockLocksFault<Parts, Declared, Label, Used> =
 type UsedNames<Used> = Used extends UsedLock<infer Lock> ? `'${Lock}'` : never;
 
 /**
- * The argument of `returns`: `L`, or an error message if a lock is still held or a deferred choice
- * cannot be projected.
+ * The argument of `returns`: `L`, or an error message if a lock is still held or a role cannot
+ * follow a deferred choice. A choice is deferred if its check depends on the steps after it.
  * @tier internal
  */
 export type LastLabel<Steps, H extends HeadType, Open extends string, L> = [Open] extends [never]

@@ -1,6 +1,7 @@
 /**
  * The option types of the chain's verbs. Comments on the properties are the hover text that users
- * see.
+ * see. See `chain.ts` for the type parameters. An option that is not allowed in a step has a string
+ * literal type, which the compiler prints as the error message.
  */
 import type { Accept, Awaitable, Collected, View } from "../model/action.ts";
 import type { DeadlineFaultOr, Lacking } from "../check/required-options.ts";
@@ -15,8 +16,8 @@ import type { Halted } from "./halted.ts";
 import type { Interrupts } from "./race.ts";
 
 /**
- * The context of an action of role `R`: the standard fields and the values that `R` knows. This
- * type and the next are aliases because the compiler instantiates an anonymous type again in every
+ * The context of an action of role `R`: the standard fields and the values that `R` knows. It is an
+ * alias, like `PayloadContext`, because the compiler instantiates an anonymous type again in every
  * pass over a call.
  */
 export type OwnContext<H extends HeadType, Facts extends AnyFacts, R extends string> = H["own"] &
@@ -180,6 +181,10 @@ export interface BroadcastOptions<
 
 type FamilyCommits = "a family cannot commit: move commits to a later message of a single role";
 
+/**
+ * The type of the option `commits`: `true`, or an error message if the sender `By` is a family or
+ * the step is optional (`Late` is `"absent"`).
+ */
 type Commits<By, Families, Late> = [By] extends [Families]
   ? FamilyCommits
   : [Late] extends ["absent"]
@@ -193,6 +198,10 @@ type Commits<By, Families, Late> = [By] extends [Families]
 type NamingContext<H extends HeadType, Facts extends AnyFacts, Views> = H["common"] &
   AgreedOf<Facts[Everyone], Views>;
 
+/**
+ * The type of the option `until`: a function from the agreed values to a `Date`. Its result is an
+ * error message if the options `Given` conflict with it.
+ */
 type Until<H extends HeadType, Facts extends AnyFacts, Views, Given> = (
   context: Omit<H["common"], "session" | "idempotencyKey" | "cast"> &
     AgreedOf<Facts[Everyone], Views>,
@@ -372,6 +381,7 @@ export interface HasAt {
 
 export type MessageVerb = "broadcast" | "send" | "collect" | "distribute";
 
+/** The valid option names of each verb. */
 export interface OptionNames {
   readonly broadcast: EventOption | "only" | "pins" | "failover";
   readonly send: EventOption | "to" | "sealed" | "only" | "toOnly";
@@ -428,6 +438,7 @@ type NoSharedUndo =
  */
 type OrderOf<Result> = unknown extends Result ? "before" : string;
 
+/** A lookup table that adds a hint to the answer's type if `undo` is written before `action`. */
 interface OrderHints {
   readonly [order: string]: unknown;
   readonly before: UnknownAnswer<"write undo after action, so that the compiler knows the type of the action's answer">;
@@ -441,12 +452,20 @@ interface UnknownAnswer<_Sentence extends string> {
   toString(): string;
 }
 
+/**
+ * The type of the option `undo`: a function of the action's context, which also has the action's
+ * `Answer` under `Label`.
+ */
 type Undo<Label, Answer, Context> = (
   context: Context & Readonly<Record<Label & string, Answer>>,
 ) => unknown;
 
 type OnlyOfQuorum = "unblinds requires combines: name the collect in combines";
 
+/**
+ * The options of `local`. `Result` is the type of the step's value, and `Context` that of its
+ * action's argument.
+ */
 export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = never> {
   /** The role or family that runs the action, or `everyone`. */
   readonly at?: At;
@@ -486,7 +505,7 @@ export interface WaitOptions<At, Span, By, Count> {
   readonly epochs?: Span;
   /** A family whose members can veto during the sleep, by cancelling their part of the session. */
   readonly vetoedBy?: By;
-  /** The number of vetoes that abort the session. Defaults to 1. */
+  /** The number of vetoes that abort the session, which is 1 by default. */
   readonly atLeast?: [By] extends [never] ? CountOfNobody : Count;
 }
 
@@ -554,6 +573,10 @@ export interface RecOptions<Most, Last> {
   readonly last?: WrittenAs<"type<T>()", Last>;
 }
 
+/**
+ * The options that `call`, `acquire` and `release` share. `G` is the callee, and `Late` the type of
+ * `onAbort`.
+ */
 export interface CallOptions<G, Roles, Params, Context, Late> {
   /** The nested choreography, which runs in its own session. */
   readonly choreography: G;

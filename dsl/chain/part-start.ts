@@ -1,13 +1,17 @@
 /**
- * The session type at the start of a branch, block or loop body. Only the builder of a part with nested parts can be
- * used by mistake inside them, so its expected label comes with a hint.
+ * Computes the state of the session type at the start of a "part": a branch, block or loop body.
+ * Inside a nested part, users often call the outer callback's builder by mistake. So if a part has
+ * nested parts, its expected label comes with a hint that the compiler prints in that error.
  */
 import type { Snoc } from "../model/global-type.ts";
 import type { OuterBuilderHint } from "../model/hints.ts";
 import type { PartRest, SessionRest } from "../session/expect-type.ts";
 import type { ItemsPart } from "../session/tree-type.ts";
 
-/** The start of the part `L` of `Parts`, whose first step is by `By`. */
+/**
+ * The state in which the part named `L` of `Parts` starts. Its first step must be by the role `By`,
+ * unless that is `string`.
+ */
 export type PartStart<Parts, L, By extends string> =
   Parts extends Snoc<infer Init, ItemsPart<infer Name, infer Items>>
     ? L extends Name

@@ -1,7 +1,8 @@
 /**
  * Signatures of `choice`, `rec` and `parallel`. Their "parts" (branches, loop bodies and blocks)
  * are callbacks that each build a chain of their own. `B` is inferred as the chains that the
- * callbacks return, and `parts.ts` joins them.
+ * callbacks return, by label, and `parts.ts` joins them. See `chain.ts` for the other type
+ * parameters.
  */
 import type { LastTurnContext, TurnContext } from "../model/action.ts";
 import type {
@@ -71,6 +72,10 @@ type DecideContext<
   By extends string,
 > = By extends Everyone ? AgreedContext<H, Facts, Views> : OwnContext<H, Facts, By>;
 
+/**
+ * The chain that a part's callback receives: it knows the facts so far, has no steps yet, and
+ * expects the part's session type `Rest`.
+ */
 type PartChain<
   H extends HeadType,
   Rest extends SessionRest,
@@ -82,7 +87,8 @@ type PartChain<
 
 /**
  * The callbacks of a choice or a parallel, by first label. Each receives a chain that expects its
- * part of the session type.
+ * part of the session type, from the list `P`. `By` must take each part's first step, and `Mark`
+ * flags a part that opens a block of a race.
  */
 type Parts<
   H extends HeadType,
@@ -144,6 +150,10 @@ type ChoiceLabel<
       : never
   : Rest["choice"];
 
+/**
+ * The label argument of `parallel`: `L` if it is the expected label and the blocks are valid, and
+ * otherwise the expected label or an error message. `First` is a race's arbiter.
+ */
 type ParallelLabel<
   Rest extends SessionRest,
   B,
@@ -159,6 +169,10 @@ type ParallelLabel<
       : never
   : Rest["parallel"];
 
+/**
+ * The label argument of `rec`: `L` if it is the expected label and the body `B` is complete and
+ * defines the values in `Last`. Otherwise the expected label or an error message.
+ */
 type RecLabel<Rest extends SessionRest, B, L extends string, Last> = L extends Rest["rec"]
   ? true extends SkipsCheck<{ readonly body: B }>
     ? L

@@ -83,13 +83,17 @@ export type ChoiceFacts<Parts, B> =
     : JoinedFacts<OptionalFacts<Parts, B>, B[ContinuingBranches<Parts, B> & keyof B]>;
 
 /**
- * Makes a label in `Maybe` required again if a role knows it at the end of every chain in `Ends`.
- * `keyof` a union gives the shared keys.
+ * Makes a label in the facts `Maybe` required again if a role knows it at the end of every chain in
+ * the union `Ends`. If the chains declare no common label, `Maybe` is unchanged.
  */
 type JoinedFacts<Maybe, Ends> = keyof DeclaredIn<Ends> extends `~${string}`
   ? Maybe
   : SharedFacts<Maybe, FactsIn<Ends>, keyof DeclaredIn<Ends>>;
 
+/**
+ * For each role, the facts `Maybe` with those of `Labels` that every member of the union `Each` has
+ * taken from `Each`, where they are required.
+ */
 type SharedFacts<Maybe, Each, Labels> = {
   readonly [R in keyof Maybe & keyof Each]: Omit<Maybe[R], Labels & keyof Each[R]> &
     Pick<Each[R], Labels & keyof Each[R]>;
@@ -168,7 +172,11 @@ export type PartSteps<Parts, B> =
       : never
     : Nil;
 
-/** @tier internal */
+/**
+ * The `Declared` that the parts of the step `Step` add: each part's labels, and its facts under the
+ * key `"STEP: PART"`.
+ * @tier internal
+ */
 export type PartDeclared<Parts, B, Step extends string = never> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? DeclaredIn<B[L & keyof B]> &
@@ -199,6 +207,10 @@ export type BranchesFault<
   B,
 > = FaultAfterEndCheck<EndFault<Parts, B, "branch">, H, Rest, Parts, By, B>;
 
+/**
+ * The second stage of `BranchesFault`: the message `Unended` if there is one, and otherwise the
+ * remaining checks.
+ */
 type FaultAfterEndCheck<
   Unended,
   H extends HeadType,
@@ -210,6 +222,10 @@ type FaultAfterEndCheck<
   ? FaultAfterLockCheck<LocksFault<Parts, B>, H, Rest, Parts, By, B>
   : Unended;
 
+/**
+ * The last stage of `BranchesFault`: the message `Locked` if there is one, and otherwise the checks
+ * of shared labels and projection.
+ */
 type FaultAfterLockCheck<
   Locked,
   H extends HeadType,
@@ -328,6 +344,10 @@ type SharedFault<Parts, B, Declared, Seen extends string> =
       : never
     : never;
 
+/**
+ * The labels among `L` that the declarations `A` and `D` give different types. Keys that start with
+ * `~` are internal, and are skipped.
+ */
 type DifferentLabel<A, D, L extends string> = L extends keyof A & keyof D
   ? L extends `~${string}`
     ? never

@@ -1,6 +1,7 @@
 /**
- * Compile-time checks of races, written `first ( A || B )`. `check/races.ts` applies the same rules
- * to values.
+ * Compile-time checks of races, written `first ( A || B )`. The blocks run concurrently, and one
+ * role, the arbiter (`First`), records which ended first. `B` maps each block's label to its chain.
+ * `check/races.ts` applies the same rules to values.
  */
 import type { DeadlineFaultOr } from "../check/required-options.ts";
 import type { Nil, SimpleStep, Snoc } from "../model/global-type.ts";
@@ -30,8 +31,8 @@ export type RaceLabel<
   ? [First] extends [never]
     ? `the race '${L}' has no arbiter: pass { first: ROLE } after the blocks`
     : FaultOr<
-        Unseen<B, First> | InterruptFault<B, L, First>,
-        FaultOr<Committing<StepsIn<B[keyof B]>> | Locking<DeclaredIn<B[keyof B]>>, L>
+        UnseenEndFault<B, First> | InterruptFault<B, L, First>,
+        FaultOr<CommitInRaceFault<StepsIn<B[keyof B]>> | LockInRaceFault<DeclaredIn<B[keyof B]>>, L>
       >
   : [First] extends [never]
     ? L
@@ -59,6 +60,10 @@ export type Interrupts<Rest, Given> = Rest extends BlockStart
   ? DeadlineFaultOr<"interrupts", Given, true>
   : "only the first message of a race's block can interrupt: move interrupts there, or leave it out";
 
+/**
+ * An error message if every block starts with an interrupt (a message with `interrupts: true`,
+ * which has no deadline), or if an interrupt is invalid. Otherwise `never`.
+ */
 type InterruptFault<B, L extends string, First extends string> = false extends {
   readonly [K in keyof B]: [Interrupting<Openings<StepsIn<B[K]>>>] extends [never] ? false : true;
 }[keyof B]
@@ -78,12 +83,17 @@ type Openings<Steps> =
       : Openings<Init>
     : never;
 
+/** The members of the union `Opening` whose step has the option `interrupts`. */
 type Interrupting<Opening> = Opening extends { readonly beside: infer Given }
   ? "interrupts" extends Given
     ? Opening
     : never
   : never;
 
+/**
+ * An error message if one of a block's first steps (`All`) interrupts, and another does not or the
+ * arbiter cannot see it.
+ */
 type BlockFault<All, First extends string> = [Interrupting<All>] extends [never]
   ? never
   : OpeningFault<All, First>;
@@ -110,7 +120,7 @@ type FaultOr<Fault, Else> = [Fault] extends [never] ? Else : Fault;
  * An error message if the arbiter `First` does not see the last step of some block. An invalid
  * `first` makes `First` `string`, and is reported elsewhere.
  */
-type Unseen<B, First extends string> = string extends First
+type UnseenEndFault<B, First extends string> = string extends First
   ? never
   : { readonly [K in keyof B & string]: UnseenStep<LastSteps<StepsIn<B[K]>>, First, K> }[keyof B &
       string];
@@ -123,6 +133,9 @@ type UnseenStep<Step, First extends string, Block extends string> = Step extends
     : `'${First}' cannot see '${L}', which ends the block '${Block}': end the block with a message to '${First}'`
   : never;
 
+/**
+ * The union of the steps that can come last in `Steps`, looking inside choices, loops and blocks.
+ */
 type LastSteps<Steps> =
   Steps extends Snoc<unknown, infer Last>
     ? Last extends SimpleStep
@@ -130,17 +143,23 @@ type LastSteps<Steps> =
       : LastSteps<BodiesOf<Last>>
     : never;
 
-type Locking<Declared> = Declared extends unknown ? LockFault<keyof Declared> : never;
+/** An error message if a block, given by its `Declared`, uses a lock, and otherwise `never`. */
+type LockInRaceFault<Declared> = Declared extends unknown ? LockFault<keyof Declared> : never;
 
 type LockFault<Name> =
   Name extends UsedLock<infer Lock>
     ? `a block that can lose its race uses the lock '${Lock}': take it before or after the race`
     : never;
 
-type Committing<Steps> =
+/** An error message if `Steps` have a commit point. Without one, the template is `never`. */
+type CommitInRaceFault<Steps> =
   `'${CommitLabels<Steps>}' commits in a block that can lose its race: move commits to a message before or after the race`;
 
-/** The merge error `Conflict`. If it is about a loop that an abort in a race draws the role into, it names that race. */
+/**
+ * The merge error `Conflict`, with an explanation added if a role is in a loop only because a race
+ * inside it can abort. An abort involves every role, which would otherwise be hard to see from the
+ * error.
+ */
 export type WithRaceAbort<Conflict, Steps> =
   Conflict extends `'${infer Role}' ${string}it repeats 'rec ${infer Loop}'${string}`
     ? AbortOnlyRaces<LoopBody<Steps, Loop>, Role> extends infer Race extends string
@@ -160,6 +179,10 @@ type LoopBody<Steps, Loop> = BodiesOf<
   Extract<Composites<Steps>, { readonly verb: "rec"; readonly label: Loop }>
 >;
 
+/**
+ * The labels of the races in `Steps` in which `Role` has no step, and takes part only because a
+ * block can abort.
+ */
 type AbortOnlyRaces<Steps, Role extends string> = AbortOnlyLabel<Composites<Steps>, Role>;
 
 type AbortOnlyLabel<Step, Role extends string> = Step extends { readonly first: string }

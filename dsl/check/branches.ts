@@ -1,6 +1,7 @@
 /**
  * The rules of choices: the decider sends first in each branch, a label shared by branches means
- * the same event, and every role's branches can be merged.
+ * the same event, and every other role can follow the choice. A role can follow if its behaviours
+ * in the branches merge into one, which differs only after a message has revealed the branch.
  */
 import { amountText, sameEvent } from "../model/code.ts";
 import { allSteps, isEventStep, ownerOf } from "../model/global.ts";
@@ -213,6 +214,10 @@ const codes: Readonly<Record<ConflictReason, DiagnosticCode>> = {
 
 export type ProjectRole<Code> = (role: string) => Projection<Code>;
 
+/**
+ * Projects the choreography onto each role, and reports the first choice that the role cannot
+ * follow, with its local type in both branches.
+ */
 export function checkMerges<Code>(
   global: GlobalType<Code>,
   projectRole: ProjectRole<Code>,

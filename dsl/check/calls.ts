@@ -49,9 +49,9 @@ export function callFaults<Code>(step: Nested<Code>, global: RolesOf): readonly 
   return [
     ...missingRoles(step),
     ...Object.entries(step.roles).flatMap(([theirs, ours]) =>
-      passedFaults(step, theirs, ours, global),
+      mappingFaults(step, theirs, ours, global),
     ),
-    ...twicePassed(step),
+    ...duplicatePlayerFaults(step),
     ...cycleFaults(step, global),
     ...(step.verb === "call" ? callOptionFaults(step, global) : []),
   ];
@@ -67,7 +67,11 @@ function missingRoles<Code>({ callee, roles }: Nested<Code>): readonly Fault<Cod
     }));
 }
 
-function passedFaults<Code>(
+/**
+ * Checks one entry of a call's role mapping: the callee's role `theirs` and the caller's role
+ * `ours` must exist, and be of compatible kinds.
+ */
+function mappingFaults<Code>(
   step: Nested<Code>,
   theirs: string,
   ours: string,
@@ -100,7 +104,7 @@ function passedFaults<Code>(
   return [{ code: "AURA1503", what, todo, role: ours }];
 }
 
-function twicePassed<Code>({ roles, callee }: Nested<Code>): readonly Fault<Code>[] {
+function duplicatePlayerFaults<Code>({ roles, callee }: Nested<Code>): readonly Fault<Code>[] {
   const passed = Object.entries(roles);
   return passed.flatMap(([theirs, ours], index) => {
     const [first] = passed.find(([, role], i) => i < index && role === ours) ?? [];

@@ -1,5 +1,6 @@
 /**
- * The rules of commit points: a single device must send one, and the session must not be able to
+ * The rules of commit points. A commit point is a message with `commits: true`, after which earlier
+ * side effects are never undone. A single device must send it, and the session must not be able to
  * continue without it.
  */
 import { allSteps, calleesIn, isEventStep, roleKind } from "../model/global.ts";

@@ -1,6 +1,7 @@
 /**
- * Reports steps that use the header's `within` although a receiver cannot compute how late their
- * author may be (C11, AURA1607).
+ * Reports steps that use the header's `within` although a receiver cannot compute its deadline
+ * (C11, AURA1607). That `within` counts from when the author can act, so each receiver adds a delay
+ * for the earlier steps. The delay is unknown if it depends, for example, on a callee's params.
  */
 import type { Delays } from "../delay/delays.ts";
 import { allSteps } from "../model/global.ts";

@@ -15,23 +15,23 @@ type Times = ReadonlyMap<string, number>;
  */
 export function earliestEnds(steps: Steps<unknown>, starts: Times): Times | undefined {
   let now: Times | undefined = starts;
-  for (const step of steps) now &&= after(step, now);
+  for (const step of steps) now &&= timesAfterStep(step, now);
   return now;
 }
 
-function after(step: GlobalStep<unknown>, times: Times): Times | undefined {
+function timesAfterStep(step: GlobalStep<unknown>, times: Times): Times | undefined {
   const roles = [...times.keys()];
   if (isEventStep(step)) {
     if (step.onTimeout !== undefined || "toOnly" in step) return times;
     const receivers = receiversOf(step, roles);
     const written = times.get(step.by) ?? -Infinity;
-    return changed(times, (role, at) => (receivers.includes(role) ? Math.max(at, written) : at));
+    return mapTimes(times, (role, at) => (receivers.includes(role) ? Math.max(at, written) : at));
   }
   switch (step.verb) {
     case "wait": {
       const asleep = rolesAt(step.at, roles);
       const span = numberOf(step.epochs) ?? 0;
-      return changed(times, (role, at) => (asleep.includes(role) ? at + span : at));
+      return mapTimes(times, (role, at) => (asleep.includes(role) ? at + span : at));
     }
     case "rec":
       // Further iterations only add time.
@@ -44,7 +44,7 @@ function after(step: GlobalStep<unknown>, times: Times): Times | undefined {
       const ends = partsOf(step).flatMap((part) => earliestEnds(part.steps, times) ?? []);
       const pick = step.verb === "choice" || step.first !== undefined ? Math.min : Math.max;
       if (ends.length === 0) return undefined;
-      return changed(times, (role, at) => pick(...ends.map((end) => end.get(role) ?? at)));
+      return mapTimes(times, (role, at) => pick(...ends.map((end) => end.get(role) ?? at)));
     }
     case "call": {
       if (step.onAbort !== undefined || step.each !== undefined) return times;
@@ -52,13 +52,13 @@ function after(step: GlobalStep<unknown>, times: Times): Times | undefined {
       const starts = cast.map(([theirs, ours]) => [theirs, times.get(ours) ?? -Infinity] as const);
       const ends = earliestEnds(step.callee.steps, new Map(starts));
       const played = new Map(cast.map(([theirs, ours]) => [ours, ends?.get(theirs)]));
-      return ends && changed(times, (role, at) => played.get(role) ?? at);
+      return ends && mapTimes(times, (role, at) => played.get(role) ?? at);
     }
     default:
       return times;
   }
 }
 
-function changed(times: Times, change: (role: string, at: number) => number): Times {
+function mapTimes(times: Times, change: (role: string, at: number) => number): Times {
   return new Map([...times].map(([role, at]) => [role, change(role, at)]));
 }

@@ -78,8 +78,8 @@ export const knowledgeRules = Object.freeze({
 } as const);
 
 /**
- * Checks the data-flow rules for the steps in `judged`. If the chain is `complete`, it also checks
- * the result.
+ * Checks the data-flow rules for the steps in `judged`, which are those that match the session
+ * type. If all top-level steps match (`complete`), it also checks the result.
  */
 export function checkKnowledge<Code>(
   global: GlobalType<Code>,
@@ -114,6 +114,10 @@ function faultsOf<Code>(
   }
 }
 
+/**
+ * Checks that a pin, a broadcast that fixes which contributions count, names an earlier M-of-N
+ * collect that every role has on every path.
+ */
 function pinFaults<Code>(
   { pins }: Broadcast<Code>,
   known: KnownFacts,

@@ -88,6 +88,10 @@ type Follows = "selected" | "all";
 /** A step with `failover` fails after this many times its `within`. */
 const FAILOVER_SPANS = 3;
 
+/**
+ * Follows the steps in order, updates how far each role can lag behind each other, and collects in
+ * `found` the deadlines that are shorter than their author's lag.
+ */
 class TimeWalk<Code> {
   readonly found: Found<Code>;
   readonly #follows: Follows;
@@ -110,13 +114,13 @@ class TimeWalk<Code> {
       case "send":
       case "collect":
       case "distribute":
-        return this.#received(step, lags, context);
+        return this.#afterMessage(step, lags, context);
       case "wait": {
         const asleep = rolesAt(step.at, context.roles).map((role) => playerOf(role, context));
         return lags.sleep(asleep, numberOf(step.epochs) ?? 0);
       }
       case "rec":
-        return this.#loop(step, lags, context);
+        return this.#afterLoop(step, lags, context);
       case "again":
         context.agains.set(step.label, lags.or(context.agains.get(step.label)));
         return undefined;
@@ -139,7 +143,7 @@ class TimeWalk<Code> {
       case "call":
       case "acquire":
       case "release":
-        return this.#called(step, lags, context);
+        return this.#afterCall(step, lags, context);
       default:
         return lags;
     }
@@ -150,7 +154,7 @@ class TimeWalk<Code> {
    * iterations as there are pairs of roles, the growth is extrapolated over most of the remaining
    * iterations.
    */
-  #loop(step: Rec<Code>, lags: Lags, context: WalkContext): Lags | undefined {
+  #afterLoop(step: Rec<Code>, lags: Lags, context: WalkContext): Lags | undefined {
     // The caller sets a callee's bound in the params, so only its first iteration is certain.
     const unknown = context.name === undefined ? Infinity : 1;
     const most = typeof step.atMost === "number" ? step.atMost : unknown;
@@ -173,7 +177,7 @@ class TimeWalk<Code> {
    * Walks a callee's steps, since their time counts for the roles that take part. Problems inside
    * are reported at the call.
    */
-  #called(
+  #afterCall(
     step: Call<Code> | Acquire<Code> | Release<Code>,
     lags: Lags,
     context: WalkContext,
@@ -194,12 +198,12 @@ class TimeWalk<Code> {
       this.found.set(step, { late, problem: problemAt(step, { ...problem, also: [] }) });
     }
     if (step.verb === "call" && step.each !== undefined)
-      return this.#collected({ step, by: step.each }, lags, context).or(end);
+      return this.#afterCallWithEach({ step, by: step.each }, lags, context).or(end);
     return end ?? ("onAbort" in step ? lags : undefined);
   }
 
   /** Treats a call with `each` as a wait by the collecting roles for the family `by`. */
-  #collected(
+  #afterCallWithEach(
     { step, by }: { readonly step: Call<Code>; readonly by: string },
     lags: Lags,
     context: WalkContext,
@@ -239,7 +243,8 @@ class TimeWalk<Code> {
     });
   }
 
-  #received(step: EventStep<Code>, lags: Lags, context: WalkContext): Lags {
+  /** Checks the deadline of a message step for each receiver, and returns the lags after it. */
+  #afterMessage(step: EventStep<Code>, lags: Lags, context: WalkContext): Lags {
     const receivers = receiversOf(step, context.roles);
     const [author, ...waiting] = [step.by, ...receivers].map((role) => playerOf(role, context));
     if (author === undefined) return lags;
@@ -271,6 +276,10 @@ class TimeWalk<Code> {
     return received(lags);
   }
 
+  /**
+   * Records a problem if `author` can lag behind `receiver` by more than the step's own literal
+   * `within`.
+   */
   #checkDeadline(
     step: EventStep<Code> | Abort<Code> | Call<Code>,
     receiver: string,

@@ -32,6 +32,10 @@ export function checkLockOutsiders<Code>(global: GlobalType<Code>): readonly Pro
   );
 }
 
+/**
+ * Follows the steps in order, tracks the outsiders of each held lock, and collects in `early` the
+ * steps in which one of them acts.
+ */
 class OutsiderWalk<Code> {
   /** The violations found: each step in which an outsider acts too early. */
   readonly early = new Map<GlobalStep<Code>, Outsider>();
@@ -51,15 +55,15 @@ class OutsiderWalk<Code> {
 
   #after(step: GlobalStep<Code>, before: Outsiders): Outsiders {
     if (isEventStep(step)) {
-      const after = this.#act(step, step.by, before);
+      const after = this.#recordIfEarly(step, step.by, before);
       if (step.onTimeout !== undefined || "toOnly" in step) return after;
       return after.filter(({ role }) => !receiversOf(step, this.#roles).includes(role));
     }
     switch (step.verb) {
       case "local":
-        return step.at === everyone ? before : this.#act(step, step.at, before);
+        return step.at === everyone ? before : this.#recordIfEarly(step, step.at, before);
       case "choice": {
-        const decided = this.#act(step, step.by, before);
+        const decided = this.#recordIfEarly(step, step.by, before);
         return distinct(step.branches.flatMap(({ steps }) => this.sequence(steps, decided)));
       }
       case "rec": {
@@ -94,7 +98,7 @@ class OutsiderWalk<Code> {
    * Records a violation if `actor` is an outsider, and removes it from the list so that it is
    * reported once.
    */
-  #act(step: GlobalStep<Code>, actor: string, outsiders: Outsiders): Outsiders {
+  #recordIfEarly(step: GlobalStep<Code>, actor: string, outsiders: Outsiders): Outsiders {
     const early = outsiders.find(({ role }) => role === actor);
     if (early !== undefined) this.early.set(step, early);
     return outsiders.filter(({ role }) => role !== actor);
@@ -123,7 +127,7 @@ class OutsiderWalk<Code> {
     const inner = new OutsiderWalk<unknown>(Object.keys(step.callee.roles), false);
     const end = inner.sequence(step.callee.steps, entering);
     const [early] = inner.early.values();
-    if (early !== undefined) return this.#act(step, step.roles[early.role] ?? "", before);
+    if (early !== undefined) return this.#recordIfEarly(step, step.roles[early.role] ?? "", before);
     if ((step.onAbort ?? step.each) !== undefined) return before;
     return before.filter((each) => inCallee(each).every((inside) => has(end, inside)));
   }

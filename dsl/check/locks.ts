@@ -118,6 +118,10 @@ export function checkLocks<Code>(steps: Steps<Code>): readonly Problem<Code>[] {
   return walk.problems;
 }
 
+/**
+ * Follows every path through the steps with the set of held locks, and collects the violations in
+ * `problems`.
+ */
 class LockWalk<Code> {
   readonly problems: Problem<Code>[] = [];
   /**
@@ -149,7 +153,7 @@ class LockWalk<Code> {
       case "rec":
         return this.#rec(step, held);
       case "again":
-        return this.#leave(step, held, this.#starts.get(step.label));
+        return this.#checkJump(step, held, this.#starts.get(step.label));
       case "parallel":
         return this.#parallel(step, held);
       case "call":
@@ -164,7 +168,7 @@ class LockWalk<Code> {
         this.#checkCallee(step, held);
         return this.#release(step, held);
       case "abort":
-        return this.#leave(step, held, new Map());
+        return this.#checkJump(step, held, new Map());
       default:
         return held;
     }
@@ -193,7 +197,7 @@ class LockWalk<Code> {
     const [first, ...others] = ends;
     if (first === undefined) return undefined;
     for (const other of others) {
-      for (const lock of differing(first.held, other.held)) {
+      for (const lock of symmetricDifference(first.held, other.held)) {
         const [holds, not] = first.held.has(lock) ? [first, other] : [other, first];
         this.refuse(step, {
           code: "AURA1509",
@@ -220,9 +224,13 @@ class LockWalk<Code> {
     return after;
   }
 
-  #leave(step: GlobalStep<Code>, held: NonNullable<Held<Code>>, wanted: Held<Code>): undefined {
+  /**
+   * Checks that an `again` or `abort` is reached with exactly the locks in `wanted`. It returns
+   * `undefined`, since the path ends there.
+   */
+  #checkJump(step: GlobalStep<Code>, held: NonNullable<Held<Code>>, wanted: Held<Code>): undefined {
     const event = step.verb === "again" ? "the loop repeats" : "the session aborts";
-    for (const lock of differing(held, wanted ?? held)) {
+    for (const lock of symmetricDifference(held, wanted ?? held)) {
       const taken = held.get(lock);
       this.refuse(step, {
         code: "AURA1510",
@@ -237,6 +245,7 @@ class LockWalk<Code> {
     return undefined;
   }
 
+  /** Checks that no two blocks use the same lock, and returns the locks held after all of them. */
   #parallel(step: Parallel<Code>, held: NonNullable<Held<Code>>): Held<Code> {
     const users = new Map<string, GlobalStep<Code>>();
     for (const block of step.blocks) {
@@ -362,7 +371,7 @@ class LockWalk<Code> {
     const releasers = new Set(Object.values(step.roles));
     const left = [...acquirers].find((role) => !releasers.has(role));
     const odd = left ?? [...releasers].find((role) => !acquirers.has(role));
-    if (odd === undefined) return this.#sameHolder(step, taken);
+    if (odd === undefined) return this.#checkSameHolder(step, taken);
     this.refuse(step, {
       code: "AURA1513",
       what:
@@ -374,7 +383,7 @@ class LockWalk<Code> {
     });
   }
 
-  #sameHolder(step: Release<Code>, taken: Acquire<Code>): void {
+  #checkSameHolder(step: Release<Code>, taken: Acquire<Code>): void {
     const releaser = holderOf(step);
     const holders = [taken, ...(this.#alternatives.get(taken) ?? [])].map(holderOf);
     const holder = holders.find((each) => each !== undefined && each !== releaser);
@@ -421,7 +430,7 @@ function locksIn(steps: Steps<unknown>): ReadonlySet<string> {
   return new Set(allSteps(steps).flatMap(locksOf));
 }
 
-function differing<Code>(
+function symmetricDifference<Code>(
   a: NonNullable<Held<Code>>,
   b: NonNullable<Held<Code>>,
 ): readonly string[] {

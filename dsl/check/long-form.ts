@@ -46,7 +46,7 @@ export function longFormFaults<Code>(
   item: SessionStep | SessionAbort,
 ): readonly Fault<Code>[] {
   const { label } = item;
-  const roles = difference<Code>(
+  const roles = mismatchFaults<Code>(
     "AURA1008",
     "role",
     item.role,
@@ -57,9 +57,9 @@ export function longFormFaults<Code>(
   const event = isEventStep(step) ? eventName(step.event) : undefined;
   return [
     ...roles,
-    ...difference<Code>("AURA1008", "receiver", item.to, receiverOf(step), label),
+    ...mismatchFaults<Code>("AURA1008", "receiver", item.to, receiverOf(step), label),
     ...playerFaults(step, item),
-    ...difference<Code>("AURA1009", "event", item.event, event, label),
+    ...mismatchFaults<Code>("AURA1009", "event", item.event, event, label),
     ...quorumFaults(step, item),
   ];
 }
@@ -73,7 +73,13 @@ function playerFaults<Code>(step: GlobalStep<Code>, item: SessionStep): readonly
   const isCall = step.verb === "call" || step.verb === "acquire" || step.verb === "release";
   const roles = new Map(isCall ? Object.entries(step.roles) : []);
   return Object.entries(item.roles ?? {}).flatMap(([played, by]) =>
-    difference<Code>("AURA1008", `role mapped to '${played}'`, by, roles.get(played), item.label),
+    mismatchFaults<Code>(
+      "AURA1008",
+      `role mapped to '${played}'`,
+      by,
+      roles.get(played),
+      item.label,
+    ),
   );
 }
 
@@ -110,7 +116,11 @@ function implicitAnyFault<Code>({ label, by }: Collect<Code> | Distribute<Code>)
   };
 }
 
-function difference<Code>(
+/**
+ * Returns an error if the session type gives a value (`said`) for the property `word`, and the step
+ * has another (`is`).
+ */
+function mismatchFaults<Code>(
   code: DiagnosticCode,
   word: string,
   said: string | undefined,

@@ -95,7 +95,7 @@ export function checkOrder<Code>(steps: Steps<Code>, session: SessionTree): Orde
 class OrderWalk<Code> {
   readonly problems: Problem<Code>[] = [];
   readonly judged = new Set<GlobalStep<Code>>();
-  #bound: readonly string[] = [];
+  #enclosingLoops: readonly string[] = [];
 
   /**
    * Compares `steps` with the session type's `items`, and returns whether they match. It stops at
@@ -109,7 +109,7 @@ class OrderWalk<Code> {
         return false;
       }
       const item = items[index];
-      if (item !== undefined) this.#inside(step, item);
+      if (item !== undefined) this.#checkMatchedStep(step, item);
     }
     const missing = items[steps.length];
     if (missing === undefined) return true;
@@ -127,13 +127,18 @@ class OrderWalk<Code> {
     return false;
   }
 
+  /**
+   * Returns an error unless `step` has the label and the kind of verb that the session type's
+   * `item` expects at this position.
+   */
   #placeFault(
     step: GlobalStep<Code>,
     item: SessionItem | undefined,
     before: GlobalStep<Code> | undefined,
   ): Fault<Code> | undefined {
-    if (step.verb === "again" && !this.#bound.includes(step.label)) return unbound(step.label);
-    if (item === undefined) return excess(step, before);
+    if (step.verb === "again" && !this.#enclosingLoops.includes(step.label))
+      return unboundLoopFault(step.label);
+    if (item === undefined) return extraStepFault(step, before);
     if (step.label !== item.label) {
       return {
         code: "AURA1001",
@@ -145,7 +150,7 @@ class OrderWalk<Code> {
   }
 
   /** Checks the marks, long form and nested parts of a step whose position and verb are right. */
-  #inside(step: GlobalStep<Code>, item: SessionItem): void {
+  #checkMatchedStep(step: GlobalStep<Code>, item: SessionItem): void {
     this.judged.add(step);
     if (item.kind === "step") {
       const faults = [...markFault(step, item), ...longFormFaults(step, item)];
@@ -154,18 +159,22 @@ class OrderWalk<Code> {
       const faults = longFormFaults(step, item);
       this.problems.push(...faults.map((fault) => problemAt(step, fault)));
     } else if (step.verb === "choice" && item.kind === "choice") {
-      this.#parts(step, step.branches, item.branches);
+      this.#checkParts(step, step.branches, item.branches);
     } else if (step.verb === "rec" && item.kind === "rec") {
-      const outer = this.#bound;
-      this.#bound = [...outer, step.label];
+      const outer = this.#enclosingLoops;
+      this.#enclosingLoops = [...outer, step.label];
       this.sequence(step.steps, item.items, step);
-      this.#bound = outer;
+      this.#enclosingLoops = outer;
     } else if (step.verb === "parallel" && item.kind === "parallel") {
-      this.#parts(step, step.blocks, item.blocks);
+      this.#checkParts(step, step.blocks, item.blocks);
     }
   }
 
-  #parts(
+  /**
+   * Matches the branches or blocks of `step` with the `expected` ones by label, and reports unknown
+   * and missing ones.
+   */
+  #checkParts(
     step: Choice<Code> | Parallel<Code>,
     parts: readonly Branch<Code>[],
     expected: readonly SessionBranch[],
@@ -212,7 +221,7 @@ function strayPart<Code>(
   };
 }
 
-function unbound<Code>(label: string): Fault<Code> {
+function unboundLoopFault<Code>(label: string): Fault<Code> {
   return {
     code: "AURA1401",
     what: `again names '${label}', which is not an enclosing recursion`,
@@ -220,7 +229,10 @@ function unbound<Code>(label: string): Fault<Code> {
   };
 }
 
-function excess<Code>(step: GlobalStep<Code>, before: GlobalStep<Code> | undefined): Fault<Code> {
+function extraStepFault<Code>(
+  step: GlobalStep<Code>,
+  before: GlobalStep<Code> | undefined,
+): Fault<Code> {
   if (before?.verb === "again" || before?.verb === "abort") {
     const ends = before.verb === "again" ? `repeats '${before.label}'` : "aborts";
     return {
@@ -268,6 +280,7 @@ function kindFault<Code>(
   return { code: "AURA1010", ...wrongVerb(isRace ? "race" : item.kind, item.label) };
 }
 
+/** Checks that a step is optional exactly when the session type marks it with `?`. */
 function markFault<Code>(step: GlobalStep<Code>, item: SessionStep): readonly Fault<Code>[] {
   const absent = canBeMissing(step);
   if (absent === item.optional) return [];

@@ -1,4 +1,8 @@
-/** The rules of races: one arbiter sees each block end, and any block can be stopped. */
+/**
+ * The rules of races. A race runs blocks concurrently, and one role, its arbiter, records which
+ * ended first; the other blocks are stopped and undone. So the arbiter must see each block end, and
+ * every block must be safe to stop.
+ */
 import { allSteps, calleesIn, goesOn, partsOf, roleKind } from "../model/global.ts";
 import type { GlobalStep, GlobalType, Parallel, Race, Steps } from "../model/global.ts";
 import { interruptsOf, isInterrupting, isRace, openingSteps, takesPart } from "../model/races.ts";
@@ -130,6 +134,10 @@ function misplacedInterrupts<Code>(steps: Steps<Code>): readonly Problem<Code>[]
     );
 }
 
+/**
+ * Checks the messages with `interrupts`, which have no deadline of their own: some block must have
+ * none, and the arbiter must see each one.
+ */
 function unusableInterrupts<Code>(race: Race<Code>): readonly Problem<Code>[] {
   const { label, first: role, blocks } = race;
   if (blocks.every(isInterrupting)) {
@@ -161,6 +169,7 @@ function unusableInterrupts<Code>(race: Race<Code>): readonly Problem<Code>[] {
     });
 }
 
+/** Reports each last step of a block in which the arbiter takes no part. */
 function unseenEndings<Code>(race: Race<Code>): readonly Problem<Code>[] {
   const { first: role, blocks } = race;
   return blocks.flatMap(({ label, steps }) =>
@@ -186,6 +195,9 @@ function lastSteps<Code>(steps: Steps<Code>): Steps<Code> {
     : partsOf(last).flatMap((part) => lastSteps(part.steps));
 }
 
+/**
+ * Reports the steps of a race that use a lock or commit, which a losing block could not take back.
+ */
 function unstoppableSteps<Code>(race: Race<Code>): readonly Problem<Code>[] {
   return allSteps([race]).flatMap((step) => {
     const called =
@@ -203,6 +215,10 @@ function unstoppableSteps<Code>(race: Race<Code>): readonly Problem<Code>[] {
   });
 }
 
+/**
+ * Reports the steps outside a block that reuse one of its labels or read its events, which do not
+ * count if the block loses.
+ */
 function readOutside<Code>(race: Race<Code>, all: Steps<Code>): readonly Problem<Code>[] {
   const copies = allSteps(all)
     .filter(isRace)

@@ -67,7 +67,7 @@ export function lacking(verb: string, option = "") {
   };
 }
 
-/** The error for a pin that also has `event` or `payload`. */
+/** The error for a broadcast with `pins` that also has `event` or `payload`. */
 export const pinWithEvent = Object.freeze({
   what: "the runtime supplies a pin's event and payload",
   todo: "Remove those options",
@@ -175,4 +175,5 @@ type FirstUnmet<Needs, Met> = [Needs] extends [Met]
   ? "payload"
   : Exclude<Needs, Met> & keyof typeof ofEvent;
 
+/** The compile-time error message for a step at `everyone` that omits its function, `Option`. */
 export type SharedWithout<Option extends string> = `${typeof shared}: give this step its ${Option}`;

@@ -121,6 +121,10 @@ function reasonFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[] {
   return [{ code: "AURA1603", what, todo: 'Write reason: "why the session is aborted"' }];
 }
 
+/**
+ * Checks a step's `atLeast`: it must be able to denote a positive integer, and on a `wait` it needs
+ * `vetoedBy`.
+ */
 export function countFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[] {
   if (step.verb === "wait" && step.atLeast !== undefined && step.vetoedBy === undefined) {
     const what = "atLeast counts vetoes, but no role can veto";

@@ -3,6 +3,9 @@
  * `within` counts from when the author can act, but a receiver can only count from when it begins
  * to wait. So it adds a "delay": a symbolic upper bound on how much later than itself the author
  * can reach the step.
+ * For example, if p sends A to q and q then sends B to r, r begins to wait for B at once, while q
+ * may wait a whole `within` for A. So r's delay at B is one `within`. The analysis walks the steps
+ * with a `Drift`, which holds such a bound for every pair of roles.
  */
 import { isDated } from "../model/dates.ts";
 import {
@@ -29,9 +32,9 @@ import { interruptsOf, isInterrupting, isRace, rolesIn } from "../model/races.ts
 import { UNTIL_CANCELLED } from "../model/stream.ts";
 import { Drift } from "./drift.ts";
 import { afterEvent, afterFailure } from "./event.ts";
-import type { Timed } from "./event.ts";
+import type { TimedStep } from "./event.ts";
 import { driftInLoop } from "./loop.ts";
-import { inLoop, loopKey, spanOf, unnamed, untilDate } from "./scope.ts";
+import { inLoop, loopKey, spanOf, opaqueSpan, untilDate } from "./scope.ts";
 import type { Scope } from "./scope.ts";
 import { Span } from "./span.ts";
 
@@ -53,6 +56,7 @@ export interface StepDelay<Code> {
   readonly span: Time<Code>;
 }
 
+/** The result of the analysis. `all` lists the delays that this choreography's scripts must add. */
 export interface Delays<Code> {
   readonly all: readonly StepDelay<Code>[];
   /**
@@ -135,6 +139,10 @@ export function lagsIn<Code>(
   return lags;
 }
 
+/**
+ * Returns the scope at the top level of the choreography with these `steps`, outside any loop or
+ * call.
+ */
 function scopeOf<Code>(steps: Steps<Code>): Scope<Code> {
   const own = new Set<unknown>(
     allSteps(steps).flatMap((step) => Object.values<unknown>({ ...step })),
@@ -143,15 +151,27 @@ function scopeOf<Code>(steps: Steps<Code>): Scope<Code> {
   return { calls: [], steps, loops: [], turns: 1, isOwn, ids: new Map() };
 }
 
+/**
+ * The analysis of one choreography. Each `#after…` method takes the drift before a step and returns
+ * the drift after it, or `undefined` if no path continues. Delays are recorded on the way.
+ */
 class DelayWalk<Code> {
   /**
    * The delays found in the previous round. An optional step lasts as long as its delay allows,
    * which changes later delays, so the walk repeats until they are stable.
    */
   #known: ReadonlyMap<string, StepDelay<Code>> = new Map();
+  /** The delays that each callee computes for itself, cached by call step. */
   readonly #callees = new Map<CallStep, Delays<Code>>();
+  /**
+   * For each step and role, the function that gives the part of its delay that callees already add.
+   */
   readonly #inherited = new Map<string, Frame<Code>["inherited"]>();
 
+  /**
+   * Walks the steps until the delays are stable, and returns them. If `lags` is given, one more
+   * walk fills it.
+   */
   run(
     { roles, steps }: Pick<Callee, "roles" | "steps">,
     scope: Scope<Code>,
@@ -178,7 +198,7 @@ class DelayWalk<Code> {
       // Optional steps in a loop can lengthen each other without bound. Mark the delays that still
       // grow as not computable.
       if (round > timed.length)
-        for (const [key, delay] of grown) found.set(key, { ...delay, span: unnamed(key) });
+        for (const [key, delay] of grown) found.set(key, { ...delay, span: opaqueSpan(key) });
       isOpen = hasFeedback && grown.length > 0 && round <= timed.length;
       this.#known = found;
     }
@@ -220,7 +240,7 @@ class DelayWalk<Code> {
     switch (step.verb) {
       case "wait": {
         const asleep = outerRoles(rolesAt(step.at, [...frame.players.keys()]), frame);
-        return drift.sleep(asleep, lengthOf(step, step.epochs, frame));
+        return drift.sleep(asleep, maxDurationOf(step, step.epochs, frame));
       }
       case "rec":
         return this.#afterLoop(step, drift, frame);
@@ -235,7 +255,7 @@ class DelayWalk<Code> {
         return undefined;
       case "choice":
       case "parallel": {
-        const start = step.verb === "choice" ? this.#withAborts(step, drift, frame) : drift;
+        const start = step.verb === "choice" ? this.#driftAtBranchStart(step, drift, frame) : drift;
         return partsOf(step)
           .flatMap((part) => this.#sequence(part.steps, start, frame) ?? [])
           .reduce<RoleDrift<Code> | undefined>((all, end) => end.or(all), undefined);
@@ -249,7 +269,7 @@ class DelayWalk<Code> {
    * Returns the drift at the start of a choice's branches. A role that gets no event in an aborting
    * branch is waiting for another branch meanwhile, so that wait must last until the abort.
    */
-  #withAborts(
+  #driftAtBranchStart(
     { branches }: Choice<unknown>,
     drift: RoleDrift<Code>,
     frame: Frame<Code>,
@@ -274,8 +294,12 @@ class DelayWalk<Code> {
     }, drift);
   }
 
+  /**
+   * Records each receiver's delay if the step uses the header's `within`, and returns the drift
+   * after the message or abort.
+   */
   #afterMessage(
-    step: Timed<never>["step"],
+    step: TimedStep<never>["step"],
     drift: RoleDrift<Code>,
     frame: Frame<Code>,
   ): RoleDrift<Code> | undefined {
@@ -293,7 +317,7 @@ class DelayWalk<Code> {
       );
       frame.lags.push({ step, path, author, behind, dates, isInLoop: frame.scope.turns !== 1 });
     }
-    const within = lengthOf(step, step.within, frame);
+    const within = maxDurationOf(step, step.within, frame);
     const patience = (role: string): Time<Code> =>
       receivers.includes(role) ? withDelay(within, this.#delayAt(path, role)) : within;
     const timed = { step, author, receivers, within, patience };
@@ -308,6 +332,10 @@ class DelayWalk<Code> {
     return undefined;
   }
 
+  /**
+   * Stores a delay, less the part that a callee adds itself. If the step already has one, the
+   * larger is kept.
+   */
   #recordDelay({ path, role, span }: StepDelay<Code>, { inherited, found }: Frame<Code>): void {
     const key = keyOf(path, role);
     this.#inherited.set(key, inherited);
@@ -329,7 +357,7 @@ class DelayWalk<Code> {
   ): RoleDrift<Code> | undefined {
     const { label, first: by, blocks, margin = RACE_MARGIN } = race;
     const [author = by] = outerRoles([by], outer);
-    const frame = { ...outer, interruptible: this.#interruptible(race, author, drift, outer) };
+    const frame = { ...outer, interruptible: this.#interruptWindow(race, author, drift, outer) };
     const receivers = outerRoles(
       rolesIn(race, [...frame.players.keys()]).filter((role) => role !== by),
       frame,
@@ -364,10 +392,11 @@ class DelayWalk<Code> {
   }
 
   /**
-   * Returns how long the receivers of a race's interrupts can wait for them, which is until the
-   * other blocks have ended or aborted.
+   * Returns how long the receivers of a race's interrupts can wait for them. An interrupt is a
+   * message without a deadline of its own, which stays open until the other blocks have ended or
+   * aborted.
    */
-  #interruptible(
+  #interruptWindow(
     { blocks }: Race<unknown>,
     arbiter: string,
     drift: RoleDrift<Code>,
@@ -394,6 +423,10 @@ class DelayWalk<Code> {
     }, Span.of(0));
   }
 
+  /**
+   * Finds a drift that holds at the start of every iteration, and walks the body once from it to
+   * record the delays.
+   */
   #afterLoop(
     rec: Rec<unknown>,
     drift: RoleDrift<Code>,
@@ -414,6 +447,11 @@ class DelayWalk<Code> {
     return end?.elsewhere();
   }
 
+  /**
+   * Walks the callee's steps as if they were inlined, since their time counts for the roles that
+   * take part. After an optional call, the drift also covers every point at which the callee can
+   * fail.
+   */
   #afterCall(
     step: CallStep,
     drift: RoleDrift<Code>,
@@ -451,7 +489,8 @@ class DelayWalk<Code> {
     if (failed !== undefined && !isOptional) recordExit(frame, FAILED, failed);
     const after = isOptional ? (end?.or(failed) ?? failed) : end;
     if (step.verb !== "call" || step.within === undefined) return after?.elsewhere();
-    // A collector continues at any time up to its deadline, and only then ends the other members' sessions.
+    // With `each`, a role that collects the members' results can continue at any time up to the
+    // call's deadline, and only then ends the remaining sessions.
     const collectors = outerRoles(collectorsOf(step), frame);
     const within = spanOf(step.within, frame.scope);
     const collected = drift.map((a, b, span) =>
@@ -464,7 +503,7 @@ class DelayWalk<Code> {
 }
 
 /** Returns the longest time that a sleep or a message step can take. */
-function lengthOf<Code>(
+function maxDurationOf<Code>(
   step: GlobalStep<unknown>,
   amount: unknown,
   { scope, interruptible }: Frame<Code>,
@@ -481,10 +520,12 @@ function withDelay<Code>(span: Time<Code>, delay: Time<Code>): Time<Code> {
   return delay.dates.length === 0 ? span.plus(delay) : delay.plus(span).max(span.plus(delay));
 }
 
+/** Adds `drift` to the bound that is kept for the early exit `exit`. */
 function recordExit<Code>({ exits }: Frame<Code>, exit: string, drift: RoleDrift<Code>): void {
   exits.set(exit, drift.elsewhere().or(exits.get(exit)));
 }
 
+/** Translates a callee's `roles` to the roles that play them in the outermost choreography. */
 function outerRoles<Code>(roles: readonly string[], { players }: Frame<Code>): readonly string[] {
   return roles.map((role) => players.get(role) ?? role);
 }

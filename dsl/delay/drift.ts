@@ -1,7 +1,8 @@
 /**
  * `Drift`: for each pair of roles, a symbolic bound on how much later the first can reach a point
- * of a choreography than the second. It resembles the matrix of `check/lags.ts`, which counts only
- * delays that are certain, whereas this one covers all that are possible.
+ * of a choreography than the second. For example, after only p has slept for 10 epochs,
+ * `behind("p", "q")` is 10. It resembles the matrix of `check/lags.ts`, which counts only delays
+ * that are certain, whereas this one covers all that are possible.
  */
 import { Span } from "./span.ts";
 
@@ -20,6 +21,10 @@ export interface Arrival<Leaf> {
   readonly lead: (role: string) => Span<Leaf>;
 }
 
+/**
+ * An immutable matrix of those bounds. `Leaf` is the type of an amount (a timeout or a count) as a
+ * script writes it.
+ */
 export class Drift<Leaf> {
   readonly #kinds: Kinds;
   readonly #behind: ReadonlyMap<string, ReadonlyMap<string, Span<Leaf>>>;
@@ -70,11 +75,15 @@ export class Drift<Leaf> {
     return other === undefined ? this : this.map((a, b, span) => span.max(other.behind(a, b)));
   }
 
-  /** Returns bounds that also hold in another loop iteration, or after the current call. */
+  /**
+   * Returns bounds that also hold in another loop iteration, or after the current call. Amounts
+   * that depend on the iteration are replaced by their largest value.
+   */
   elsewhere(): Drift<Leaf> {
     return this.map((_a, _b, span) => span.elsewhere());
   }
 
+  /** Returns the drift after `roles` have slept for `length`. */
   sleep(roles: readonly string[], length: Span<Leaf>): Drift<Leaf> {
     return this.map((a, b, span) => {
       if (!roles.includes(a)) return roles.includes(b) ? span.minus(length) : span;
@@ -84,6 +93,10 @@ export class Drift<Leaf> {
     });
   }
 
+  /**
+   * Returns the drift after a required message. A role in `moved` continues no later than the
+   * step's last event, so it can be behind another role by as much as that role's `lead`.
+   */
   arrive(arrival: Arrival<Leaf>): Drift<Leaf> {
     return this.map((a, b) => {
       const span = this.beforeArrival(a, b, arrival);
@@ -93,6 +106,7 @@ export class Drift<Leaf> {
 
   /**
    * Returns a bound on the time from when `b` receives the step's event until `a` reaches the step.
+   * If `b` waits for the author, `a` can be no further behind `b` than it is behind the author.
    */
   beforeArrival(
     a: string,

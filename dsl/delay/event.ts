@@ -1,10 +1,14 @@
-/** How a step that writes an event changes the drift between roles. */
+/**
+ * Computes how a message or an abort changes the drift: the bound, for each pair of roles, on how
+ * much later one can be than the other. A message brings its author and receivers together in time,
+ * while a role that does not wait for it can get ahead of them.
+ */
 import type { Abort, EventStep } from "../model/global.ts";
 import type { Arrival, Drift } from "./drift.ts";
 import { Span } from "./span.ts";
 
 /** A message or abort step with its timeouts. Roles are named as in the outermost choreography. */
-export interface Timed<Leaf> {
+export interface TimedStep<Leaf> {
   readonly step: EventStep<unknown> | Abort<unknown>;
   readonly author: string;
   readonly receivers: readonly string[];
@@ -14,7 +18,8 @@ export interface Timed<Leaf> {
   readonly patience: (role: string) => Span<Leaf>;
 }
 
-export function afterEvent<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Drift<Leaf> {
+/** Returns the drift after a message step that does not fail. */
+export function afterEvent<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Drift<Leaf> {
   const isOptional = timed.step.verb !== "abort" && timed.step.onTimeout !== undefined;
   return isOptional ? afterOptional(drift, timed) : drift.arrive(arrivalOf(drift, timed));
 }
@@ -25,7 +30,7 @@ export function afterEvent<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Drift<
  */
 export function afterFailure<Leaf>(
   drift: Drift<Leaf>,
-  timed: Timed<Leaf>,
+  timed: TimedStep<Leaf>,
   players: readonly string[],
 ): Drift<Leaf> {
   const { author, receivers, patience } = timed;
@@ -37,7 +42,11 @@ export function afterFailure<Leaf>(
   return drift.arrive({ ...arrivalOf(drift, timed), moved: players, lead });
 }
 
-function arrivalOf<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Arrival<Leaf> {
+/**
+ * Returns the timing of a step whose events arrive in time: who continues with them, and how far
+ * ahead of the last event each role can be.
+ */
+function arrivalOf<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Arrival<Leaf> {
   const { step, author, receivers, within } = timed;
   const usesHeaderWithin = "isHeadWithin" in step;
   const isAwaitedByAll = !("toOnly" in step);
@@ -66,7 +75,7 @@ function arrivalOf<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Arrival<Leaf> 
  * Returns the drift after an optional step. Each role continues when the event is written or its
  * own timeout expires.
  */
-function afterOptional<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Drift<Leaf> {
+function afterOptional<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Drift<Leaf> {
   const { author, receivers, patience, within } = timed;
   const arrival = arrivalOf(drift, timed);
   const isAddressed = hasOwnEvents(drift, timed);
@@ -86,7 +95,7 @@ function afterOptional<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Drift<Leaf
 }
 
 /** Returns whether each receiver gets a separate event, and so may continue at a different time. */
-function hasOwnEvents<Leaf>(drift: Drift<Leaf>, { step, receivers }: Timed<Leaf>): boolean {
+function hasOwnEvents<Leaf>(drift: Drift<Leaf>, { step, receivers }: TimedStep<Leaf>): boolean {
   return (
     step.verb === "distribute" ||
     (step.verb === "send" && receivers.some((role) => drift.isFamily(role)))

@@ -1,9 +1,11 @@
 /**
- * Bounds the drift between roles over all iterations of a loop, by fixed-point iteration with
- * extrapolation.
+ * Bounds the drift (how much later one role can be than another) over all iterations of a loop. It
+ * repeats the body until the bounds stop growing. If they never do, as when one role sleeps in each
+ * iteration and another does not wait for it, it multiplies the growth per iteration by the loop's
+ * bound.
  */
 import type { Drift } from "./drift.ts";
-import { unnamed } from "./scope.ts";
+import { opaqueSpan } from "./scope.ts";
 import { Span } from "./span.ts";
 
 /**
@@ -31,14 +33,14 @@ export function driftInLoop<Leaf>(first: Drift<Leaf>, loop: Loop<Leaf>): Drift<L
   let second = first;
   for (let iteration = 1; !loop.atMost.isAtMost(Span.of(iteration)); iteration += 1) {
     const next = start.or(loop.iterate(start));
-    const growing = exceeding(next, start);
+    const growing = growingPairs(next, start);
     if (growing.length === 0) break;
     if (iteration === 1) second = next;
     if (iteration >= settled) {
       const base = next.map((a, b, span) =>
         has(growing, a, b) ? second.behind(a, b).withDatesOf(span) : span,
       );
-      return extrapolated(base, growing, loop);
+      return extrapolateDrift(base, growing, loop);
     }
     start = next;
   }
@@ -48,17 +50,23 @@ export function driftInLoop<Leaf>(first: Drift<Leaf>, loop: Loop<Leaf>): Drift<L
 type Pairs = readonly (readonly [string, string])[];
 
 /**
- * Bounds the drift of a loop that reaches no fixed point, by induction from the second iteration.
- * However far apart the `growing` pairs are, one more iteration adds at most `step` to them and
- * nothing to the other pairs.
+ * Bounds the drift of a loop that reaches no fixed point, by induction from the drift `second` at
+ * the start of the second iteration. It adds an arbitrarily large symbolic time to the `growing`
+ * pairs, and walks one iteration to find the most that it can add to them (`step`). If other pairs
+ * then grow too, it starts again with those included. The result adds `step` for each remaining
+ * iteration.
  */
-function extrapolated<Leaf>(second: Drift<Leaf>, growing: Pairs, loop: Loop<Leaf>): Drift<Leaf> {
+function extrapolateDrift<Leaf>(
+  second: Drift<Leaf>,
+  growing: Pairs,
+  loop: Loop<Leaf>,
+): Drift<Leaf> {
   const grownBy = (time: Span<Leaf>): Drift<Leaf> =>
     second.map((a, b, span) => (has(growing, a, b) ? span.plus(time) : span));
-  const start = grownBy(unnamed(`growth of ${loop.key}`, Number.MAX_SAFE_INTEGER));
+  const start = grownBy(opaqueSpan(`growth of ${loop.key}`, Number.MAX_SAFE_INTEGER));
   const next = loop.iterate(start) ?? start;
-  const more = exceeding(next, start).filter(([a, b]) => !has(growing, a, b));
-  if (more.length > 0) return extrapolated(second, [...growing, ...more], loop);
+  const more = growingPairs(next, start).filter(([a, b]) => !has(growing, a, b));
+  if (more.length > 0) return extrapolateDrift(second, [...growing, ...more], loop);
   const step = growing
     .map(([a, b]) => next.behind(a, b).minus(start.behind(a, b)))
     .reduce((all, each) => all.max(each))
@@ -66,7 +74,8 @@ function extrapolated<Leaf>(second: Drift<Leaf>, growing: Pairs, loop: Loop<Leaf
   return second.or(grownBy(step.times(loop.atMost.minus(Span.of(2)))));
 }
 
-function exceeding<Leaf>(next: Drift<Leaf>, start: Drift<Leaf>): Pairs {
+/** Returns the pairs of roles whose bound in `next` may be larger than in `start`. */
+function growingPairs<Leaf>(next: Drift<Leaf>, start: Drift<Leaf>): Pairs {
   return next.pairs().filter(([a, b]) => !next.behind(a, b).isAtMost(start.behind(a, b)));
 }
 

@@ -1,6 +1,7 @@
 /**
- * Converts the amounts of a choreography to symbolic `Span`s, taking account of the loops and calls
- * that enclose them.
+ * Converts the amounts (timeouts and counts) of a choreography to symbolic durations, or `Span`s.
+ * The result depends on the position: an amount in a loop can change with the iteration, and the
+ * caller's script cannot evaluate an amount in a callee.
  */
 import { codeKey, numberOf } from "../model/code.ts";
 import { dateName } from "../model/dates.ts";
@@ -10,6 +11,7 @@ import type { AmountCode, Rec, Steps } from "../model/global.ts";
 import { Span } from "./span.ts";
 import type { Factor } from "./span.ts";
 
+/** The calls and loops that enclose a step. */
 export interface Scope<Code> {
   /**
    * The labels of the calls that lead here from the choreography whose scripts are being generated.
@@ -21,7 +23,7 @@ export interface Scope<Code> {
    * The keys of the enclosing loops, outermost first. Outside a callee, a key is the loop's label.
    */
   readonly loops: readonly string[];
-  /** The bound of the innermost loop. */
+  /** The maximum number of iterations of the innermost loop, or 1 outside a loop. */
   readonly turns: number | Factor<AmountCode<Code>>;
   /** Returns whether `amount` belongs to the outermost choreography rather than to a callee. */
   readonly isOwn: (amount: unknown) => amount is AmountCode<Code>;
@@ -33,10 +35,10 @@ export interface Scope<Code> {
 }
 
 /** The assumed size, in epochs, of an amount that is not a literal. */
-const WEIGHT = 1000;
+const ASSUMED_EPOCHS = 1000;
 
 /** Returns a symbolic duration that a script cannot evaluate. */
-export function unnamed<Leaf>(key: string, weight: number = WEIGHT): Span<Leaf> {
+export function opaqueSpan<Leaf>(key: string, weight: number = ASSUMED_EPOCHS): Span<Leaf> {
   return Span.of<Leaf>({ key, weight });
 }
 
@@ -44,6 +46,7 @@ export function spanOf<Code>(amount: unknown, scope: Scope<Code>): Span<AmountCo
   return Span.of(factorOf(amount, scope));
 }
 
+/** Returns the span that lasts until the date of `step`. */
 export function untilDate<Code>(
   step: DatedStep<unknown>,
   { calls, steps, loops }: Scope<Code>,
@@ -60,6 +63,7 @@ export function loopKey(label: string, { calls }: Pick<Scope<unknown>, "calls">)
   return [...calls, label].join(".");
 }
 
+/** Returns the scope inside the given loop. */
 export function inLoop<Code>({ label, atMost }: Rec<unknown>, scope: Scope<Code>): Scope<Code> {
   const bound = factorOf(atMost, scope);
   return {
@@ -69,6 +73,10 @@ export function inLoop<Code>({ label, atMost }: Rec<unknown>, scope: Scope<Code>
   };
 }
 
+/**
+ * Converts an amount to a number if it is a numeric literal, and otherwise to a symbolic factor.
+ * The factor has `written` only if the outermost script can evaluate it.
+ */
 function factorOf<Code>(amount: unknown, scope: Scope<Code>): number | Factor<AmountCode<Code>> {
   const seconds = secondsOf(amount);
   if (typeof amount === "string" && seconds !== undefined)
@@ -79,14 +87,14 @@ function factorOf<Code>(amount: unknown, scope: Scope<Code>): number | Factor<Am
   if (!ids.has(codeKey(amount))) ids.set(codeKey(amount), ids.size);
   const key = [...calls, typeof amount, ids.get(codeKey(amount))].join(" ");
   const bound = typeof turns === "number" ? turns : turns.key;
-  const elsewhere = { key: `${key} of (${bound})`, weight: WEIGHT };
+  const elsewhere = { key: `${key} of (${bound})`, weight: ASSUMED_EPOCHS };
   // The caller's script cannot evaluate a callee's amounts, because they depend on params that are
   // computed during the session.
-  if (calls.length > 0 || !scope.isOwn(amount)) return { key, weight: WEIGHT, elsewhere };
-  if (typeof amount === "string") return { key, written: amount, weight: WEIGHT };
+  if (calls.length > 0 || !scope.isOwn(amount)) return { key, weight: ASSUMED_EPOCHS, elsewhere };
+  if (typeof amount === "string") return { key, written: amount, weight: ASSUMED_EPOCHS };
   const written = {
     largest: amount,
     turns: typeof turns === "number" ? turns : (turns.written ?? 1),
   };
-  return { key, written: amount, weight: WEIGHT, elsewhere: { ...elsewhere, written } };
+  return { key, written: amount, weight: ASSUMED_EPOCHS, elsewhere: { ...elsewhere, written } };
 }

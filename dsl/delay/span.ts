@@ -1,7 +1,7 @@
 /**
- * `Span`, a symbolic duration whose value is known only when a session starts. It is the maximum of
- * a few sums, whose terms are products of non-negative amounts. Each operation returns the exact
- * result or an upper bound.
+ * `Span`, a symbolic duration whose value is known only when a session starts, such as
+ * `max(2 × within + 5, rounds × within)`. It is the maximum of a few sums, whose terms are products
+ * of non-negative amounts. Each operation returns the exact result or an upper bound.
  *
  * A span can also last until some time after a date. That part does not depend on when the span
  * begins. So time that follows the date adds to it, but time before the date does not, and a
@@ -28,6 +28,7 @@ export interface Factor<Leaf> {
   readonly weight: number;
 }
 
+/** A product of symbolic factors with the coefficient `times`, which can be negative. */
 interface Term<Leaf> {
   readonly times: number;
   readonly factors: readonly Factor<Leaf>[];
@@ -50,12 +51,21 @@ export interface DateMark {
   readonly earlier?: string;
 }
 
+/** A part of a span that ends the given time after `date`. */
 type AfterDate<Leaf> = readonly [date: DateMark, span: Span<Leaf>];
 
 /** The most sums that a span keeps. Any more are replaced by a single sum that bounds them all. */
 const MAX_SUMS = 6;
 
+/**
+ * An immutable symbolic duration. `Leaf` is the type of an amount as a script writes it: a number,
+ * a parameter's name or a function.
+ */
 export class Span<Leaf> {
+  /**
+   * The polynomials whose maximum is the part without dates. The constructor drops any that another
+   * one bounds.
+   */
   readonly #sums: readonly Sum<Leaf>[];
   /** The parts that are relative to a date, with one entry per date. */
   readonly #dates: readonly AfterDate<Leaf>[];
@@ -64,7 +74,7 @@ export class Span<Leaf> {
     this.#dates = dates.reduce<readonly AfterDate<Leaf>[]>(
       (found, [date, span]) => [
         ...found.filter(([other]) => !isSameDate(date, other)),
-        [date, span.max(after(found, date) ?? span)],
+        [date, span.max(spanAfterDate(found, date) ?? span)],
       ],
       [],
     );
@@ -75,7 +85,7 @@ export class Span<Leaf> {
           : [...found.filter((other) => !isAtMost(other, sum)), sum],
       [],
     );
-    this.#sums = kept.length > MAX_SUMS ? [kept.reduce(envelope)] : kept;
+    this.#sums = kept.length > MAX_SUMS ? [kept.reduce(termwiseMax)] : kept;
   }
 
   static of<Leaf>(amount: number | Factor<Leaf>): Span<Leaf> {
@@ -95,7 +105,7 @@ export class Span<Leaf> {
   /** Returns this span followed by `other`. The order matters if either has dates. */
   plus(other: Span<Leaf>): Span<Leaf> {
     return new Span(
-      this.#sums.flatMap((a) => other.#sums.map((b) => combined(a, b, 1))),
+      this.#sums.flatMap((a) => other.#sums.map((b) => addSums(a, b, 1))),
       [
         ...this.#dates.map(([date, span]) => [date, span.max(span.plus(other.undated()))] as const),
         ...other.#dates,
@@ -112,12 +122,12 @@ export class Span<Leaf> {
         .map((b) => difference(a, b))
         .reduce((best, each) => (excessOf(each) < excessOf(best) ? each : best));
     const behind = this.#dates.flatMap(([date, span]) => {
-      const theirs = after(other.#dates, date);
+      const theirs = spanAfterDate(other.#dates, date);
       return theirs === undefined ? [] : span.minus(theirs).#sums;
     });
     return new Span(
       [...this.#sums.map(closest), ...behind],
-      this.#dates.filter(([date]) => after(other.#dates, date) === undefined),
+      this.#dates.filter(([date]) => spanAfterDate(other.#dates, date) === undefined),
     );
   }
 
@@ -166,8 +176,8 @@ export class Span<Leaf> {
   }
 
   /**
-   * Returns an upper bound on the minimum. Either span is one, so this picks the one that is
-   * probably smaller.
+   * Returns an upper bound on the minimum of two spans. Each of the two is such a bound, so this
+   * picks the one that is probably smaller.
    */
   min(other: Span<Leaf>): Span<Leaf> {
     if (this.isAtMost(other)) return this;
@@ -182,7 +192,7 @@ export class Span<Leaf> {
     return (
       this.#sums.every((a) => other.#sums.some((b) => isAtMost(a, b))) &&
       this.#dates.every(([date, span]) => {
-        const theirs = after(other.#dates, date);
+        const theirs = spanAfterDate(other.#dates, date);
         return theirs !== undefined && span.isAtMost(theirs);
       })
     );
@@ -191,7 +201,7 @@ export class Span<Leaf> {
   /** Returns an upper bound that is a single sum without negative terms. The dates are dropped. */
   flattened(): Span<Leaf> {
     const none: Sum<Leaf> = new Map();
-    return new Span([this.#sums.filter((sum) => !isAtMost(sum, none)).reduce(envelope, none)]);
+    return new Span([this.#sums.filter((sum) => !isAtMost(sum, none)).reduce(termwiseMax, none)]);
   }
 
   /** Returns a bound that also holds in another loop iteration, or after the current call. */
@@ -238,7 +248,11 @@ function isSameDate(a: DateMark, b: DateMark): boolean {
   return a.key === b.key && a.earlier === b.earlier;
 }
 
-function after<Leaf>(dates: readonly AfterDate<Leaf>[], date: DateMark): Span<Leaf> | undefined {
+/** Returns the time that `dates` has after `date`, or `undefined` if it lacks that date. */
+function spanAfterDate<Leaf>(
+  dates: readonly AfterDate<Leaf>[],
+  date: DateMark,
+): Span<Leaf> | undefined {
   return dates.find(([each]) => isSameDate(each, date))?.[1];
 }
 
@@ -259,7 +273,7 @@ function sumOf<Leaf>(terms: readonly Term<Leaf>[]): Sum<Leaf> {
  * Returns `a + sign × b`. It reuses the terms' keys, which cost far more to compute than the
  * arithmetic.
  */
-function combined<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>, sign: 1 | -1): Sum<Leaf> {
+function addSums<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>, sign: 1 | -1): Sum<Leaf> {
   const sum = new Map(a);
   for (const [key, term] of b) addTerm(sum, key, term, sign);
   return sum;
@@ -277,12 +291,12 @@ function addTerm<Leaf>(
 }
 
 function difference<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> {
-  return combined(a, b, -1);
+  return addSums(a, b, -1);
 }
 
 /** Returns the term-by-term maximum of two sums. */
-function envelope<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> {
-  return combined(a, new Map([...difference(b, a)].filter(([, { times }]) => times > 0)), 1);
+function termwiseMax<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> {
+  return addSums(a, new Map([...difference(b, a)].filter(([, { times }]) => times > 0)), 1);
 }
 
 /**
@@ -304,6 +318,7 @@ function isAtMost<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): boolean {
   return durations.toSorted(([x], [y]) => y - x).every(([, times]) => (spare += times) >= 0);
 }
 
+/** Returns an estimate of the value of `sum`, from the weights of its factors. */
 function weightOf<Leaf>(sum: Sum<Leaf>): number {
   return [...sum.values()]
     .map(({ times, factors }) => factors.reduce((all, { weight }) => all * weight, times))
@@ -312,9 +327,13 @@ function weightOf<Leaf>(sum: Sum<Leaf>): number {
 
 /** Returns the estimated size of the positive terms of `sum`. */
 function excessOf<Leaf>(sum: Sum<Leaf>): number {
-  return isAtMost(sum, new Map()) ? 0 : weightOf(envelope(sum, new Map()));
+  return isAtMost(sum, new Map()) ? 0 : weightOf(termwiseMax(sum, new Map()));
 }
 
+/**
+ * Converts `sum` to a script's `Delay`, or returns `undefined` if a positive term cannot be
+ * evaluated. A negative term that cannot is dropped, which only raises the bound.
+ */
 function writtenSum<Leaf>(sum: Sum<Leaf>): Delay<Leaf> | undefined {
   const terms: Delay<Leaf>[] = [];
   for (const { times, factors } of sum.values()) {

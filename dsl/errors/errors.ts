@@ -76,7 +76,10 @@ export interface AnswerIssue {
 /** The argument of `new ProtocolError`. @tier advanced */
 export interface ProtocolErrorInit {
   readonly code: ProtocolErrorCode;
-  /** Defaults to `code`, if a reason has the same name. */
+  /**
+   * The specific reason for the failure. It defaults to the reason that has the same name as
+   * `code`, if there is one.
+   */
   readonly reason?: ProtocolErrorReason | undefined;
   /** The text that was given to an `abort` step, `cancel` or `decline`. */
   readonly detail?: string | undefined;

@@ -72,7 +72,10 @@ export interface ActionContext<Params, Device, Who = Participants> extends Commo
 
 /** The account's current state on this device's ledger. @tier advanced */
 export interface Account {
-  /** Hex hash of the current constitution. It changes whenever a member joins or leaves. */
+  /**
+   * Hex hash of the current membership configuration (the constitution). It changes whenever a
+   * member joins or leaves.
+   */
   readonly constitution: string;
   /** The devices and guardians, sorted by id. */
   readonly members: readonly AccountMember[];
@@ -116,7 +119,10 @@ export interface ViewMark {
   readonly [view]: true;
 }
 
-/** These types carry no mark: with one, an enum could not index a record, and a number could not be reassigned. */
+/**
+ * The types that `Agreed` and `View` leave unmarked. With a mark, an enum could not index a record,
+ * and a number could not be reassigned.
+ */
 type Primitive = string | number | bigint | boolean | symbol | null | undefined | void;
 
 /**

@@ -1,12 +1,13 @@
 /**
- * Types of the option `actions`, through which roles supply the functions that a contract leaves
- * out.
+ * Types of the option `actions`. A contract is a choreography that leaves out the functions which
+ * only one role runs, and each role supplies them through this option. `Actions` is `unknown` for a
+ * choreography that is not a contract.
  */
 import type { ProtocolFromGeneratedFolder } from "./hints.ts";
 
 /**
- * A phantom property on a contract's scripts. A trial has only the scripts, and reads the type of
- * their `actions` from it.
+ * A phantom property on a contract's scripts. A simulation fixture (a trial) has only the scripts,
+ * and reads the type of their `actions` from it.
  * @tier internal
  */
 export interface OfContract<Actions> {
@@ -23,7 +24,10 @@ export type RoleActions<
   Role extends keyof PassedTo<P>,
 > = NonNullable<PassedTo<P>[Role]>;
 
-/** @tier internal */
+/**
+ * The type of the `actions` option of the generated protocol `P`, by role.
+ * @tier internal
+ */
 export type PassedTo<P> = P extends { readonly "~types"?: { readonly actions?: infer Actions } }
   ? Actions
   : unknown;

@@ -1,8 +1,16 @@
-/** Encodes a call's options `each` and `inputs` as string literals in the step's type. */
+/**
+ * Records a call's options `each` and `inputs` in the type of its step, as a union of string
+ * literals ("markers"). The types of scripts and of `actions` read them back with the types below.
+ * `each` runs the callee once per member of a family. `inputs` gives, per role, the function that
+ * computes its private inputs for the callee, or `"passed"` if the role supplies that function at
+ * run time.
+ */
 
 /**
- * The markers of a call, such as `"each signer" | "inputs app"`. `Given` is the option `inputs`,
- * and `Fed` its keys. A role whose entry is `"passed"` gets the marker `passed ROLE`.
+ * The markers of a call. `Each` is the family in `each`, or `never`. `Given` is the option
+ * `inputs`, and `Fed` the roles that it lists. For `each: "signer"` and
+ * `inputs: { app: () => …, bank: "passed" }`, they are
+ * `"each signer" | "inputs app" | "passed bank"`.
  * @tier internal
  */
 export type CallMarks<Each extends string, Fed extends string, Given> =
@@ -13,12 +21,22 @@ export type CallMarks<Each extends string, Fed extends string, Given> =
         : `inputs ${Fed}`
       : never);
 
+/**
+ * The family that a call's markers name in `each`, or `never`: `EachIn<"each signer">` is
+ * `"signer"`.
+ */
 export type EachIn<Marks> = Marks extends `each ${infer Family}` ? Family : never;
 
-/** The roles that pass their `inputs` in `actions`. */
+/**
+ * The roles that pass their `inputs` function in `actions`: `PassingInputs<"passed bank">` is
+ * `"bank"`.
+ */
 export type PassingInputs<Marks> = Marks extends `passed ${infer Role}` ? Role : never;
 
-/** The extra context of `params` and `inputs` in a call with `each`. */
+/**
+ * The extra context of the functions `params` and `inputs`: `{ member }` if the call has `each`,
+ * and nothing if `Each` is `never`.
+ */
 export type WithMember<Each> = [Each] extends [never]
   ? unknown
   : {

@@ -1,4 +1,7 @@
-/** Placeholders for the code that a contract leaves out. */
+/**
+ * Placeholders for the code that a contract leaves out. A contract is a choreography without the
+ * functions that only one role runs; each role passes those at run time.
+ */
 import { ProtocolError } from "../errors/errors.ts";
 
 /** Used by generated scripts: marks a step whose function the role passes at run time, in `actions`. @tier internal */

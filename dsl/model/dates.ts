@@ -45,6 +45,10 @@ function textOf({ until }: DatedStep<unknown>): unknown {
   return typeof until === "function" ? String(until) : codeKey(until);
 }
 
+/**
+ * Returns the `dates` field of a script: every step's `until`, by name, with the values that it may
+ * read and the loops around it.
+ */
 export function datesOf<Code>(
   global: Pick<GlobalType<Code>, "roles" | "steps">,
 ): Readonly<Record<string, StepDate<Code, AmountCode<Code>>>> {

@@ -27,12 +27,16 @@ export interface Snoc<Init, Last> {
 }
 
 /**
- * A `Snoc` of steps with extra data on the last step (its option names, or its callee), from which
- * the types of `actions` are computed. The data is outside the step because projection compares the
- * steps of branches.
+ * A `Snoc` of steps with extra data on the last step, from which the types of `actions` are
+ * computed. The data is outside the step because projection compares the steps of branches, and
+ * must ignore it.
  * @tier internal
  */
 export interface StepAfter<Init, Last, Beside> extends Snoc<Init, Last> {
+  /**
+   * The names of the last step's written options, such as `"by" | "schema"`. For a call it is the
+   * callee if a role passes actions to it, and otherwise `unknown`.
+   */
   readonly beside: Beside;
 }
 
@@ -91,6 +95,10 @@ export interface HeadType {
   readonly abort: AbortEvent;
 }
 
+/**
+ * Maps each option of a message to the roles that `by` can name with it. Indexing by the written
+ * option names includes `Families` only if `only` (or an unknown option) is among them.
+ */
 interface Writers<Ones, Families> {
   readonly [unknownOption: string]: Ones | Families | NeedsOnly<Families>;
   readonly by: Ones | NeedsOnly<Families>;
@@ -115,9 +123,11 @@ interface Writers<Ones, Families> {
 }
 
 /**
- * Maps each option to the requirements that it satisfies. Every step has `by`, so that entry also
- * supplies the header's `Defaults`. Writing an option also makes it a requirement, which it
- * satisfies itself, except that `payload` needs `event`, `schema` or `pins`.
+ * Maps each option of a message to the requirements that it satisfies, so that indexing by the
+ * written option names gives all that are met. For example, `until` satisfies `within`. Every step
+ * has `by`, so that entry also supplies the header's `Defaults`.
+ * A written option is itself a requirement, which it normally satisfies. `payload` does not, so it
+ * needs `event`, `schema` or `pins`.
  */
 interface Supplied<Defaults extends string> {
   /**
@@ -147,7 +157,12 @@ interface Supplied<Defaults extends string> {
   readonly sealed: "sealed";
 }
 
-/** @tier internal */
+/**
+ * The header of one choreography. `Ones` and `Families` are its role names by kind, `Device` its
+ * private inputs, and `Input` its params before parsing. `Defaults` is `"within"` if it has a
+ * default deadline, and otherwise `never`.
+ * @tier internal
+ */
 export interface Head<
   Name extends string,
   Ones extends string,
@@ -294,7 +309,11 @@ export interface OfEachMember {
   readonly "~gathered"?: true;
 }
 
-/** A phantom marker on the event of a step that pins the collect `Of`. @tier internal */
+/**
+ * A phantom marker on the event of a broadcast with `pins`, which fixes the contributions to the
+ * collect `Of` that count.
+ * @tier internal
+ */
 export interface OfPin<Of> {
   readonly "~pins"?: Of;
 }
@@ -318,7 +337,11 @@ export interface SimpleStep {
   readonly to?: unknown;
 }
 
-/** @tier internal */
+/**
+ * A `broadcast` with the label `L` by the role `By`. Here and below, `Given` is the union of the
+ * step's written options that its scripts must also have, such as `"accept"`.
+ * @tier internal
+ */
 export interface BroadcastStep<L extends string, By extends string, Given> {
   readonly verb: "broadcast";
   readonly label: L;
@@ -326,7 +349,11 @@ export interface BroadcastStep<L extends string, By extends string, Given> {
   readonly given: Given;
 }
 
-/** `Each` says whether every member of the family `To` gets an event of its own. @tier internal */
+/**
+ * A `send` from `By` to `To`. `Each` is true if `To` is a family, whose members each get an event
+ * of their own.
+ * @tier internal
+ */
 export interface SendStep<
   L extends string,
   By extends string,
@@ -342,7 +369,10 @@ export interface SendStep<
   readonly given: Given;
 }
 
-/** @tier internal */
+/**
+ * A `collect` from the family `By`. `Count` is its `atLeast`.
+ * @tier internal
+ */
 export interface CollectStep<L extends string, By extends string, Count, Given> {
   readonly verb: "collect";
   readonly label: L;
@@ -351,7 +381,10 @@ export interface CollectStep<L extends string, By extends string, Count, Given> 
   readonly given: Given;
 }
 
-/** @tier internal */
+/**
+ * A `distribute` from the family `By` to `To`. `Count` is its `atLeast`.
+ * @tier internal
+ */
 export interface DistributeStep<
   L extends string,
   By extends string,
@@ -375,7 +408,10 @@ export interface LocalStep<L extends string, At extends string, Unblinds> {
   readonly unblinds: Unblinds;
 }
 
-/** @tier internal */
+/**
+ * A `wait` at `At` for `Span` epochs, which `Count` members of the family `By` can veto.
+ * @tier internal
+ */
 export interface WaitStep<L extends string, At extends string, Span, By, Count> {
   readonly verb: "wait";
   readonly label: L;
@@ -398,7 +434,10 @@ interface CompositeStep {
   readonly composite: true;
 }
 
-/** `Branches` is a snoc list of `StepsPart`. @tier internal */
+/**
+ * A choice that `By` decides. `Branches` is a `Snoc` list of `StepsPart`.
+ * @tier internal
+ */
 export interface ChoiceStep<L extends string, By extends string, Branches> extends CompositeStep {
   readonly verb: "choice";
   readonly label: L;
@@ -415,13 +454,19 @@ export interface MemberChoiceStep<L extends string, By extends string, Branches>
   readonly only: true;
 }
 
-/** @tier internal */
+/**
+ * A branch or a block: its first label and its list of steps.
+ * @tier internal
+ */
 export interface StepsPart<L extends string, Steps> {
   readonly label: L;
   readonly steps: Steps;
 }
 
-/** @tier internal */
+/**
+ * A loop over `Steps`. `Most` is its `atMost`.
+ * @tier internal
+ */
 export interface RecStep<L extends string, Most, Steps> extends CompositeStep {
   readonly verb: "rec";
   readonly label: L;
@@ -435,7 +480,10 @@ export interface AgainStep<L extends string> extends CompositeStep {
   readonly label: L;
 }
 
-/** `Blocks` is a snoc list of `StepsPart`. @tier internal */
+/**
+ * Blocks that run concurrently. `Blocks` is a `Snoc` list of `StepsPart`.
+ * @tier internal
+ */
 export interface ParallelStep<L extends string, Blocks> extends CompositeStep {
   readonly verb: "parallel";
   readonly label: L;

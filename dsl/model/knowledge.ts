@@ -18,13 +18,13 @@ import type { EventStep, GlobalStep, GlobalType, Steps } from "./global.ts";
 /** The analysis result for the value of one label. */
 interface KnownFact {
   readonly audience: readonly string[];
-  /** Devices may hold different values. */
+  /** True if devices may hold different values. */
   readonly view: boolean;
-  /** The value was defined in a branch of an earlier choice. */
+  /** True if the value was defined in a branch of an earlier choice. */
   readonly inBranch: boolean;
-  /** Some branch does not define the value. */
+  /** True if some branch does not define the value. */
   readonly optional: boolean;
-  /** The value is a list of contributions from a family's members. */
+  /** True if the value is a list of contributions from a family's members. */
   readonly collected: boolean;
 }
 
@@ -116,6 +116,7 @@ class KnowledgeWalk<Code> {
     }
   }
 
+  /** Returns the values available after a choice or a race, of whose parts only one counts. */
   #afterChoice(step: GlobalStep<Code>, facts: KnownFacts, written: Set<string>): KnownFacts {
     const before = new Set(written);
     const after = new Map(facts);
@@ -171,6 +172,9 @@ class KnowledgeWalk<Code> {
     }
   }
 
+  /**
+   * Returns the roles that learn the value of a message step, and whether they can disagree on it.
+   */
   #learnedFrom(step: EventStep<Code>): Pick<KnownFact, "audience"> & Partial<KnownFact> {
     const audience = receiversOf(step, this.#roles);
     switch (step.verb) {

@@ -127,22 +127,26 @@ function needsConfirmation(roles: GlobalType<unknown>["roles"]): boolean {
   return Object.keys(roles).length > 2 || Object.values(roles).includes("many");
 }
 
-function lengthsThrough(steps: Steps<unknown>, compared: boolean, since: Sum = none): PathLengths {
+/**
+ * Returns the worst-case durations of the paths through `steps`, which start at the time `since`.
+ * `confirms` is true if devices confirm events to each other before the session ends.
+ */
+function lengthsThrough(steps: Steps<unknown>, confirms: boolean, since: Sum = none): PathLengths {
   let on: Sum | undefined = since;
   let ends = noPaths;
   for (const step of steps) {
     if (on === undefined) break;
     const start: Sum = on;
-    const lengths = lengthsOfStep(step, compared);
+    const lengths = lengthsOfStep(step, confirms);
     const back = new Map([...lengths.back].map(([label, path]) => [label, plus(start, path)]));
-    ends = either(ends, { on: undefined, back, over: plus(start, lengths.over) });
+    ends = joinAlternatives(ends, { on: undefined, back, over: plus(start, lengths.over) });
     on = lengths.on && plus(start, lengths.on);
   }
   return { ...ends, on };
 }
 
-function lengthsOfStep(step: GlobalStep<unknown>, compared: boolean): PathLengths {
-  if (isEventStep(step)) return lengthsOfMessage(step, compared);
+function lengthsOfStep(step: GlobalStep<unknown>, confirms: boolean): PathLengths {
+  if (isEventStep(step)) return lengthsOfMessage(step, confirms);
   switch (step.verb) {
     case "wait":
       return { ...noPaths, on: dateOf(step) ?? amountOf(step.epochs, `epochs of '${step.label}'`) };
@@ -152,13 +156,13 @@ function lengthsOfStep(step: GlobalStep<unknown>, compared: boolean): PathLength
       return { ...noPaths, back: new Map([[step.label, none]]) };
     case "choice":
     case "parallel":
-      return lengthsOfParts(partsOf(step), compared);
+      return lengthsOfParts(partsOf(step), confirms);
     case "rec":
-      return lengthsOfLoop(step, compared);
+      return lengthsOfLoop(step, confirms);
     case "call":
     case "acquire":
     case "release":
-      return lengthsOfCall(step, compared);
+      return lengthsOfCall(step, confirms);
     default:
       return { ...noPaths, on: none };
   }
@@ -168,14 +172,14 @@ function lengthsOfStep(step: GlobalStep<unknown>, compared: boolean): PathLength
  * Returns the worst case over branches or blocks. An interrupting block can start as late as the
  * end of the other blocks.
  */
-function lengthsOfParts(parts: readonly Branch<unknown>[], compared: boolean): PathLengths {
+function lengthsOfParts(parts: readonly Branch<unknown>[], confirms: boolean): PathLengths {
   const through = (interrupts: boolean, since: Sum): PathLengths =>
     parts
       .filter((part) => isInterrupting(part) === interrupts)
-      .map(({ steps }) => lengthsThrough(steps, compared, since))
-      .reduce(either, noPaths);
+      .map(({ steps }) => lengthsThrough(steps, confirms, since))
+      .reduce(joinAlternatives, noPaths);
   const others = through(false, none);
-  return either(others, through(true, larger(others.on ?? none, others.over)));
+  return joinAlternatives(others, through(true, larger(others.on ?? none, others.over)));
 }
 
 function dateOf(step: GlobalStep<unknown>): Sum | undefined {
@@ -186,7 +190,7 @@ function dateOf(step: GlobalStep<unknown>): Sum | undefined {
  * Returns the durations of a message step. If devices confirm the event to each other, the
  * confirmations can take another `within`.
  */
-function lengthsOfMessage(step: EventStep<unknown>, compared: boolean): PathLengths {
+function lengthsOfMessage(step: EventStep<unknown>, confirms: boolean): PathLengths {
   const within = dateOf(step) ?? amountOf(step.within, `within of '${step.label}'`);
   if ("failover" in step) {
     // The failover vote can add twice `within`, and its outcome is confirmed like any agreed event.
@@ -194,7 +198,7 @@ function lengthsOfMessage(step: EventStep<unknown>, compared: boolean): PathLeng
     return { ...noPaths, on: voted, over: plus(voted, within) };
   }
   const isShared = step.verb === "broadcast" || (step.verb === "collect" && step.atLeast === "all");
-  const isOpen = compared && isShared && step.onTimeout === undefined;
+  const isOpen = confirms && isShared && step.onTimeout === undefined;
   return { ...noPaths, on: within, over: isOpen ? plus(within, within) : within };
 }
 
@@ -202,8 +206,8 @@ function lengthsOfMessage(step: EventStep<unknown>, compared: boolean): PathLeng
  * Returns the durations of a loop, in which every iteration but the last takes the longest path to
  * `again`.
  */
-function lengthsOfLoop(step: Rec<unknown>, compared: boolean): PathLengths {
-  const { on, back, over } = lengthsThrough(step.steps, compared);
+function lengthsOfLoop(step: Rec<unknown>, confirms: boolean): PathLengths {
+  const { on, back, over } = lengthsThrough(step.steps, confirms);
   const again = back.get(step.label);
   const outer = new Map([...back].filter(([label]) => label !== step.label));
   if (again === undefined) return { on, back, over };
@@ -225,10 +229,10 @@ function lengthsOfLoop(step: Rec<unknown>, compared: boolean): PathLengths {
  */
 function lengthsOfCall(
   step: Extract<GlobalStep<unknown>, { verb: "call" | "acquire" | "release" }>,
-  compared: boolean,
+  confirms: boolean,
 ): PathLengths {
   const { name, steps } = step.callee;
-  const { on, over } = lengthsThrough(steps, compared);
+  const { on, over } = lengthsThrough(steps, confirms);
   const ofCallee = (sum: Sum): Sum =>
     new Map([...sum].map(([key, count]) => [key === "" ? key : `${key} of ${name}`, count]));
   if (step.verb === "call" && step.within !== undefined) {
@@ -247,7 +251,8 @@ function amountOf(amount: AmountCode<unknown>, what: string): Sum {
   return new Map([[/^[\w$]+$/.test(text) ? text : what, 1]]);
 }
 
-function either(a: PathLengths, b: PathLengths): PathLengths {
+/** Joins two alternatives, by taking the longer path for each kind of exit. */
+function joinAlternatives(a: PathLengths, b: PathLengths): PathLengths {
   const on = a.on && b.on ? larger(a.on, b.on) : (a.on ?? b.on);
   const back = new Map(a.back);
   for (const [label, path] of b.back) back.set(label, larger(path, back.get(label) ?? none));
@@ -256,14 +261,14 @@ function either(a: PathLengths, b: PathLengths): PathLengths {
 
 /** Returns an upper bound of both polynomials: the maximum of each coefficient. */
 function larger(a: Sum, b: Sum): Sum {
-  return joined(a, b, Math.max);
+  return combineTerms(a, b, Math.max);
 }
 
 function plus(a: Sum, b: Sum): Sum {
-  return joined(a, b, (x, y) => x + y);
+  return combineTerms(a, b, (x, y) => x + y);
 }
 
-function joined(a: Sum, b: Sum, join: (x: number, y: number) => number): Sum {
+function combineTerms(a: Sum, b: Sum, join: (x: number, y: number) => number): Sum {
   const names = new Set(["", ...a.keys(), ...b.keys()]);
   return new Map([...names].map((name) => [name, join(a.get(name) ?? 0, b.get(name) ?? 0)]));
 }

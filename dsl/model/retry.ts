@@ -8,7 +8,7 @@ export interface Retry {
   readonly attempts: number;
   /** The pause after the first failure, which doubles after each further one. A number below 100 counts epochs. Default: `"1s"`. */
   readonly delay?: Duration | number;
-  /** The longest pause. */
+  /** The limit on the pause between attempts, at which `delay` stops doubling. */
   readonly maxDelay?: Duration | number;
   /** Returns true for an error that no further attempt can cure. */
   isFinal?(error: unknown): boolean;

@@ -1,6 +1,6 @@
 /**
  * The `Secret` type, and the compile-time checks that keep secrets out of params, results and
- * unsealed messages.
+ * messages that are not sealed (encrypted to their receiver).
  */
 
 declare const secrecy: unique symbol;
@@ -32,7 +32,11 @@ type Leaf =
   | Date
   | ((...given: never) => unknown);
 
-/** `true` if a value of the type can hold a secret, otherwise `never`. Deeper levels are left to the runtime. @tier internal */
+/**
+ * `true` if a value of type `T` can hold a secret, and otherwise `never`. `Depth` has one dot per
+ * level, and anything below eight levels is left to the runtime.
+ * @tier internal
+ */
 export type HasSecret<T, Depth extends string = ""> = T extends Leaf
   ? never
   : unknown extends T
@@ -79,7 +83,11 @@ export interface Unsealed {
  */
 export type Carried = Record<string, ClearEvent> & { readonly sealed: unknown };
 
-/** @tier internal */
+/**
+ * A lookup table keyed by {@link Secrecy}: an error message for params that hold a secret, and no
+ * constraint otherwise.
+ * @tier internal
+ */
 export interface InParams {
   readonly [clear: string]: unknown;
   readonly secret: "params are public: send a secret in a step with sealed: true";

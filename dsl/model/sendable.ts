@@ -5,8 +5,9 @@
 import type { HasSecret, WithPlainSecrets } from "./secret.ts";
 
 /**
- * The sender's type for a schema with these input and output types. Either form may go on the wire; if neither can, this
- * is the compiler's message.
+ * The type that a sender must supply to a schema with these `Input` and `Output` types. Either form
+ * may go on the wire. If neither can be encoded, as with a `Map`, the result is an error message
+ * that the compiler prints.
  */
 export type SenderType<Input, Output> = unknown extends Input
   ? Given<Output, Output, Output>[true extends HasSecret<Output>
@@ -47,7 +48,10 @@ type Opaque =
   | ReadonlyMap<unknown, unknown>
   | ReadonlySet<unknown>;
 
-/** Includes `true` if some value of the type can be sent. Deeper levels, as of recursive types, are left to the runtime. */
+/**
+ * Includes `true` if some value of type `T` can be sent. `Depth` has one dot per level, and
+ * anything below six levels, as in a recursive type, is left to the runtime.
+ */
 type CanSend<T, Depth extends string = ""> = [T] extends [Scalar]
   ? true
   : Depth extends "......"
@@ -62,12 +66,17 @@ type CanSend<T, Depth extends string = ""> = [T] extends [Scalar]
             ? true
             : false;
 
+/** The keys of `T` whose values cannot be sent. */
 type BadField<T, Depth extends string, K extends keyof T = keyof T> = K extends string
   ? true extends CanSend<T[K], Depth>
     ? never
     : K
   : never;
 
+/**
+ * The error message for a type `T` that cannot be sent, with the offending field if it is an
+ * object.
+ */
 type Refusal<T> = `${T extends Opaque | readonly unknown[]
   ? "this value"
   : `the field '${BadField<T, ".">}'`} cannot be sent: use plain data, without functions, Maps, Sets or class instances`;

@@ -1,13 +1,17 @@
 /**
- * Computes the type of the `actions` option from a contract: for each role, the functions that it
- * must pass, each with the context that the role has at that step.
+ * Computes the type of the `actions` option from a contract `G`, a choreography that leaves out the
+ * functions which only one role runs. For each role it lists the functions to pass, each with the
+ * context that the role has at that step: `{ shop: { Confirm: (context: { Order: Item }) => string
+ * } }`.
  *
  * A step's context is not stored while the chain grows, since a declaration file would then repeat
- * all earlier facts at every step. It is recovered from the facts at the end of the step's own
- * chain, by picking the labels that precede the step.
+ * all earlier facts (the values that each role knows) at every step. Instead, `SitesOf` lists each
+ * step with the labels before it, and `ContextAt` picks those labels from the facts at the end of
+ * the step's own chain.
  *
  * The compiler prints a type's arguments in its errors. So the types that users see take only a
- * role, a label and the contract `G`, which the generator names, and look up the rest.
+ * role, a label `L` and `G`, and look up the rest. Below, `S` is a `Site`, `P` a `RoleView`, and
+ * `Beside` or `Given` the names of a step's written options; for a call, `Beside` is the callee.
  */
 import type { Accept, Addressee, Awaitable } from "../model/action.ts";
 import type { EachIn, PassingInputs, WithMember } from "../model/call-marks.ts";
@@ -83,8 +87,8 @@ interface AnySteps {
 }
 
 /**
- * The roles that must pass an action in `Steps`. Messages with an inline `payload` are the most
- * common steps, so they are ruled out first.
+ * The roles that must pass an action in `Steps`, added to the accumulator `Found`. Messages with an
+ * inline `payload` are the most common steps, so they are ruled out first.
  */
 type PassingRoles<Steps, Found> = Steps extends AnySteps
   ? PassingRoles<
@@ -92,12 +96,16 @@ type PassingRoles<Steps, Found> = Steps extends AnySteps
       Steps["last"]["verb"] extends "broadcast" | "send" | "collect" | "distribute" | "local"
         ? "payload" extends Steps["beside"]
           ? Found
-          : Found | OwnerIfOpen<Steps["last"], Steps["beside"]>
+          : Found | OwnerIfPassed<Steps["last"], Steps["beside"]>
         : Found | PassingInside<Steps["last"], Steps["beside"]>
     >
   : Found;
 
-type OwnerIfOpen<Step, Given> =
+/**
+ * The role of `Step` if it must pass the step's function, `MayPass` for an empty message, and
+ * otherwise `never`.
+ */
+type OwnerIfPassed<Step, Given> =
   OmitsFunction<Given> extends true
     ? Step["by" & keyof Step]
     : IsEmpty<Given> extends true
@@ -115,8 +123,12 @@ type IsEmpty<Given> = [Given & ("event" | "schema" | "pins" | "at" | "branches")
  */
 type MayPass = "~optional";
 
+/**
+ * The roles that must pass an action for a choice, parallel, loop or call, including the steps
+ * nested in it.
+ */
 type PassingInside<Step, Beside> = Step extends { readonly branches: infer Parts }
-  ? OwnerIfOpen<Step, Beside> | PassingInParts<Parts>
+  ? OwnerIfPassed<Step, Beside> | PassingInParts<Parts>
   : Step extends { readonly blocks: infer Parts }
     ? PassingInParts<Parts>
     : Step extends { readonly steps: infer Body }
@@ -147,8 +159,8 @@ type PassingIn<G> =
 export type IfContract<G> = [PassingIn<G>] extends [never] ? unknown : G;
 
 /**
- * The position of a chain: its key in `"~facts"`, the extra context from the enclosing loops, and
- * the innermost loop's label.
+ * The position of a nested chain. `Part` is the key of its facts in `"~facts"`, `Turn` the extra
+ * context from the enclosing loops, and `Loop` the innermost loop's label.
  */
 interface Scope<Part, Turn, Loop> {
   readonly part: Part;
@@ -159,8 +171,9 @@ interface Scope<Part, Turn, Loop> {
 type AnyScope = Scope<unknown, unknown, unknown>;
 
 /**
- * One occurrence of a step in a contract. `Before` are the labels of the steps that precede it. It
- * holds no facts, because the compiler would walk them all each time that it tests a site.
+ * One occurrence of a step in a contract. `In` is its `Scope`, and `Before` the labels of the steps
+ * that precede it. It holds no facts, because the compiler would walk them all each time that it
+ * tests a site.
  */
 interface Site<Step, Beside, In, Before> {
   readonly step: Step;
@@ -181,6 +194,7 @@ type Reversed<Steps, Out> = Steps extends AnySteps
   ? Reversed<Steps["init"], StepAfter<Out, Steps["last"], Steps["beside"]>>
   : Out;
 
+/** The union of the sites of all `Steps`, at any depth. */
 type SitesIn<Steps, In extends AnyScope, Before, Turns> = Walk<
   Reversed<Steps, Nil>,
   In,
@@ -195,7 +209,7 @@ type SitesIn<Steps, In extends AnyScope, Before, Turns> = Walk<
  */
 type Walk<List, In extends AnyScope, Before, Turns, Found> = List extends AnySteps
   ? List["last"] extends { readonly composite: true }
-    ? Past<
+    ? WalkAfterComposite<
         List["init"],
         In,
         Before,
@@ -212,7 +226,11 @@ type Walk<List, In extends AnyScope, Before, Turns, Found> = List extends AnySte
       >
   : Found;
 
-type Past<List, In extends AnyScope, Before, Turns, Found, Inner> = Walk<
+/**
+ * Continues `Walk` after a choice, loop or parallel whose sites are `Inner`. Their labels precede
+ * all later steps.
+ */
+type WalkAfterComposite<List, In extends AnyScope, Before, Turns, Found, Inner> = Walk<
   List,
   In,
   Before | LabelAt<Inner>,
@@ -222,6 +240,10 @@ type Past<List, In extends AnyScope, Before, Turns, Found, Inner> = Walk<
 
 type LabelAt<S> = S extends AnySite ? S["step"]["label"] : never;
 
+/**
+ * The sites in a choice, parallel or loop. A choice is also a site itself, since its role may pass
+ * `decide`.
+ */
 type SitesInside<Step, Beside, In extends AnyScope, Before, Turns> = Step extends {
   readonly branches: infer Parts;
   readonly label: infer L extends string;
@@ -240,6 +262,7 @@ type SitesInParts<Parts, Step extends string, In extends AnyScope, Before, Turns
         | SitesInParts<Init, Step, In, Before, Turns>
     : never;
 
+/** `T[Key]`, or `never` if `T` has no such key. */
 type At<T, Key> = T[Key & keyof T];
 
 /**
@@ -262,8 +285,13 @@ interface Contract<G> {
   readonly byLabel: ByLabel<SitesOf<G>>;
 }
 
+/**
+ * One of the final type parameters of the choreography `G`: `"head"`, `"facts"`, `"steps"` or
+ * `"declared"`.
+ */
 type Of<G, Key> = At<NonNullable<At<G, "~type">>, Key>;
 
+/** The union of the sites of all steps of the contract `G`. */
 type SitesOf<G> = SitesIn<
   Of<G, "steps">,
   Scope<"", unknown, never>,
@@ -322,7 +350,11 @@ export type ActionsOfRole<Role extends string, G> = {
   readonly [L in keyof RoleView<G, Role>["labels"]]: ActionAt<Role, L, G>;
 };
 
-/** A role's entry for one step. @tier internal */
+/**
+ * The entry that `Role` has for the step `L` in `actions`: a table for a call, a required action,
+ * or else an optional entry or an error message.
+ * @tier internal
+ */
 export type ActionAt<Role extends string, L, G> =
   RoleView<G, Role> extends infer P extends AnyRoleView
     ? SiteAt<L, P> extends infer S extends AnySite
@@ -334,9 +366,10 @@ export type ActionAt<Role extends string, L, G> =
       : never
     : never;
 
-type LabelIfPassed<S, Role> = S extends AnySite ? LabelIfOpen<S, Role> : never;
+/** The labels of the sites in the union `S` for which `Role` must pass an action. */
+type LabelIfPassed<S, Role> = S extends AnySite ? SiteLabelIfPassed<S, Role> : never;
 
-type LabelIfOpen<S extends AnySite, Role> = S["step"]["verb"] extends "call"
+type SiteLabelIfPassed<S extends AnySite, Role> = S["step"]["verb"] extends "call"
   ? Role extends PassingInside<S["step"], S["beside"]>
     ? S["step"]["label"]
     : never
@@ -370,6 +403,10 @@ interface ActionParts<Answer, Role extends string, L, G> {
   readonly retry?: Retry;
 }
 
+/**
+ * The entry for a step at which `Role` need pass nothing: an optional action if it sends an empty
+ * message, `{ accept }` if it receives, and otherwise an error message.
+ */
 type OtherEntry<S extends AnySite, Role extends string, L, G> = [
   Role,
   IsEmpty<S["beside"]>,
@@ -411,6 +448,10 @@ export interface AcceptOnly<_Sentence extends string, Role extends string, L, G>
   readonly retry?: never;
 }
 
+/**
+ * The type of the `accept` that `Role` can pass for the step `L`, or an error message if it
+ * receives nothing there.
+ */
 type CheckAt<Role extends string, L, G> =
   SiteAt<L, RoleView<G, Role>> extends infer S extends AnySite
     ? IsReceiver<S["step"], Role> extends true
@@ -418,6 +459,10 @@ type CheckAt<Role extends string, L, G> =
       : `${Role} receives nothing at '${L & string}': leave accept out`
     : never;
 
+/**
+ * The type of a private `accept` for the event `E`, or an error message if the account signs that
+ * event with its threshold key.
+ */
 type CheckOf<E, L extends string, Context> = E extends ByGroup
   ? `the account signs '${L}', and its signers would not see a private check: move this accept into the contract`
   : E extends AnyEvent
@@ -460,6 +505,10 @@ interface InputsEntry<S extends AnySite, P extends AnyRoleView> {
   ) => Awaitable<At<At<At<S["step"], "callee">, "own">, "device">>;
 }
 
+/**
+ * The actions of the callee's role that this role plays in the call `S`, or an error message if it
+ * has none to pass.
+ */
 type CalleeActions<S extends AnySite, P extends AnyRoleView> = unknown extends S["beside"]
   ? `'${S["step"]["label"]}' calls a choreography that has all its code: remove it from the actions`
   : [PlayedBy<S["step"], P["role"]>] extends [never]
@@ -471,6 +520,7 @@ export interface CalledAt<L, G> extends UncountedLoops<At<G, "~uncounted">> {
   readonly "~type": At<At<At<Contract<G>["byLabel"], L>, "beside">, "~type">;
 }
 
+/** The callee's role that `Role` plays in the call `Step`, or `never`. */
 type PlayedBy<Step, Role> = Step extends { readonly roles: infer Players }
   ? { [As in keyof Players]: Players[As] extends Role ? As : never }[keyof Players] & string
   : never;
@@ -496,6 +546,10 @@ export type ValuesKnownToReceiver<Role extends string, L, G> = {
   >[K];
 };
 
+/**
+ * The context of `Role` at the step `L`, as an intersection: the standard fields, those of a loop,
+ * the earlier values, and `to` if the step has a payload per receiver.
+ */
 type ContextAt<Role extends string, L, G> =
   RoleView<G, Role> extends infer P extends AnyRoleView
     ? SiteAt<L, P> extends infer S extends AnySite
@@ -517,6 +571,10 @@ type Absent<Labels extends PropertyKey> = { readonly [L in Labels]?: undefined }
 
 type KeysIn<All> = All extends unknown ? keyof All : never;
 
+/**
+ * The values that the role knows before the site `S`. For a label in several branches, a union with
+ * one member per site.
+ */
 type FactsAt<S, P extends RoleFacts> = S extends AnySite
   ? KnownBefore<S["scope"]["part"], P, S["before"] & keyof KnownIn<S["scope"]["part"], P>>
   : never;
@@ -529,6 +587,7 @@ type KnownBefore<Part, P extends RoleFacts, Labels extends keyof KnownIn<Part, P
   readonly [L in Labels]: KnownIn<Part, P>[L];
 };
 
+/** The values that the role knows at the end of the chain `Part`. */
 type KnownIn<Part, P extends RoleFacts> = At<At<P["parts"], Part>, P["role"]>;
 
 /**
@@ -548,6 +607,10 @@ type KnownInParts<P extends AnyRoleView> = {
 
 type Earlier<Values, Before> = Pick<Values, Before & keyof Values>;
 
+/**
+ * The fields `turn` and `last` in the scope `In`, or `unknown` outside a loop or if the role cannot
+ * count its iterations.
+ */
 type TurnAt<In extends AnyScope, P extends RoleFacts> = [In["loop"]] extends [never]
   ? unknown
   : [`${P["name"]} ${P["role"]} ${In["loop"] & string}` & P["uncounted"]] extends [never]
@@ -559,10 +622,17 @@ type LoopContextFor<Turn, Labels> = Turn extends { readonly last: infer Last }
   ? Omit<Turn, "last"> & { readonly last: Earlier<Last, Labels> }
   : Turn;
 
+/**
+ * The field `to` if `Step` computes a separate payload for each receiver, and otherwise `unknown`.
+ */
 type AddressedIn<Step> = Step extends { readonly each: true } | { readonly verb: "distribute" }
   ? Addressee
   : unknown;
 
+/**
+ * The type that the action of `Step` returns: a branch's label for a choice, the declared result
+ * for a `local`, and otherwise the input of the event's schema.
+ */
 type AnswerAt<Step extends AnyStep, Declared> = Step extends {
   readonly branches: infer Parts;
 }

@@ -1,6 +1,7 @@
 /**
- * Projects a choice onto one role: an internal choice if the role decides, and otherwise the merge
- * of the branches.
+ * Projects a choice onto one role. If the role decides, it gets an internal choice. Otherwise its
+ * behaviours in the branches are merged into one, which may differ only after a message has
+ * revealed the branch.
  */
 import type { Branch, Choice } from "../model/global.ts";
 import { everyone } from "../model/role.ts";
@@ -23,7 +24,7 @@ export function projectChoice<Code>(
   // If one family member decides, each branch starts with its broadcast, so no role has anything to
   // merge.
   return choice.by === env.role || choice.by === everyone || choice.only !== undefined
-    ? decide(choice, next, env)
+    ? projectDecided(choice, next, env)
     : projectFollowed(choice, next, env);
 }
 
@@ -31,17 +32,21 @@ export function projectChoice<Code>(
  * Projects a choice that the role decides. The continuation `next` is copied into the branches only
  * if they cannot be projected without it.
  */
-function decide<Code>(
+function projectDecided<Code>(
   choice: Choice<Code>,
   next: ProjectedBody<Code>,
   env: Env<Code>,
 ): Projection<Code> {
-  const alone = select(choice, [], truncated(env, next));
+  const alone = buildBranchNode(choice, [], truncated(env, next));
   if (alone.conflict === undefined) return { body: followedBy(alone.body, next) };
-  return next.length === 0 ? alone : select(choice, next, env);
+  return next.length === 0 ? alone : buildBranchNode(choice, next, env);
 }
 
-function select<Code>(
+/**
+ * Builds the `Branch` instruction of a role that decides or selects the decider, with `next`
+ * appended to every branch.
+ */
+function buildBranchNode<Code>(
   choice: Choice<Code>,
   next: ProjectedBody<Code>,
   env: Env<Code>,
@@ -157,7 +162,7 @@ function mergeBranches<Code>(
   return { body: merged };
 }
 
-interface Followed<Code> {
+interface ProjectedBranch<Code> {
   readonly branch: Branch<Code>;
   readonly body: ProjectedBody<Code>;
 }
@@ -168,8 +173,8 @@ interface Followed<Code> {
  */
 function conflictOf<Code>(
   choice: Choice<Code>,
-  earlier: readonly Followed<Code>[],
-  late: Followed<Code>,
+  earlier: readonly ProjectedBranch<Code>[],
+  late: ProjectedBranch<Code>,
   clash: Clash<Code>,
   env: Env<Code>,
 ): Conflict<Code> {

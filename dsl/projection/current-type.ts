@@ -48,6 +48,7 @@ export type ChangeIn<S, Expected> = S extends Expected
  */
 type SeenAt<Place> = IsSingle<Place> extends true ? `, see ${Place & string}` : "";
 
+/** `true` if the union `K` has exactly one member. */
 type IsSingle<K, All = K> = [K] extends [never]
   ? false
   : K extends unknown
@@ -74,6 +75,10 @@ type PartDifferences<S, T> = {
   readonly [K in keyof T & string]: StepDifferences<S[K & keyof S], T[K]>;
 }[keyof T & string];
 
+/**
+ * Compares the instruction lists `S` (actual) and `T` (expected), and names the first place where
+ * they differ, or gives `never`.
+ */
 type StepDifferences<S, T> = S extends readonly [infer Step, ...infer More]
   ? T extends readonly [infer Expected, ...infer Others]
     ? Step extends Expected

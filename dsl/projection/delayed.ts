@@ -1,6 +1,7 @@
 /**
- * Adds the computed delays (see `delay/delays.ts`) to a role's waits that use the header's
- * `within`. It runs after merging, which the delays must not affect.
+ * Adds the computed delays to a role's waits that use the header's `within`. A delay is the extra
+ * time that the author may need for earlier steps (see `delay/delays.ts`). This runs after the
+ * branches are merged, because delays must not affect whether they merge.
  */
 import { delaysIn } from "../delay/delays.ts";
 import type { StepDelay } from "../delay/delays.ts";

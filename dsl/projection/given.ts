@@ -16,7 +16,7 @@ export interface Given {
  * result must be the same everywhere. For a call, only the roles that take part count.
  */
 export function agreedAt<Code>(step: GlobalStep<Code>, env: Env<Code>): Given {
-  return given(agreedBy, step, env);
+  return labelsGivenAt(agreedBy, step, env);
 }
 
 /**
@@ -24,10 +24,10 @@ export function agreedAt<Code>(step: GlobalStep<Code>, env: Env<Code>): Given {
  * `accept` that each receiver runs on its own.
  */
 export function commonAt<Code>(step: GlobalStep<Code>, env: Env<Code>): Given {
-  return given(knownTo, step, env);
+  return labelsGivenAt(knownTo, step, env);
 }
 
-function given<Code>(
+function labelsGivenAt<Code>(
   labelsOf: typeof knownTo,
   step: GlobalStep<Code>,
   { global, knowledge }: Env<Code>,

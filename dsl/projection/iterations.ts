@@ -119,6 +119,7 @@ const unreachable: Before = new Set();
  */
 class IterationWalk<Code> {
   readonly #rec: Rec<Code>;
+  /** The labels of the steps in the role's script. */
   readonly #taken: ReadonlySet<string>;
   readonly #inside = new Set<string>();
   readonly #outside = new Set<string>();
@@ -139,6 +140,10 @@ class IterationWalk<Code> {
     this.#taken = taken;
   }
 
+  /**
+   * Analyses the choreography `steps`, and returns how the role counts this loop. `atMost` is left
+   * out if it cannot.
+   */
   through(steps: Steps<Code>): {
     readonly recursion: Recursion<AmountCode<Code>>;
     /** True if the role always has a step in the final iteration. */
@@ -166,23 +171,23 @@ class IterationWalk<Code> {
     switch (step.verb) {
       case "choice": {
         const isOwn = this.#taken.has(step.label);
-        const decided = this.#take(step.label, before, isInside);
+        const decided = this.#stepIfOwn(step.label, before, isInside);
         const ends = step.branches.map(({ label, steps }) => {
           // The decider knows the branch, even if the branch's first step belongs to another role.
-          const start = isOwn ? this.#pass(label, decided, isInside) : decided;
+          const start = isOwn ? this.#recordStep(label, decided, isInside) : decided;
           return this.#sequence(steps, start, isInside);
         });
         return new Set(ends.flatMap((end) => [...end]));
       }
       case "rec":
         return isCopy(step, this.#rec)
-          ? this.#leave(this.#repeat(step, since(before, "entered"), true))
+          ? this.#leave(this.#repeat(step, withProgress(before, "entered"), true))
           : this.#repeat(step, before, isInside);
       case "again":
         this.#goBack(step.label, before, isInside);
         return unreachable;
       case "parallel": {
-        const forked = this.#take(step.label, before, isInside);
+        const forked = this.#stepIfOwn(step.label, before, isInside);
         const isForked = this.#taken.has(step.label);
         // A role that is in one block walks through that block. A role that is in several has a
         // `Fork`, which counts as one step.
@@ -195,10 +200,13 @@ class IterationWalk<Code> {
       case "abort":
         return unreachable;
       default:
-        return this.#take(step.label, before, isInside);
+        return this.#stepIfOwn(step.label, before, isInside);
     }
   }
 
+  /**
+   * Walks a loop's body until no new state reaches its `again`, and returns the states at its end.
+   */
   #repeat({ label, steps }: Rec<Code>, before: Before, isInside: boolean): Before {
     for (let start = before; ;) {
       const back = new Set(start);
@@ -209,6 +217,7 @@ class IterationWalk<Code> {
     }
   }
 
+  /** Notes whether the loop can end in an iteration in which the role has had no step. */
   #leave(end: Before): Before {
     if ([...end].some((each) => each.startsWith("next "))) this.#seesLastIteration = false;
     return end;
@@ -219,21 +228,30 @@ class IterationWalk<Code> {
     // The role has no step in this iteration, so it cannot count it.
     if (isOwnJump && [...before].some((each) => !each.startsWith("same "))) this.#canCount = false;
     const back = this.#back.get(label);
-    for (const each of isOwnJump ? since(before, "next") : before) back?.add(each);
+    for (const each of isOwnJump ? withProgress(before, "next") : before) back?.add(each);
   }
 
-  #take(label: string, before: Before, isInside: boolean): Before {
-    return this.#taken.has(label) ? this.#pass(label, before, isInside) : before;
+  /** Advances the states over the step `label` if the role takes part in it. */
+  #stepIfOwn(label: string, before: Before, isInside: boolean): Before {
+    return this.#taken.has(label) ? this.#recordStep(label, before, isInside) : before;
   }
 
-  #pass(label: string, before: Before, isInside: boolean): Before {
+  /**
+   * Records that the role takes the step `label` after each state in `before`, and returns the new
+   * state.
+   */
+  #recordStep(label: string, before: Before, isInside: boolean): Before {
     if (before.size === 0) return before;
     (isInside ? this.#inside : this.#outside).add(label);
-    if (isInside) for (const each of before) this.#follow(each, label);
+    if (isInside) for (const each of before) this.#recordSuccessor(each, label);
     return new Set([`same ${label}`]);
   }
 
-  #follow(before: string, label: string): void {
+  /**
+   * Records that `label` can directly follow the state `before`. If a new iteration lies between
+   * them, the earlier step ends one and `label` begins one.
+   */
+  #recordSuccessor(before: string, label: string): void {
     const [how, last] = parseState(before);
     const pair = `${last}\n${label}`;
     if ((this.#between.get(pair) ?? how) !== how) this.#canCount = false;
@@ -244,7 +262,7 @@ class IterationWalk<Code> {
   }
 }
 
-function since(before: Before, how: Since): Before {
+function withProgress(before: Before, how: Since): Before {
   return new Set([...before].map((each) => `${how} ${parseState(each)[1]}`));
 }
 

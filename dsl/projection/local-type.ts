@@ -1,9 +1,11 @@
 /**
- * Local types at the type level, as `Project` produces them. They refer to steps by label only.
- * `LocalScript` adds each label's event, context and value when a script is checked.
+ * Local types at the type level, as `Project` produces them. A local type lists the instructions of
+ * one role. They refer to steps by label only; `LocalScript` adds each label's event, context and
+ * value when a script is checked.
  *
- * A body is a linked list of `Then` nodes. It ends in `FallThrough` if the enclosing body
- * continues, or in `Done` after a jump, an abort or a return.
+ * A body is a linked list of `Then` nodes, such as `Then<LocalWrite<Ask>, Then<LocalAwait<Reply>,
+ * FallThrough>>`. It ends in `FallThrough` if the enclosing body continues, or in `Done` after a
+ * jump, an abort or a return.
  */
 
 /** A list cell of a body: the instruction `Node`, followed by the body `Next`. */
@@ -35,6 +37,7 @@ export interface LocalAwait<Step> {
   readonly step: Step;
 }
 
+/** A wait for the events of several members of a family, in a `collect` or `distribute`. */
 export interface LocalGather<Step> {
   readonly instruction: "AwaitThreshold";
   readonly step: Step;

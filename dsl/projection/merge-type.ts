@@ -42,6 +42,7 @@ interface NoBranchYet {
   readonly next: "nowhere";
 }
 
+/** The fold behind `MergeBranches`. It gives `NoBranchYet` if every branch is skipped. */
 type MergeFrom<Branches, Role extends string, Next, Env, Back extends string> =
   Branches extends Snoc<infer Init, StepsPart<infer L, infer Steps>>
     ? MergeNext<
@@ -53,6 +54,10 @@ type MergeFrom<Branches, Role extends string, Next, Env, Back extends string> =
       >
     : NoBranchYet;
 
+/**
+ * Merges the `Body` of one more branch into the result so far, `Before`. It passes on a conflict in
+ * either, and skips a body that is only `Jump`.
+ */
 type MergeNext<Before, Body, L extends string, Jump, Env> = Before extends AnyConflictType
   ? Before
   : Body extends AnyConflictType
@@ -84,10 +89,10 @@ type Merge<A, B, L extends string, Env> = A extends OnlyAwaitsAbort
             : NodeA extends Deciding
               ? MergeDecisions<NodeA, NextA, NodeB, NextB, L, Env> extends infer Decided
                 ? [Decided] extends [never]
-                  ? Unite<A, B, L, Env>
+                  ? MergeWaits<A, B, L, Env>
                   : Decided
                 : never
-              : Unite<A, B, L, Env>
+              : MergeWaits<A, B, L, Env>
           : Mismatch<A, B, L>
         : Mismatch<A, B, L>;
 
@@ -118,6 +123,10 @@ type MergeDecisions<NodeA, NextA, NodeB, NextB, L extends string, Env> =
       : never
     : never;
 
+/**
+ * Matches the body of a role that only waits for another role's abort. It merges with any body that
+ * starts with a wait, since the abort interrupts that wait.
+ */
 type OnlyAwaitsAbort = Then<LocalAwaitAbort<string>, Done>;
 
 /**
@@ -154,17 +163,18 @@ type BeginsWaiting<Body> =
             : false
     : false;
 
+/** Prepends `Node` to the body `Next`, or passes `Next` on if it is a conflict. */
 type After<Node, Next> = Next extends AnyConflictType ? Next : Then<Node, Next>;
 
 /**
  * Merges two bodies that start by waiting for the same sender into one external choice with all
  * their alternatives.
  */
-type Unite<A, B, L extends string, Env> =
+type MergeWaits<A, B, L extends string, Env> =
   FirstWaits<A> extends LocalOffer<infer From, infer BranchesA>
     ? FirstWaits<B> extends LocalOffer<infer FromB, infer BranchesB>
       ? [From, FromB] extends [FromB, From]
-        ? United<From, Alternatives<BranchesA, BranchesB, L, Env>>
+        ? OfferOrConflict<From, Alternatives<BranchesA, BranchesB, L, Env>>
         : ConflictType<
             true,
             `it waits for ${LabelsOf<BranchesA>} from ${From}, and in the branch '${L}' for ${LabelsOf<BranchesB>} from ${FromB}`
@@ -172,12 +182,19 @@ type Unite<A, B, L extends string, Env> =
       : Mismatch<A, B, L>
     : Mismatch<A, B, L>;
 
-type United<From extends string, Branches> = [
+/**
+ * The body that is an external choice of `Branches` from the role `From`, or the conflict in one of
+ * them.
+ */
+type OfferOrConflict<From extends string, Branches> = [
   Extract<Branches[keyof Branches], AnyConflictType>,
 ] extends [never]
   ? Then<LocalOffer<From, Branches>, FallThrough>
   : Extract<Branches[keyof Branches], AnyConflictType>;
 
+/**
+ * The union of two tables of bodies by first label. A label that is in both has its bodies merged.
+ */
 type Alternatives<A, B, L extends string, Env> = {
   readonly [K in keyof A | keyof B]: K extends keyof A
     ? K extends keyof B
@@ -225,7 +242,7 @@ type FirstWaitsOf<Node, Next, Body> =
         : NoFirstWait;
 
 type OfferOfAwait<Step, Body> =
-  Step extends Announcing<infer L, infer From> ? OfferOf<From, Known<L, Body>> : NoFirstWait;
+  Step extends RevealingMessage<infer L, infer From> ? OfferOf<From, Known<L, Body>> : NoFirstWait;
 
 type OfferOfLoop<Inner, Body> =
   Inner extends LocalOffer<infer From, infer Branches>
@@ -245,12 +262,13 @@ type OfferOf<From extends string, Branches> = Branches extends infer B
  * Matches a message that can reveal a branch: it is required and has one fixed sender, so it has no
  * options beyond those listed.
  */
-interface Announcing<L extends string, By extends string> {
+interface RevealingMessage<L extends string, By extends string> {
   readonly label: L;
   readonly by: By;
   readonly given: "accept" | "sealed" | "pins";
 }
 
+/** Appends `Next` to every body in `Branches`. */
 type Appended<Branches, Next> = Next extends FallThrough
   ? Branches
   : { readonly [K in keyof Branches]: Append<Branches[K], Next> };
@@ -265,13 +283,14 @@ type Mismatch<A, B, L extends string> = ConflictType<
     : B extends FallThrough | Then<LocalAgain<string>, Done>
       ? false
       : true,
-  `${Doing<A>}, and in the branch '${L}' ${Doing<B>}`
+  `${DescribeBody<A>}, and in the branch '${L}' ${DescribeBody<B>}`
 >;
 
-type Doing<Body> =
-  Body extends Then<infer Node, unknown> ? DoingNode<Node> : "it has nothing more to do";
+/** Describes the first instruction of `Body` for an error message, such as `"it sends 'Ask'"`. */
+type DescribeBody<Body> =
+  Body extends Then<infer Node, unknown> ? DescribeNode<Node> : "it has nothing more to do";
 
-type DoingNode<Node> = Node extends {
+type DescribeNode<Node> = Node extends {
   readonly instruction: "AwaitEvent" | "AwaitThreshold";
   readonly step: { readonly by: infer From extends string };
 }
@@ -340,16 +359,17 @@ export type MergeFault<
   Rest extends SessionRest,
 > = [UnmergedRoles<H, Branches, By>] extends [never]
   ? never
-  : [FaultHere<Branches, UnmergedRoles<H, Branches, By>>] extends [never]
+  : [DefiniteFault<Branches, UnmergedRoles<H, Branches, By>>] extends [never]
     ? Rest["next"] extends Ended
       ? ConflictOf<
           Snoc<Nil, ChoiceStep<Rest["label"], By, Branches>>,
           UnmergedRoles<H, Branches, By>
         >
       : never
-    : FaultHere<Branches, UnmergedRoles<H, Branches, By>>;
+    : DefiniteFault<Branches, UnmergedRoles<H, Branches, By>>;
 
-type FaultHere<Branches, Role extends string> = Role extends string
+/** The error message for each `Role` that has a definite conflict in `Branches`. */
+type DefiniteFault<Branches, Role extends string> = Role extends string
   ? MergeFrom<Branches, Role, FallThrough, Outside, never> extends ConflictType<true, infer Why>
     ? MergeError<Role, Why>
     : never

@@ -1,15 +1,19 @@
 /**
- * Merging: one local behaviour for a role that does not know which of two branches is taken, until
- * an event tells it (the full merge ⊔ of Deniélou, Yoshida, "Dynamic multirole session types",
- * POPL 2011, §3.2, on lists of instructions).
+ * Merges a role's behaviours in two branches into one. The role does not know which branch was
+ * taken, so it must behave the same in both until an event tells it. This is the full merge ⊔ of
+ * Deniélou and Yoshida, "Dynamic multirole session types" (POPL 2011), §3.2, on lists of
+ * instructions.
  *
- *     L ⊔ L                    =  L
- *     A . L ⊔ A . M            =  A . (L ⊔ M)
- *     p&{ A | B } ⊔ p&{ B | C } =  p&{ A | B ⊔ B | C }    where `p?A . L` stands for p&{ p?A . L }
- *     +{ Lᵢ } ⊔ +{ Mᵢ }        =  +{ Lᵢ ⊔ Mᵢ }            one and the same decision
- *     p?abort ⊔ L              =  L                       L begins with a wait: an abort wakes it
- *     p?abort ⊔ ε              =  ε                       in a parallel block that a wait follows
- *     L ⊔ M                    =  a clash                 else
+ * `p?A` waits for A from p, `p&{ … }` is a choice that p's next message decides, `+{ … }` is the
+ * role's own decision, and ε is the empty body.
+ *
+ *     L ⊔ L                     =  L
+ *     A . L ⊔ A . M             =  A . (L ⊔ M)
+ *     p&{ A | B } ⊔ p&{ B | C } =  p&{ A | B ⊔ B | C }   `p?A . L` counts as p&{ p?A . L }
+ *     +{ Lᵢ } ⊔ +{ Mᵢ }         =  +{ Lᵢ ⊔ Mᵢ }           if both are the same decision
+ *     p?abort ⊔ L               =  L                     if L starts with a wait
+ *     p?abort ⊔ ε               =  ε                     in a parallel block that a wait follows
+ *     L ⊔ M                     =  a clash               otherwise
  */
 import type { SameCode } from "../model/code.ts";
 import type { Clash, ConflictReason } from "./conflict.ts";
@@ -75,7 +79,7 @@ function mergeRests<Code>(
   if (left === undefined || right === undefined || left.from !== right.from) {
     return { clash: clashOf(a[0], b[0]) };
   }
-  return unite(left, right, merging);
+  return mergeExternalChoices(left, right, merging);
 }
 
 /**
@@ -187,7 +191,12 @@ export function followedBy<Code>(
   }
 }
 
-function unite<Code>(a: Alternatives<Code>, b: Alternatives<Code>, merging: Merging): Merged<Code> {
+/** Merges two external choices from the same sender into one with the alternatives of both. */
+function mergeExternalChoices<Code>(
+  a: Alternatives<Code>,
+  b: Alternatives<Code>,
+  merging: Merging,
+): Merged<Code> {
   const bodies = new Map(a.bodies);
   for (const [label, body] of b.bodies) {
     const other = bodies.get(label);

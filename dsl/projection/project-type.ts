@@ -1,7 +1,10 @@
 /**
- * Projection at the type level, by the rules listed at the top of `project.ts`. Both
- * implementations list their cases in the same order. The scripts that `project.ts` generates are
- * type-checked against the result of this one.
+ * Projection at the type level: computes one role's instructions (its local type) from the steps of
+ * a choreography, by the rules listed at the top of `project.ts`. Both implementations list their
+ * cases in the same order, and the scripts that `project.ts` generates are type-checked against the
+ * result of this one.
+ * `Next` is the continuation, the already projected instructions that follow. `Env` is an
+ * `EnvType`. Any result can be a `ConflictType` instead of a body.
  */
 import type {
   AbortStep,
@@ -113,6 +116,7 @@ export interface EnvType<Loops, Staying extends string> {
   readonly staying: Staying;
 }
 
+/** The environment at the top level, outside any loop. */
 export type Outside = EnvType<Nil, never>;
 
 /**
@@ -138,6 +142,7 @@ export type ProjectSteps<Steps, Role extends string, Next, Env> = Steps extends 
         : ProjectBefore<ProjectComposite<Step, Role, Next, Env>, Init, Role, Env>
       : Next;
 
+/** Continues the fold with the earlier steps `Init`, unless `Body` is a conflict. */
 type ProjectBefore<Body, Init, Role extends string, Env> = Body extends AnyConflictType
   ? Body
   : ProjectSteps<Init, Role, Body, Env>;
@@ -209,6 +214,7 @@ type CalleeRole<Players, Role extends string> = {
 }[keyof Players] &
   string;
 
+/** Projects a choice, loop, jump, parallel or abort, and prepends it to `Next`. */
 type ProjectComposite<Step, Role extends string, Next, Env> =
   Step extends ChoiceStep<infer L, infer By, infer Branches>
     ? Step extends { readonly only: true }
@@ -286,6 +292,10 @@ type Follow<L extends string, Branches, Role extends string, Next, Env> =
         : never
     : never;
 
+/**
+ * Merges the branches with `Next` appended to each. If `Next` is empty, that cannot help, and the
+ * earlier conflict `Apart` stands.
+ */
 type MergeJoined<
   Apart,
   L extends string,
@@ -300,6 +310,10 @@ type MergeJoined<
  */
 type FirstName<L extends string> = L extends `${infer First} | ${string}` ? First : L;
 
+/**
+ * Projects the loop `L`. It tries the body alone, and copies `Next` into it only if that gives a
+ * conflict.
+ */
 type ProjectRec<L extends string, Most, Steps, Role extends string, Next, Env> =
   ProjectSteps<
     Steps,
@@ -318,6 +332,7 @@ type ProjectRec<L extends string, Most, Steps, Role extends string, Next, Env> =
       : Append<AsLoop<L, Most, Apart>, Next>
     : never;
 
+/** Wraps `Body` in the loop `L` if it jumps back to it, and otherwise leaves it as it is. */
 type AsLoop<L extends string, Most, Body> =
   Mentions<Body, L> extends true ? Then<LocalLoop<L, Most, Body>, FallThrough> : Body;
 
@@ -370,6 +385,10 @@ type ProjectRace<L extends string, Blocks, First extends string, Role extends st
       : never
     : Next;
 
+/**
+ * Prepends the role's projected `Blocks` to `Next`: nothing if it has none, a single block inline,
+ * and otherwise a fork.
+ */
 type ProjectParallel<L extends string, Blocks, Next> = Blocks extends AnyConflictType
   ? Blocks
   : [keyof Blocks] extends [never]
@@ -391,6 +410,7 @@ type TakesPart<Steps, Role extends string, Inside extends string> =
       : TakesPart<Init, Role, Inside>
     : false;
 
+/** `true` if `Role` acts or waits in the single `Step`, including the steps nested in it. */
 export type ActsIn<Step, Role extends string, Inside extends string> =
   Step extends ChoiceStep<string, infer By, infer Branches>
     ? Role extends By

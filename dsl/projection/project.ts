@@ -1,33 +1,36 @@
 /**
- * Projection by value: what one role does of a global type, G↾r (Honda, Yoshida, Carbone,
- * "Multiparty asynchronous session types", POPL 2008, §4.2), as a right fold: each step is put
- * before the instructions that follow it. Local types are written as `localText` writes them.
+ * Projection: computes the instructions of one role r from the global type G, written G↾r (Honda,
+ * Yoshida and Carbone, "Multiparty asynchronous session types", POPL 2008, §4.2). It is a right
+ * fold, in which each step prepends its instructions to those that follow it.
  *
- *     (broadcast A by p . G)↾r       =  !A . G↾r                    r = p
- *                                       p?A . G↾r                   else
- *     (send A by p to q . G)↾r       =  !A . G↾r                    r = p
- *                                       p?A . G↾r                   r = q
- *                                       G↾r                         else
- *     (collect A by p . G)↾r         =  !A . p?A* . G↾r             r = p
- *                                       p?A* . G↾r                  else
- *     (distribute A by p to q . G)↾r =  !A where r = p, then p?A* where r = q, then G↾r
- *     (A at p . G)↾r                 =  A . G↾r                     r = p, or p is everyone
- *                                       G↾r                         else
- *     (choice by p { Gᵢ } . G)↾r     =  +{ Gᵢ↾r } . G↾r             r = p, or p is everyone
- *                                       (G₁↾r ⊔ … ⊔ Gₙ↾r) . G↾r     else: see `merge`
- *     (rec X { G₁ } . G)↾r           =  rec X { G₁↾r } . G↾r        r takes part in G₁
- *                                       G↾r                         else
+ * `!A` sends A, `p?A` waits for A from p, `p?A*` waits for the members of the family p, `+{ … }` is
+ * the role's own decision, and ⊔ is the merge of `merge.ts`.
+ *
+ *     (broadcast A by p . G)↾r       =  !A . G↾r                    if r = p
+ *                                       p?A . G↾r                   otherwise
+ *     (send A by p to q . G)↾r       =  !A . G↾r                    if r = p
+ *                                       p?A . G↾r                   if r = q
+ *                                       G↾r                         otherwise
+ *     (collect A by p . G)↾r         =  !A . p?A* . G↾r             if r = p
+ *                                       p?A* . G↾r                  otherwise
+ *     (distribute A by p to q . G)↾r =  !A if r = p, then p?A* if r = q, then G↾r
+ *     (A at p . G)↾r                 =  A . G↾r                     if r = p, or p is everyone
+ *                                       G↾r                         otherwise
+ *     (choice by p { Gᵢ } . G)↾r     =  +{ Gᵢ↾r } . G↾r             if r = p, or p is everyone
+ *                                       (G₁↾r ⊔ … ⊔ Gₙ↾r) . G↾r     otherwise
+ *     (rec X { G₁ } . G)↾r           =  rec X { G₁↾r } . G↾r        if r takes part in G₁
+ *                                       G↾r                         otherwise
  *     (again X)↾r                    =  X
  *     (( G₁ || … || Gₙ ) . G)↾r      =  ( G₁↾r || … || Gₙ↾r ) . G↾r
- *     (first ( Gᵢ ) . G)↾r           =  first ( Gᵢ↾r ) . G↾r        r takes part in some Gᵢ
- *                                       G↾r                         else
- *     (call A with roles . G)↾r      =  A . G↾r                     r plays in it
- *                                       G↾r                         else
- *     (abort by p)↾r                 =  abort                       r = p
- *                                       p?abort                     else
+ *     (first ( Gᵢ ) . G)↾r           =  first ( Gᵢ↾r ) . G↾r        if r takes part in some Gᵢ
+ *                                       G↾r                         otherwise
+ *     (call A with roles . G)↾r      =  A . G↾r                     if r plays a role in A
+ *                                       G↾r                         otherwise
+ *     (abort by p)↾r                 =  abort                       if r = p
+ *                                       p?abort                     otherwise
  *
- * `Project` computes the same in the type system; both treat their cases in the same order, and a
- * generated script, made by this one, must satisfy the other.
+ * The type `Project` applies the same rules, in the same order, in the type system. Each script
+ * that is generated from this file's result is type-checked against it.
  */
 import { sameCode } from "../model/code.ts";
 import type { SameCode } from "../model/code.ts";
@@ -146,6 +149,10 @@ function projectRec<Code>(
   return joined.conflict === undefined ? { body: loop(joined.body) } : joined;
 }
 
+/**
+ * Projects parallel blocks or a race. The role's `Fork` has only the blocks in which it has steps.
+ * Outside a race, a single such block is inlined.
+ */
 function projectParallel<Code>(
   step: Parallel<Code>,
   next: ProjectedBody<Code>,

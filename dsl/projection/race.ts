@@ -1,6 +1,9 @@
 /**
- * Computes the fields that turn a script's `Fork` instruction into a race: `first`, `stride` and
- * `trailing`.
+ * Computes the fields that turn a script's `Fork` instruction into a race, in which only the first
+ * block to end counts. `first` is the arbiter, the role that records the winner. `stride` is how
+ * many iteration numbers one run of the race reserves, so that roles which stop at different points
+ * stay aligned. `trailing` lists the blocks that can win before this role has finished its steps in
+ * them.
  */
 import { isEventStep, ownerOf, partsOf, receiversOf } from "../model/global.ts";
 import type { GlobalStep, Race, RolesOf, Steps } from "../model/global.ts";
@@ -17,7 +20,7 @@ export function raceFields<Code>(
   const { first, blocks } = race;
   const roles = Object.keys(global.roles);
   const trailing = blocks
-    .filter(({ steps }) => role !== first && unawaited(steps, first, roles).includes(role))
+    .filter(({ steps }) => role !== first && rolesNotAwaited(steps, first, roles).includes(role))
     .map(({ label }) => label);
   return { first, stride: strideOf(race), ...(trailing.length > 0 && { trailing }) };
 }
@@ -43,9 +46,10 @@ function iterationsIn(steps: Steps<unknown>, times = 1): number {
 
 /**
  * Returns the roles that have a step which the arbiter may not wait for, even indirectly through
- * other roles.
+ * other roles. It walks backwards from `later`, the roles whose next steps the arbiter does wait
+ * for.
  */
-function unawaited(
+function rolesNotAwaited(
   steps: Steps<unknown>,
   arbiter: string,
   roles: readonly string[],
@@ -56,7 +60,7 @@ function unawaited(
     if (step.verb === "again") awaited = [arbiter];
     if (partsOf(step).length > 0) {
       const inside = partsOf(step).flatMap((part) =>
-        unawaited(part.steps, arbiter, roles, awaited),
+        rolesNotAwaited(part.steps, arbiter, roles, awaited),
       );
       awaited = [arbiter];
       return inside;

@@ -1,6 +1,10 @@
 /**
  * Computes the type of the script that implements a local type, instruction by instruction. It
  * resolves each label to its event, context and value types.
+ * `C` holds those types: `C["own"]` is the context of the role's own functions, `C["all"]` that of
+ * an `accept` which several roles run, and `C["same"]` that of a function whose result must be
+ * equal on all devices. `Given` is the union of a step's option names, such as
+ * `"accept" | "sealed"`.
  */
 import type { Accept, Addressee, Awaitable } from "../model/action.ts";
 import type { AnyAmount, Delay } from "../model/amount.ts";
@@ -93,6 +97,7 @@ export interface LocalScript<L extends AnyLocalType> {
 
 type AnyLocalType = LocalType<string, string, AbortEvent, unknown, AnyContexts>;
 
+/** Converts the linked list `Body` to a tuple of script nodes. `Before` is the accumulator. */
 type Nodes<Body, C extends AnyContexts, Before extends readonly unknown[] = []> =
   Body extends Then<infer Node, infer Next>
     ? Nodes<Next, C, [...Before, NodeOf<Node, C>]>
@@ -201,6 +206,10 @@ interface NodeCases<Node, C extends AnyContexts> {
     : never;
 }
 
+/**
+ * The fields of a call that depend on `each`. A member of the family `Each` runs one optional
+ * session, and any other `Role` waits for a quorum of them.
+ */
 type Collecting<Given, Each, Role, C extends AnyContexts> = [Each] extends [never]
   ? Absent<Given, "onTimeout", "onAbort"> & { readonly each?: never }
   : Role extends Each
@@ -211,6 +220,10 @@ type Collecting<Given, Each, Role, C extends AnyContexts> = [Each] extends [neve
         readonly within: C["amount"];
       } & Absent<Given, "onTimeout", "onTimeout">;
 
+/**
+ * The `inputs` field of a call: a function that returns the callee's `Device` if `Role` has inputs,
+ * and otherwise forbidden.
+ */
 type InputsField<Given, Role extends string, Device, C extends AnyContexts> = [
   Given & `${"inputs" | "passed"} ${Role}`,
 ] extends [never]
@@ -223,6 +236,7 @@ interface Combining<Unblinds> extends WithGiven {
   readonly unblinds?: Unblinds;
 }
 
+/** The `WriteToLedger` node of the sender of `Step`. */
 type Writing<Step, C extends AnyContexts> =
   Step extends BroadcastStep<infer L, string, infer Given>
     ? WriteToAll<L, SentEvent<EventAt<C, L>>, C["own"]> &
@@ -277,6 +291,10 @@ interface WriteToEach<
  */
 type SentEvent<E> = E extends OfPin<string> ? typeof Pinned : E;
 
+/**
+ * The `pins` field: the label of the collect whose contributions the event `E` fixes, or forbidden
+ * if `E` is not a pin.
+ */
 type Pinning<E> =
   E extends OfPin<infer Of extends string> ? { readonly pins: Of } : { readonly pins?: never };
 
@@ -312,6 +330,7 @@ type SendDeadline<Given, C extends AnyContexts> = "onTimeout" extends Given
 
 type Naming<Given, Context> = "only" extends Given ? WithName<Context> : WithoutName;
 
+/** The fields of a step with `only`, which selects the family member that sends or decides. */
 interface WithName<Context> {
   readonly only: (context: Context) => string;
   readonly agreed: readonly string[];
@@ -324,6 +343,7 @@ interface WithoutName {
 
 type Sealing<Given, To extends string> = "sealed" extends Given ? WithSealTo<To> : WithoutSealTo;
 
+/** The `AwaitEvent` node of a receiver of a `broadcast` or `send`. */
 type Awaiting<Step, C extends AnyContexts> =
   Step extends BroadcastStep<infer L, infer By, never>
     ? PlainAwait<By, L, EventAt<C, L>, C["amount"]>
@@ -340,6 +360,7 @@ type Awaiting<Step, C extends AnyContexts> =
               Selecting<Given, C["same"]>
           : never;
 
+/** The `AwaitThreshold` node of a receiver of a `collect` or `distribute`. */
 type Gathering<Step, C extends AnyContexts> =
   Step extends CollectStep<infer L, infer By, infer Count extends AnyAmount, never>
     ? PlainThreshold<By, L, EventAt<C, L>, Count, C["amount"]>
@@ -385,6 +406,10 @@ type BodiesOf<Bodies, C extends AnyContexts> = {
   readonly [K in keyof Bodies]: Nodes<Bodies[K], C>;
 };
 
+/**
+ * The option fields of a wait, each required if it is in `Given` and otherwise forbidden. `Mine` is
+ * true if each receiver gets its own event.
+ */
 type Options<Given, Mine, E extends AnyEvent, Context> = ("sealed" extends Given
   ? WithSeal
   : WithoutSeal) &
@@ -396,6 +421,7 @@ type Options<Given, Mine, E extends AnyEvent, Context> = ("sealed" extends Given
 type ToAll<Given, E extends AnyEvent, Context> = Options<Given, false, E, Context> &
   ("accept" extends Given ? WithGiven : WithoutGiven);
 
+/** The field `Name: "absent"`, required if `Mark` is in `Given` and otherwise forbidden. */
 type Absent<Given, Mark, Name extends string> = Mark extends Given
   ? { readonly [N in Name]: "absent" }
   : { readonly [N in Name]?: never };

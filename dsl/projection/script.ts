@@ -1,6 +1,7 @@
 /**
  * The format of a script: the list of instructions that the interpreter runs for one role. The
- * compiler checks each generated script against its local type, field by field.
+ * compiler checks each generated script against its local type, field by field. In the node types,
+ * `L` is the step's label, `E` its event, and `Context` the argument of its function.
  */
 import type { AnyAccept, Awaitable } from "../model/action.ts";
 import type { AnyAmount, Delay } from "../model/amount.ts";
@@ -361,6 +362,7 @@ interface Selection {
   readonly agreed?: readonly string[];
 }
 
+/** The fields of a message that select who sends or receives it, or which events count. */
 interface Naming extends Selection {
   /** Label of the collect whose events the step pins. */
   readonly pins?: string;
@@ -483,7 +485,11 @@ export interface Script {
   readonly dates?: Readonly<Record<string, StepDate>>;
 }
 
-/** A role's part in a stream. The steps after the loop count as part of it. @tier internal */
+/**
+ * A role's part in a stream: an unbounded loop that runs in segments, each a session of its own, so
+ * that old events can be forgotten. The steps after the loop count as part of it.
+ * @tier internal
+ */
 export interface Stream {
   readonly loop: string;
   /** The number of iterations in a segment. */

@@ -48,9 +48,12 @@ function nodesOf<Code>(step: PlainStep<Code>, env: Env<Code>): ProjectedBody<Cod
     case "collect": {
       const { label, by: from, event, atLeast, within, payload } = step;
       const wait = { instruction: "AwaitThreshold", label, from, event, atLeast, within } as const;
-      const gather = { ...wait, ...optional(step, commonAt(step, env)) };
+      const gather = { ...wait, ...waitOptions(step, commonAt(step, env)) };
       if (role === from)
-        return [{ instruction: "WriteToLedger", label, event, payload, ...durable(step) }, gather];
+        return [
+          { instruction: "WriteToLedger", label, event, payload, ...effectFields(step) },
+          gather,
+        ];
       return [gather];
     }
     case "distribute": {
@@ -60,7 +63,7 @@ function nodesOf<Code>(step: PlainStep<Code>, env: Env<Code>): ProjectedBody<Cod
         label,
         event,
         payload,
-        ...durable(step),
+        ...effectFields(step),
       } as const;
       const wait = { instruction: "AwaitThreshold", label, from, event, atLeast, within } as const;
       const isOpen = atLeast !== "all" || step.onTimeout !== undefined;
@@ -70,13 +73,13 @@ function nodesOf<Code>(step: PlainStep<Code>, env: Env<Code>): ProjectedBody<Cod
         ...wait,
         ...(sealed && { sealed }),
         addressed: true,
-        ...optional(step),
+        ...waitOptions(step),
       } as const;
       return [...(role === from ? [given] : []), ...(role === to ? [taken] : [])];
     }
     case "local": {
       const { label, at, action, combines, unblinds } = step;
-      const compute = { instruction: "Compute", label, action, ...durable(step) } as const;
+      const compute = { instruction: "Compute", label, action, ...effectFields(step) } as const;
       if (at !== everyone) return role === at ? [compute] : [];
       return [{ ...compute, ...agreedAt(step, env), ...present({ combines, unblinds }) }];
     }
@@ -101,7 +104,7 @@ function projectBroadcast<Code>(step: Broadcast<Code>, env: Env<Code>): Projecte
   const pins = present({ pins: step.pins });
   const named = memberSelection(step, env);
   const failover = present({ failover: step.failover });
-  const wait = { within, ...named, ...optional(step, commonAt(step, env)), ...failover };
+  const wait = { within, ...named, ...waitOptions(step, commonAt(step, env)), ...failover };
   if (env.role !== from)
     return [{ instruction: "AwaitEvent", label, from, event, ...pins, ...wait }];
   const write = {
@@ -109,7 +112,7 @@ function projectBroadcast<Code>(step: Broadcast<Code>, env: Env<Code>): Projecte
     label,
     event,
     payload,
-    ...durable(step),
+    ...effectFields(step),
     ...present({ commits: step.commits }),
     ...pins,
   } as const;
@@ -117,13 +120,17 @@ function projectBroadcast<Code>(step: Broadcast<Code>, env: Env<Code>): Projecte
   return [{ ...write, ...(only === undefined ? sendDeadline(step) : wait) }];
 }
 
-interface Durable<Code> {
+interface EffectOptions<Code> {
   readonly once?: true;
   readonly undo?: Code;
   readonly retry?: Code;
 }
 
-function durable<Code>({ once, undo, retry }: Durable<Code>): Durable<Code> {
+/**
+ * Returns the fields of a step that govern its side effects: `once`, `undo` and `retry`. An `undo`
+ * implies `once`.
+ */
+function effectFields<Code>({ once, undo, retry }: EffectOptions<Code>): EffectOptions<Code> {
   return {
     ...(undo === undefined ? present({ once }) : { once: true, undo }),
     ...(retry !== undefined && { retry }),
@@ -145,18 +152,18 @@ function projectSend<Code>(step: Send<Code>, env: Env<Code>): ProjectedBody<Code
       label,
       event,
       payload,
-      ...durable(step),
+      ...effectFields(step),
       ...present({ commits: step.commits }),
     } as const;
     const more = { ...(sealed && { sealedTo: to }), ...(each && { toEach: to }) };
     const late = step.only === undefined ? sendDeadline(step) : {};
     // If a family sends to itself, the receiving members wait at the write instruction.
-    const wait = from === to ? { within, ...mine, ...optional(step) } : late;
+    const wait = from === to ? { within, ...mine, ...waitOptions(step) } : late;
     return [{ ...write, ...memberSelection(step, env), ...more, ...wait }];
   }
   if (env.role !== to) return [];
   const wait = { instruction: "AwaitEvent", label, from, event, within } as const;
-  return [{ ...wait, ...memberSelection(step, env), ...mine, ...optional(step) }];
+  return [{ ...wait, ...memberSelection(step, env), ...mine, ...waitOptions(step) }];
 }
 
 /**
@@ -174,7 +181,7 @@ function memberSelection<Code>(step: Broadcast<Code> | Send<Code>, env: Env<Code
   };
 }
 
-interface Optional<Code> {
+interface WaitOptions<Code> {
   readonly onTimeout?: "absent";
   readonly accept?: Code;
 }
@@ -183,10 +190,10 @@ interface Optional<Code> {
  * Returns the fields `onTimeout` and `accept` of a wait.
  * @param given the labels of the values that `accept` receives, if several roles run it
  */
-function optional<Code>(
-  { onTimeout, accept }: Optional<Code>,
+function waitOptions<Code>(
+  { onTimeout, accept }: WaitOptions<Code>,
   given?: Given,
-): Optional<Code> & Partial<Given> {
+): WaitOptions<Code> & Partial<Given> {
   return { ...present({ onTimeout, accept }), ...(accept !== undefined && given) };
 }
 

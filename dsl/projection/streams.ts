@@ -1,6 +1,7 @@
 /**
- * Decides whether a stream can run in segments, and how each role finds a segment's end. A segment is a session of its
- * own, with a fixed number of iterations. Devices forget old segments, which keeps their memory bounded.
+ * Decides whether a stream (an unbounded loop) can run in segments, and how each role finds a
+ * segment's end. A segment is a session of its own, with a fixed number of iterations. Devices
+ * forget old segments, which keeps their memory bounded.
  */
 import { allSteps, canBeMissing, goesOn, ownerOf, partsOf } from "../model/global.ts";
 import type { GlobalStep, GlobalType, Rec, Steps } from "../model/global.ts";
@@ -48,17 +49,21 @@ interface Site<Code> {
   readonly isRaced?: boolean;
 }
 
-const CALL_IT = "Put the stream into a choreography of its own, and call that";
+const CALL_ADVICE = "Put the stream into a choreography of its own, and call that";
 
-const known = new WeakMap<object, Plans<never>>();
+const planCache = new WeakMap<object, Plans<never>>();
 
 /** The streams that a role runs in segments. */
 export function streamsOf<Code>(global: GlobalType<Code>, role: string): readonly Stream[] {
-  const plans = known.get(global) ?? { ...planStreams(global), obstacles: [] };
-  known.set(global, plans);
+  const plans = planCache.get(global) ?? { ...planStreams(global), obstacles: [] };
+  planCache.set(global, plans);
   return plans.streams.get(role) ?? [];
 }
 
+/**
+ * Returns each role's plan for the streams that can run in segments, and the obstacle for each of
+ * the others.
+ */
 export function planStreams<Code>(
   global: GlobalType<Code>,
   isStream = (rec: Rec<Code>): boolean => rec.atMost === UNTIL_CANCELLED,
@@ -121,7 +126,7 @@ function obstacleAt<Code>(site: Site<Code>, streams: readonly Site<Code>[]): Rea
     earlier && `'${earlier.label}' is also a step before it`,
     held !== undefined && `it runs under the lock '${held}'`,
   ].find((reason) => typeof reason === "string");
-  if (what !== undefined) return { what, todo: CALL_IT };
+  if (what !== undefined) return { what, todo: CALL_ADVICE };
   if (reader !== undefined)
     return {
       what: `'${reader.label}' reads the events of '${sourceOf(reader)}', a step before it`,

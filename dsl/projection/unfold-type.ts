@@ -20,8 +20,9 @@ import type { MergeBranches, WaitsAfter } from "./merge-type.ts";
 import type { EnvType, Outside, ProjectSteps } from "./project-type.ts";
 
 /**
- * A loop that encloses the current position. `Complete` is true if the steps being projected extend
- * to the end of its body. `Unfolded` is `"no"`, `"under way"`, or the projected copy of its body.
+ * A loop that encloses the current position, with its label `L`, bound `Most`, body `Steps`,
+ * continuation `Next` and outer `Env`. `Complete` is true if the steps being projected extend to
+ * the end of its body. `Unfolded` is `"no"`, `"under way"`, or the projected copy of its body.
  */
 interface AroundLoop<L extends string, Most, Steps, Next, Env, Complete extends boolean, Unfolded> {
   readonly label: L;
@@ -79,7 +80,8 @@ type GoBackIn<L extends string, Loops> =
 
 /**
  * Retries the merge of the choice `L` with the innermost loop unfolded, then the innermost two, and
- * so on. It gives `Failed` if no attempt succeeds.
+ * so on. `Left` lists the loops not yet tried, and `Names` those already chosen. It gives the
+ * original conflict `Failed` if no attempt succeeds.
  */
 export type FollowUnfolded<
   L extends string,
@@ -105,6 +107,7 @@ export type FollowUnfolded<
 
 type FirstLabelOf<L extends string> = L extends `${infer Name} | ${string}` ? Name : L;
 
+/** One attempt of `FollowUnfolded`: the merge of `Branches` with the loops `Names` unfolded. */
 type Unrolled<L extends string, Branches, Role extends string, Next, Env, Names extends string> =
   Env extends EnvType<infer Loops, infer Staying>
     ? UnfoldLoops<Loops, Names, L, Role> extends infer Unfolded

@@ -1,6 +1,10 @@
 /**
  * The bracket handling of the type-level session parser in `parse-type.ts`: its stack frames, and
  * the transitions at `|`, `||`, `}` and `)`.
+ * `R` is the remaining input, `Items` the current sequence, `Seen` the labels in use, `Bound` the
+ * enclosing loops, and `F` the top frame of the stack. `Last` is the part that has just ended, and
+ * `Done` the list of finished parts. When a frame is taken apart, `Up` is its saved items and `U`
+ * the frame below.
  */
 import type { Nil, Snoc } from "../model/global-type.ts";
 import type { AllContinue, SomeContinue } from "./exits-type.ts";
@@ -86,6 +90,10 @@ type EndPart<W extends string, R extends string, Last, Seen extends string, F> =
       ? EndBrace<R, Last, Seen, F>
       : EndParallel<R, Last, Seen, F>;
 
+/**
+ * Handles `|`: stores the finished branch, and parses the next with only the labels from before the
+ * choice in use.
+ */
 type NextBranch<R extends string, Last, Seen extends string, F> =
   F extends OpenBracket<
     "choice",
@@ -108,6 +116,7 @@ type NextBranch<R extends string, Last, Seen extends string, F> =
       ? Wrong<Name extends "first" ? "barInRace" : "barInParallel">
       : Wrong<"strayBar">;
 
+/** Handles `||`: stores the finished block, and parses the next with all labels so far in use. */
 type NextBlock<R extends string, Last, Seen extends string, F> =
   F extends OpenBracket<
     "parallel",
@@ -128,6 +137,7 @@ type NextBlock<R extends string, Last, Seen extends string, F> =
       >
     : Wrong<"strayBars">;
 
+/** Handles `}`, which closes a loop or a choice. */
 type EndBrace<R extends string, Last, Seen extends string, F> =
   F extends OpenBracket<"rec", infer N, Nil, string, string, infer Up, infer B, infer U>
     ? AfterComposite<

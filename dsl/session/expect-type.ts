@@ -29,19 +29,26 @@ import type {
 } from "./tree-type.ts";
 
 /**
- * The label argument that each verb accepts in this state: `Label` if the verb fits the form `F`,
- * and otherwise an error message. `told` is for `broadcast`, `sent` for `send`, `star` for
- * `collect` and `dealt` for `distribute`. As an interface, it is computed once per step rather than
- * in every compiler pass.
+ * The members of a state that follow from its step's label and form `F`, such as `"step"`,
+ * `"star?"` or `"choice"`. For each verb it has the type of the label argument: `Label` if the verb
+ * fits, and otherwise an error message. For `Vote*`, `star` is `"Vote"`, while `sent` says to use
+ * `collect` or `distribute`. As an interface, it is computed once per step rather than in every
+ * compiler pass.
  */
 interface LabelsByVerb<Label extends string, F extends Form> {
   readonly label: Label;
   readonly form: F;
+  /** The label argument of `broadcast`. */
   readonly told: LabelFor<Label, F, "step" | "step?" | "first">;
+  /** The label argument of `send`. */
   readonly sent: LabelFor<Label, F, "step" | "step?" | "first">;
+  /** The label argument of `local`, `wait`, `check`, `acquire` and `release`. */
   readonly step: LabelFor<Label, F, "step">;
+  /** The label argument of a `call` without `each`. */
   readonly called: LabelFor<Label, F, "step" | "step?">;
+  /** The label argument of `collect`, and of a `call` with `each`. */
   readonly star: LabelFor<Label, F, "star" | "star?">;
+  /** The label argument of `distribute`. */
   readonly dealt: LabelFor<Label, F, "star" | "star?">;
   readonly choice: LabelFor<Label, F, "choice">;
   readonly rec: LabelFor<Label, F, "rec">;
@@ -49,21 +56,32 @@ interface LabelsByVerb<Label extends string, F extends Form> {
   readonly parallel: LabelFor<Label, F, "parallel" | "race">;
   readonly abort: LabelFor<Label, F, "abort">;
   /**
-   * The type of the option `onTimeout`: `"absent"` for an optional step, and otherwise an error
-   * message.
+   * The type of the options `onTimeout` and `onAbort`: `"absent"` for an optional step, and
+   * otherwise an error message.
    */
   readonly late: F extends `${string}?`
     ? "absent"
     : NeverMissing<F extends "star" ? `${Label}*` : Label>;
-  /** The step's label if it is optional, and otherwise `never`. */
+  /**
+   * The step's label if it is optional, and otherwise `never`. An optional step's value can differ
+   * between devices, so a verb adds this to `Views`.
+   */
   readonly missing: F extends `${string}?` ? Label : never;
   /** `"onTimeout"` if the step is optional, which the role's script must then also say. */
   readonly option: F extends `${string}?` ? "onTimeout" : never;
+  /**
+   * The type to add to the step's value: `undefined` if the step is optional, and otherwise
+   * `never`.
+   */
   readonly absence: F extends `${string}?` ? undefined : never;
   /** The options that a message step requires in this state. */
   readonly needs: NeedsOf<F>;
   /** The options that `collect` and `distribute` require in this state. */
   readonly counted: NeedsOf<F> | "atLeast";
+  /**
+   * The extra option that a `call` without `each` requires: `"onAbort"` if the step is optional,
+   * and otherwise `never`.
+   */
   readonly orAbort: F extends `${string}?` ? "onAbort" : never;
 }
 
@@ -73,9 +91,10 @@ type Needs = "by" | "within";
 type NeedsOf<F extends Form> = Needs | (F extends `${string}?` ? "onTimeout" : never);
 
 /**
- * The state that expects the plain step `L`, followed by `Tail` and then `End`. `next` is evaluated
- * lazily, so the compiler never compares the whole session type at once. The members of
- * `LabelsByVerb` are written out for speed, since this is the most common state.
+ * The state that expects the plain step `L`. `Tail` holds the items after it, and `End` is the
+ * state after those. `next` is evaluated lazily, so the compiler never compares the whole session
+ * type at once. The members, which `LabelsByVerb` and `SessionRest` describe, are written out for
+ * speed, since this is the most common state.
  * @tier internal
  */
 export interface ExpectStep<in out L extends string, in out Tail, in out End> {
@@ -251,11 +270,17 @@ export interface PartEnded extends LabelsByVerb<
 
 /** Any state: the remainder of a session type. @tier internal */
 export interface SessionRest extends LabelsByVerb<string, Form> {
+  /** The state after this step. */
   readonly next: SessionRest;
+  /** The role that must take the step, or `string` if the session type leaves it open. */
   readonly by: string;
+  /** The receiver that the long form names, or `unknown`. */
   readonly to: unknown;
+  /** The role mapping of a call that the long form names, or `unknown`. */
   readonly roles: unknown;
+  /** The event's name that the long form gives, or `string`. */
   readonly event: string;
+  /** The branches, blocks or loop body, as a list of `ItemsPart`. It is `Nil` for a simple step. */
   readonly parts: unknown;
 }
 
@@ -325,6 +350,10 @@ export interface Cons<Head, Tail> {
   readonly tail: Tail;
 }
 
+/**
+ * Reverses the `Snoc` list `Items` onto the `Cons` list `Done`, so that the first item can be read
+ * first.
+ */
 type Forward<Items, Done> =
   Items extends Snoc<infer Init, infer Item> ? Forward<Init, Cons<Item, Done>> : Done;
 

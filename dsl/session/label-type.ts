@@ -1,6 +1,7 @@
 /**
  * Computes the type of a verb's label argument: the label that the session type expects, or an
- * error message if the verb does not fit the step.
+ * error message if the verb does not fit the step. A step's "form" is its kind, such as `"star"`
+ * for `A*`. Its "long form" is the optional annotation that names roles, as in `A{app → server}`.
  */
 import type { WrongVerb } from "./faults.ts";
 import type { AnyLongForm, Form } from "./tree-type.ts";

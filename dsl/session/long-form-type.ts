@@ -1,6 +1,8 @@
 /**
- * The transitions of the type-level session parser for the suffixes of a step: `{roles}`,
- * `(Event)`, and a detached `*` or `?`. See `parse-type.ts` for the type parameters.
+ * The transitions of the type-level session parser for the suffixes of a step: `{roles}` and
+ * `(Event)`, which make its "long form", and a detached `*` or `?`. `R` is the remaining input, and
+ * each type updates the last of `Items` and continues to parse. See `parse-type.ts` for the other
+ * type parameters.
  */
 import type { Snoc } from "../model/global-type.ts";
 import type { Wrong } from "./faults.ts";
@@ -22,6 +24,9 @@ export type LongRole<
   ? WithLongForm<ReadLongForm<Inner>, Tail, Items, Seen, Bound, F>
   : Wrong<"noDot", "{">;
 
+/**
+ * Stores the parsed braces `P` in the last item. A form with `∈` also makes that item a `*` step.
+ */
 type WithLongForm<P, R extends string, Items, Seen extends string, Bound extends string, F> =
   Items extends Snoc<infer Init, StepItem<infer L, infer Fo, string, infer E>>
     ? P extends AnyLongForm
@@ -83,6 +88,7 @@ type WithEvent<
     : Wrong<"noDotBeforeBlocks">
   : Wrong<"noDotBeforeBlocks">;
 
+/** `true` if the word `W` can be an event's name. */
 export type IsEvent<W extends string> = W extends
   | ""
   | Sign

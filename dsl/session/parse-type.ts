@@ -1,8 +1,9 @@
 /**
- * A parser for session types that runs in the type system, as a state machine over tokens.
- * `parseSession` reports the same errors in the same order. The state is `S` or `R` (the remaining
- * input), `W` (the current token), `Items` (the current sequence), `Seen`, `Bound` and `F` (the
- * stack of open brackets).
+ * A parser for session types that runs in the type system, as a state machine over tokens. It turns
+ * `"A . { B | C }"` into a list of the items of `tree-type.ts`. `parseSession` reports the same
+ * errors in the same order. The state is `S` or `R` (the remaining input), `W` (the current token),
+ * `Items` (the current sequence), `Seen` (the labels in use), `Bound` (the enclosing loops) and `F`
+ * (the stack of open brackets).
  *
  * The compiler allows 999 tail-recursive instantiations, and each token takes several. So the
  * machine returns a `Pause` after each dot, and the trampoline `Run` resumes it.
@@ -75,6 +76,10 @@ export type ParseItem<
     : LongStep<ReadLongForm<P>, IsEvent<E>, L, E, R, S, Items, Seen, Bound, F>
   : ParseItemByWord<S, Items, Seen, Bound, F>;
 
+/**
+ * The fast path of `ParseItem` for `L{…}(E)`, whose braces were parsed as `P`. If either suffix is
+ * invalid, it parses `S` again word by word to find the error.
+ */
 type LongStep<
   P,
   Is extends boolean,
@@ -145,6 +150,7 @@ type SeenWord<
           ? Wrong<"outOfParallel", W>
           : SeenLabel<W, Seen>;
 
+/** The error for a step whose label `L` is already in use. */
 type SeenLabel<L extends string, Seen extends string> = `rec ${L}` extends Seen
   ? Wrong<"loopAsStep", L>
   : L extends "rec" | "abort"
@@ -211,6 +217,7 @@ type ParseRec<
     : never
   : Wrong<"recursion", "rec">;
 
+/** The error for an invalid or duplicate loop name `X`, or `never`. */
 type RecNameFault<X extends string, Seen extends string, Bound extends string> = X extends Mark
   ? Wrong<"recursion", "rec">
   : X extends "rec" | "abort"
@@ -356,6 +363,7 @@ export type ReadItems<S extends string> = S extends `${string}${Bracket}${string
     ? Plain
     : Parse<S>;
 
+/** The result of `ReadItems` for a session type that is a simple sequence. */
 export interface Plain {
   readonly plain: true;
 }

@@ -22,6 +22,7 @@ export type Unmarked<S extends string> = ReplaceAll<
   ""
 >;
 
+/** Replaces line breaks and tabs by spaces, and pads commas. */
 type Lines<S extends string> = S extends `${string}${"\t" | "\r" | ","}${string}`
   ? ReplaceAll<
       ReplaceAll<ReplaceAll<ReplaceAll<S, "\n", " ", "">, "\t", " ", "">, "\r", " ", "">,
@@ -31,6 +32,7 @@ type Lines<S extends string> = S extends `${string}${"\t" | "\r" | ","}${string}
     >
   : ReplaceAll<S, "\n", " ", "">;
 
+/** Pads braces and parentheses with spaces. */
 type Brackets<S extends string> = ReplaceAll<
   ReplaceAll<ReplaceAll<ReplaceAll<S, "{", " { ", "">, "}", " } ", "">, "(", " ( ", "">,
   ")",
@@ -99,6 +101,10 @@ export type ReadLongForm<S extends string> = S extends `${infer From} → ${infe
     ? ReadPlayers<S, unknown>
     : ReadAuthor<S, unknown>;
 
+/**
+ * Parses the sender in a long form, written `role` or `p ∈ family`. `To` is the receiver, or
+ * `unknown`.
+ */
 type ReadAuthor<S extends string, To> = S extends `${infer Member}∈${infer Family}`
   ? IsName<Trim<Family>> extends true
     ? ReadMember<Trim<Member>, Trim<Family>, To>
@@ -109,6 +115,7 @@ type ReadAuthor<S extends string, To> = S extends `${infer Member}∈${infer Fam
       ? ReadAuthor<`${Member}∈${Family}`, To>
       : "misread";
 
+/** Parses the text before `∈`: a variable, optionally after `all` or `any`. */
 type ReadMember<S extends string, Family extends string, To> =
   IsName<S> extends true
     ? OfFamily<LongFormType<Family, To, unknown, unknown>>
