@@ -1,8 +1,12 @@
 /**
  * The full merge of local types, at the type level. A role that does not learn of a choice at once
- * performs what all branches have in common, until a message from one sender distinguishes them
- * (Honda, Yoshida, Carbone, POPL 2008; full merge: Scalas, Yoshida, "Less is more", POPL 2019, §3).
- * `merge.ts` does the same for values.
+ * performs what all branches have in common, until a message from one sender distinguishes them.
+ * For example, "wait for A from p" and "wait for B from p" merge into "wait for A or B from p",
+ * while "send A" and "send B" give a `ConflictType`.
+ *
+ * `merge.ts` lists the rules, and applies them to values. See Honda, Yoshida and Carbone (POPL
+ * 2008), and for the full merge Scalas and Yoshida, "Less is more" (POPL 2019), §3. `Next` holds
+ * the instructions after the choice, and `Env` is the `EnvType` of `project-type.ts`.
  */
 import type { ChoiceStep, HeadType, Known, Nil, Snoc, StepsPart } from "../model/global-type.ts";
 import type { Everyone } from "../model/role.ts";
