@@ -142,3 +142,34 @@ it("every page that an error, a doc comment or a lesson names exists, with its h
   });
   expect(broken).toEqual([]);
 });
+
+it("the manual names no release by a commit hash", () => {
+  const hashes = readdirSync("test/compat/released").flatMap((name) =>
+    captures(name, /-([\da-f]{8})\.txt$/g),
+  );
+  expect(hashes).not.toEqual([]);
+  expect(pages.filter((page) => hashes.some((hash) => prose(page).includes(hash)))).toEqual([]);
+});
+
+it("CONTRIBUTING.md describes exactly the subfolders of dsl/, codegen/ and cli/", () => {
+  const folders = ["dsl", "codegen", "cli"].flatMap((top) =>
+    readdirSync(top, { withFileTypes: true })
+      .filter((entry) => entry.isDirectory())
+      .map(({ name }) => `${top}/${name}/`),
+  );
+  const firstCells = captures(section("CONTRIBUTING.md", "Layout"), /^\| ([^|]+)\|/gm).join("");
+  const listed = captures(firstCells, /`((?:dsl|codegen|cli)\/[\w-]+\/)`/g);
+  expect(listed.toSorted()).toEqual(folders.toSorted());
+});
+
+it("every source file that CONTRIBUTING.md names by a partial path exists", () => {
+  const files = [...sourceFolders, "test"].flatMap((folder) =>
+    readdirSync(folder, { recursive: true, encoding: "utf8" }).map((name) => `/${folder}/${name}`),
+  );
+  const named = captures(prose("CONTRIBUTING.md"), /`(\w[\w/{},-]*\.ts)`/g).flatMap((path) => {
+    const [before = "", choices = "", after = ""] = path.split(/[{}]/);
+    return choices.split(",").map((choice) => before + choice + after);
+  });
+  expect(named).toContain("finish/veto.ts");
+  expect(named.filter((path) => !files.some((file) => file.endsWith(`/${path}`)))).toEqual([]);
+});
