@@ -318,9 +318,9 @@ class DelayWalk<Code> {
       frame.lags.push({ step, path, author, behind, dates, isInLoop: frame.scope.turns !== 1 });
     }
     const within = maxDurationOf(step, step.within, frame);
-    const patience = (role: string): Time<Code> =>
+    const maxWait = (role: string): Time<Code> =>
       receivers.includes(role) ? withDelay(within, this.#delayAt(path, role)) : within;
-    const timed = { step, author, receivers, within, patience };
+    const timed = { step, author, receivers, within, maxWait };
     if (frame.failing !== undefined)
       recordExit(frame, FAILED, afterFailure(drift, timed, frame.failing));
     if (step.verb !== "abort") return afterEvent(drift, timed);
@@ -382,7 +382,7 @@ class DelayWalk<Code> {
       within: margin,
       isHeadWithin: true,
     } as const;
-    const record = { step, author, receivers, within, patience: () => within };
+    const record = { step, author, receivers, within, maxWait: () => within };
     return blocks
       .flatMap(({ steps }) => this.#sequence(steps, drift, frame) ?? [])
       .reduce<RoleDrift<Code> | undefined>(

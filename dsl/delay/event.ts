@@ -15,7 +15,7 @@ export interface TimedStep<Leaf> {
   /** The step's `within`. */
   readonly within: Span<Leaf>;
   /** Returns the longest time that `role` waits at the step: `within` plus its delay. */
-  readonly patience: (role: string) => Span<Leaf>;
+  readonly maxWait: (role: string) => Span<Leaf>;
 }
 
 /** Returns the drift after a message step that does not fail. */
@@ -33,12 +33,12 @@ export function afterFailure<Leaf>(
   timed: TimedStep<Leaf>,
   players: readonly string[],
 ): Drift<Leaf> {
-  const { author, receivers, patience } = timed;
+  const { author, receivers, maxWait } = timed;
   const present = [author, ...receivers];
   const lead = (b: string): Span<Leaf> =>
     present.includes(b)
       ? Span.of(0)
-      : present.map((a) => drift.behind(a, b).plus(patience(a))).reduce((x, y) => x.max(y));
+      : present.map((a) => drift.behind(a, b).plus(maxWait(a))).reduce((x, y) => x.max(y));
   return drift.arrive({ ...arrivalOf(drift, timed), moved: players, lead });
 }
 
@@ -59,7 +59,7 @@ function arrivalOf<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Arrival<Le
     if (usesHeaderWithin || receivers.length === 0) return byAuthor;
     // A step's own `within` counts from when a receiver reaches the step.
     const byReceivers = receivers
-      .map((role) => drift.behind(role, b).plus(timed.patience(role)))
+      .map((role) => drift.behind(role, b).plus(timed.maxWait(role)))
       .reduce((x, y) => x.min(y));
     return isAddressed && !isComplete ? byReceivers.max(byAuthor) : byReceivers;
   };
@@ -76,7 +76,7 @@ function arrivalOf<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Arrival<Le
  * own timeout expires.
  */
 function afterOptional<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Drift<Leaf> {
-  const { author, receivers, patience, within } = timed;
+  const { author, receivers, maxWait, within } = timed;
   const arrival = arrivalOf(drift, timed);
   const isAddressed = hasOwnEvents(drift, timed);
   const isSingle = (role: string): boolean => role === author && !drift.isFamily(role);
@@ -84,13 +84,13 @@ function afterOptional<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Drift<
     isSingle(role) || (receivers.includes(role) && !isAddressed);
   return drift.map((a, b, span) => {
     if (a !== author && !receivers.includes(a)) return span;
-    const alone = span.plus(patience(a));
+    const alone = span.plus(maxWait(a));
     const isWriting = isSingle(a) && receivers.includes(b) && !("toOnly" in timed.step);
     if (!isInStep(b) && !isWriting) return alone;
     return drift
       .beforeArrival(a, b, arrival)
       .max(isInStep(b) ? Span.of(0) : within)
-      .max(alone.minus(patience(b)));
+      .max(alone.minus(maxWait(b)));
   });
 }
 

@@ -44,7 +44,7 @@ interface ClientSocketOptions {
    * Returns true to keep retrying after the server has temporarily refused to resume the session
    * for this many seconds.
    */
-  readonly outwaits: (refusal: Frame<"refusal">, seconds: number) => boolean;
+  readonly retriesAfterRefusal: (refusal: Frame<"refusal">, seconds: number) => boolean;
   /**
    * Called when the socket stops reconnecting. If the failure is temporary, the server may still
    * have the session.
@@ -196,7 +196,7 @@ export class ClientSocket {
    * process.
    */
   #retry(refusal: Frame<"refusal">): void {
-    const { time, outwaits, onLoss } = this.#options;
+    const { time, retriesAfterRefusal, onLoss } = this.#options;
     // Restart the retry period if a login is denied after an outage, so that it has time to be
     // renewed.
     if (refusal.isDenied === true && this.#refusal?.isDenied !== true) this.#refusedAt = undefined;
@@ -204,7 +204,7 @@ export class ClientSocket {
     const keepsTrying =
       this.greeting?.type === "hello"
         ? seconds < REFUSED_SECONDS
-        : seconds < REFUSED_RESUME_SECONDS || outwaits(refusal, seconds);
+        : seconds < REFUSED_RESUME_SECONDS || retriesAfterRefusal(refusal, seconds);
     this.#refusal = refusal;
     this.#socket.reconnect();
     if (keepsTrying) onLoss();

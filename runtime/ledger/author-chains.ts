@@ -139,11 +139,11 @@ export class AuthorChains {
    * events in memory.
    */
   relink(): void {
-    for (const author of this.#ends.keys()) this.takeBack(author);
+    for (const author of this.#ends.keys()) this.invalidateEnds(author);
   }
 
   /** Marks an author's ends for recomputation, after one of its events was retracted. */
-  takeBack(author: string): void {
+  invalidateEnds(author: string): void {
     this.#stale.add(author);
     this.lengths.clear();
   }

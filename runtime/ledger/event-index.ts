@@ -589,7 +589,7 @@ export class EventIndex {
       this.#inMemory.delete(event.hash);
       leave(candidate);
       this.#comparedSet?.delete(event.hash);
-      this.#chains.takeBack(event.author);
+      this.#chains.invalidateEnds(event.author);
       if (this.#late.delete(event.hash)) continue;
       const session = this.session(event.session);
       session.remove(event);

@@ -210,7 +210,7 @@ export class FixedLedger implements Ledger {
     } catch (cause) {
       for (const event of events.toReversed()) {
         this.#events.delete(event.hash);
-        this.#chains.takeBack(event.author);
+        this.#chains.invalidateEnds(event.author);
         this.#session(event.session).remove(event);
         this.state.change(event, false);
       }

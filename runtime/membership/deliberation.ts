@@ -98,7 +98,7 @@ class StageTally {
   }
 
   /** Whether the device sent any message in this stage. */
-  speaks(device: string): boolean {
+  hasSent(device: string): boolean {
     return [...this.#by.values()].some((devices) => devices.has(device));
   }
 
@@ -133,7 +133,7 @@ class Round {
   }
 
   hasApprovalOf(device: string): boolean {
-    return this.#approved.speaks(device);
+    return this.#approved.hasSent(device);
   }
 
   /**
@@ -143,10 +143,10 @@ class Round {
    */
   next(choice: string | undefined): ConsensusMove | undefined {
     const { self, quorum } = this.#deliberation;
-    if (!this.#approved.speaks(self)) {
+    if (!this.#approved.hasSent(self)) {
       return supportMove(this.#deliberation, this.number, "approved", choice);
     }
-    if (this.ready.speaks(self) || this.#approved.speakers < quorum) return undefined;
+    if (this.ready.hasSent(self) || this.#approved.speakers < quorum) return undefined;
     const [agreed] = this.#approved.withQuorum(quorum);
     return supportMove(this.#deliberation, this.number, "ready", agreed);
   }

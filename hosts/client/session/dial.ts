@@ -37,7 +37,7 @@ export function dial(seat: ClientSeat, applicant: Applicant): void {
         wasAdmitted
           ? seat.welcome?.isDurable === true && areRolesRunning(seat)
           : seat.welcome !== undefined && !seat.hasAllEvents(),
-      outwaits: ({ code, isDenied }, seconds) =>
+      retriesAfterRefusal: ({ code, isDenied }, seconds) =>
         isDenied !== true &&
         // On a first connection, fail at once for `Outdated`, which needs a deployment, and for
         // `NotAdmitted`, which may be a bad credential.

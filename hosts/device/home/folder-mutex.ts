@@ -13,7 +13,7 @@ import type { HomeFolder } from "./folder.ts";
 import { PLATFORM, platformOf } from "./platform.ts";
 
 /** The handle of a call that has passed the mutex. Call `end` to release it. */
-export interface Turn {
+export interface MutexGuard {
   /**
    * Marks whether the folder may be held for a long time, because its `Home` is open or waits for
    * another tab or process. Other calls then wait only for their grace period.
@@ -53,7 +53,7 @@ let calls = 0;
 export async function acquireFolderMutex(
   options: HomeFolder,
   { grace = GRACE_MS, signal }: MutexWaitOptions,
-): Promise<Turn> {
+): Promise<MutexGuard> {
   const { folder } = options;
   const time = platformOf(options).clock;
   const own: Holder = { isInUse: false, overdue: 0 };

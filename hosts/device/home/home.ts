@@ -62,7 +62,7 @@ import { Starts } from "./starts.ts";
 import { StatusStore } from "./status-store.ts";
 import { handOver, takenOver } from "./take-over.ts";
 import { throwIfCancelled, acquireFolderMutex } from "./folder-mutex.ts";
-import type { Turn } from "./folder-mutex.ts";
+import type { MutexGuard } from "./folder-mutex.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
 import { hasContacts } from "../contacts/opening.ts";
 import { Contacts } from "./contacts.ts";
@@ -93,7 +93,7 @@ export class Home {
   readonly #invitations: DeviceInvitations;
   readonly #losses: Losses;
   readonly #status: StatusStore;
-  readonly #folderLock: Turn;
+  readonly #folderLock: MutexGuard;
   /**
    * True if the browser has deleted the folder. That was reported to `onError`, so `close` does not
    * throw for it.
@@ -101,7 +101,7 @@ export class Home {
   #isLost = false;
   #closing: Shutdown | undefined;
 
-  private constructor(open: OpenDevice, folderLock: Turn) {
+  private constructor(open: OpenDevice, folderLock: MutexGuard) {
     this.#folderLock = folderLock;
     this.#open = open;
     this.#starts = new Starts(open);

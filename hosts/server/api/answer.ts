@@ -178,7 +178,7 @@ async function offer(session: ServerSession, request: Request): Promise<PendingW
   const guess = targetOf(session.manifest, reply, at);
   // Let the roles catch up first, since the prompt may be about to open after the previous answer,
   // or to close with an expired timer.
-  if (session.isOverdue || guess === "closed" || guess === "late") await session.rested();
+  if (session.isOverdue || guess === "closed" || guess === "late") await session.awaitPrompts();
   if (typeof guess === "object" && "call" in guess && lacksRoutes(guess)) await session.wake();
   if (!session.isResident) return undefined;
   const found = targetOf(session.manifest, reply, at);

@@ -122,7 +122,7 @@ export class SessionPrompts {
    * Returns true if this deadline must wait for an answer. An answer stored before a deadline
    * counts, however late its role runs.
    */
-  precedes(deadline: number): boolean {
+  mustHoldDeadline(deadline: number): boolean {
     const { draft } = this.#scope.replica;
     if (!takesAnswers(draft)) return false;
     this.#holdForEarlyAnswer(deadline);

@@ -13,7 +13,7 @@ interface RoleBacklogOptions {
   /** Returns true while the roles must not act at all. */
   readonly isBlocked: () => boolean;
   /** Returns true if input that was stored before this deadline has yet to reach the roles. */
-  readonly precedes: (deadline: number) => boolean;
+  readonly mustHoldDeadline: (deadline: number) => boolean;
 }
 
 export class RoleBacklog implements Backlog {
@@ -45,7 +45,7 @@ export class RoleBacklog implements Backlog {
    * roles later.
    */
   readonly holds = (deadline: number): boolean => {
-    const isHeld = this.#options.precedes(deadline);
+    const isHeld = this.#options.mustHoldDeadline(deadline);
     if (isHeld) this.#heldDeadlines.add(deadline);
     return isHeld;
   };
@@ -57,9 +57,9 @@ export class RoleBacklog implements Backlog {
 
   /** Wakes the roles if they were held back and are free to continue. */
   release(): void {
-    const { isBlocked, precedes } = this.#options;
+    const { isBlocked, mustHoldDeadline } = this.#options;
     if (isBlocked()) return;
-    if (this.#endOutage === undefined && [...this.#heldDeadlines].every(precedes)) return;
+    if (this.#endOutage === undefined && [...this.#heldDeadlines].every(mustHoldDeadline)) return;
     this.#endOutage?.();
     this.#endOutage = undefined;
     this.#heldDeadlines.clear();

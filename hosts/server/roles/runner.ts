@@ -93,8 +93,9 @@ export class RoleRunner {
         !lease.isValid ||
         (application.save !== "unused" && events.isBehind) ||
         this.#dueDepartures().length > 0,
-      precedes: (deadline) =>
-        this.#prompts.precedes(deadline) || this.#departures().some(({ at }) => at <= deadline),
+      mustHoldDeadline: (deadline) =>
+        this.#prompts.mustHoldDeadline(deadline) ||
+        this.#departures().some(({ at }) => at <= deadline),
     }));
     this.#prompts = new SessionPrompts(scope, lateness, () =>
       this.#parties.flatMap(({ progress }) => progress.open),
@@ -127,7 +128,7 @@ export class RoleRunner {
       isActing,
       hasActed,
       end: replica.draft.isDone ? undefined : this.#endReport(state.ending),
-      debt: hasJournal ? { since: state.at, cause } : undefined,
+      unsettledEffects: hasJournal ? { since: state.at, cause } : undefined,
     };
   }
 

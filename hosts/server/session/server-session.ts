@@ -206,7 +206,7 @@ export class ServerSession {
   }
 
   /** Waits until the roles have reached their next prompts, waits or actions, here or in another process. */
-  rested(): Promise<void> {
+  awaitPrompts(): Promise<void> {
     const { time } = this.context;
     const driver = this.#driver;
     driver.onChange();
@@ -219,7 +219,7 @@ export class ServerSession {
   /** Runs the roles, so that they update the stored prompts. */
   async wake(): Promise<void> {
     this.#replica.update((manifest) => withRolesWoken(manifest, this.#now()));
-    if (await this.#replica.flushed()) await this.rested();
+    if (await this.#replica.flushed()) await this.awaitPrompts();
   }
 
   /** Adds a client to the session's room, which begins the session if that fills it. */
@@ -363,7 +363,7 @@ export class ServerSession {
       ),
     );
     if (!(await this.#replica.flushed())) return undefined;
-    await this.rested();
+    await this.awaitPrompts();
     return parties.some((party) => hasLeft(this.manifest, party));
   }
 
@@ -481,7 +481,7 @@ export class ServerSession {
    */
   async #awaitWriteAndPrompts(): Promise<boolean> {
     const isStored = await this.#replica.flushed();
-    if (isStored && isHolder(this.manifest, this.context)) await this.rested();
+    if (isStored && isHolder(this.manifest, this.context)) await this.awaitPrompts();
     return isStored;
   }
 

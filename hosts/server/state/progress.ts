@@ -111,7 +111,7 @@ export function wakeOf(
   if (roles === undefined) return manifest.stall?.retryAt ?? manifest.wake;
   if (roles.isActing || roles.stage === "failed") return 0;
   if ("activity" in roles) return nextStepTime(manifest, roles, now);
-  return roles.debt && undoRetryTime(manifest, roles.debt.since);
+  return roles.unsettledEffects && undoRetryTime(manifest, roles.unsettledEffects.since);
 }
 
 /**

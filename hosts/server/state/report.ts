@@ -113,7 +113,9 @@ export interface FinishedRoles extends Effects {
    * Set while a journal has side effects that are neither undone nor reported. `cause` describes
    * the last failed attempt.
    */
-  readonly debt: { readonly since: number; readonly cause: string | undefined } | undefined;
+  readonly unsettledEffects:
+    | { readonly since: number; readonly cause: string | undefined }
+    | undefined;
 }
 
 export interface RolesEnd {

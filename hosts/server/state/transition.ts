@@ -211,7 +211,7 @@ function recordFailedUndo(
   roles: FinishedRoles,
   now: number,
 ): Step {
-  const cause = roles.debt?.cause;
+  const cause = roles.unsettledEffects?.cause;
   if (cause === undefined) return step(roles.isActing ? manifest : withoutStall(manifest));
   if (!roles.isActing && phaseOf(manifest) === "ended")
     return step(stalledByFailedUndo(manifest, stored, cause, now), "stopRoles");

@@ -65,7 +65,7 @@ export function retentionQueries(
 ): RetentionQueries {
   const prefix = `retention ${service} `;
   return {
-    undated: async () => {
+    withoutEndTime: async () => {
       for (const sql of SELECT_OLD_FORMAT) {
         const rows = await query(sql, [service]);
         if (rows.length > 0)

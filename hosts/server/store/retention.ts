@@ -55,7 +55,7 @@ export class Retention {
   async #dateEarlierSessions(tables: SessionTables, now: number): Promise<boolean> {
     const { period, endOf } = this.#options;
     for (let page = 0; page < PAGES_AT_ONCE; page += 1) {
-      const sessions = (await tables.undated()).map((row) => ({
+      const sessions = (await tables.withoutEndTime()).map((row) => ({
         ...row,
         end: endOf(tables, row) ?? Math.min(row.expires, now),
       }));

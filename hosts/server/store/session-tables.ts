@@ -120,8 +120,10 @@ export interface RetentionQueries {
    * Returns a page of sessions that an earlier release ended, each with the time at which that
    * release would delete it.
    */
-  readonly undated: () => Promise<readonly (StoredManifest & { readonly expires: number })[]>;
-  /** Stores the end times of a page of sessions from `undated`. */
+  readonly withoutEndTime: () => Promise<
+    readonly (StoredManifest & { readonly expires: number })[]
+  >;
+  /** Stores the end times of a page of sessions from `withoutEndTime`. */
   readonly date: (
     sessions: readonly { readonly id: string; readonly end: number }[],
   ) => Promise<void>;

@@ -113,7 +113,7 @@ export class History {
   }
 
   /** Returns the admitted expiry lists that have no quorum yet. */
-  manifests(): readonly SignedEvent[] {
+  expiryLists(): readonly SignedEvent[] {
     return [...this.#expiryLists.values()].filter(
       ({ hash }) => this.memory.get(hash) !== undefined,
     );
@@ -156,7 +156,7 @@ export class History {
   expire(): boolean {
     if (!this.#mayExpire) return false;
     this.#mayExpire = false;
-    const approved = this.manifests().filter((expiryList) => this.isPermanent(expiryList));
+    const approved = this.expiryLists().filter((expiryList) => this.isPermanent(expiryList));
     for (const expiryList of approved) {
       const { leaves, sessions } = readExpiryList(expiryList);
       this.unarchiveLeaves(leaves);

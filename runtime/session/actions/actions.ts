@@ -56,7 +56,7 @@ import { watchReads } from "./reads.ts";
 import { rerunAction } from "./rerun.ts";
 import type { Needs } from "./rerun.ts";
 import { isSingleCall, needsRerun, noteAnswered, warnOfRepeat } from "./single-call.ts";
-import { callOver, isCallOver, isStepOver, needsTallies } from "./step-over.ts";
+import { callOverError, isCallOver, isStepOver, needsTallies } from "./step-over.ts";
 import { awaitEarlierStall } from "./step-stall.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
@@ -533,7 +533,7 @@ export class Actions {
    */
   #skip({ label, open }: Compute): ProtocolError | undefined {
     if (open !== undefined) this.#hooks.waits.hurry(open);
-    else if (isCallOver(this.#env)) return callOver(placeOf(this.#env, label));
+    else if (isCallOver(this.#env)) return callOverError(placeOf(this.#env, label));
     else this.#lacksLocal = true;
     return undefined;
   }

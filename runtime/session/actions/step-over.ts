@@ -71,7 +71,7 @@ export function isCallOver(env: RoleEnv): boolean {
   return others.length > 0 && others.every((each) => endOf(env, each).abort !== undefined);
 }
 
-export function callOver(where: ErrorPlace): ProtocolError {
+export function callOverError(where: ErrorPlace): ProtocolError {
   const what = "the other roles have continued without this call";
   return new ProtocolError({ code: "Timeout", what, todo: checkBeforeRepeat, where });
 }

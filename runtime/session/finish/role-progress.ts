@@ -21,7 +21,7 @@ import { trace } from "./trace.ts";
 import type { WorkFilter } from "./trace.ts";
 
 /** The progress of one role on one device, according to the ledger. */
-export interface Standing {
+export interface RoleProgress {
   readonly device: string;
   readonly role: string;
   readonly abort: SignedEvent | undefined;
@@ -37,7 +37,7 @@ export interface Standing {
   /**
    * True if the role has no message or action left, although it may still have messages to receive.
    */
-  readonly isThrough: boolean;
+  readonly hasNoWorkLeft: boolean;
   /** True if the role may have a message left to send. */
   readonly maySend: boolean;
   /** True if the role has a message left to send on every path. */
@@ -64,7 +64,7 @@ export function progressOf(
   script?: Script,
   view?: LedgerView,
   counted: WorkFilter = "needed",
-): Standing {
+): RoleProgress {
   const { ledger, session, past } = env;
   const own = { session: session.id, authors: [device] };
   const end = causalRecords(env).endOf(role, device);
@@ -74,7 +74,7 @@ export function progressOf(
   if (script === undefined)
     return {
       ...known,
-      isThrough: true,
+      hasNoWorkLeft: true,
       maySend: false,
       mustSend: false,
       hasFailed: false,
@@ -109,17 +109,17 @@ export function progressOf(
           : 1;
       return latest.length > 0 && latest.length < needed;
     });
-  const isThrough = hasFinished || !(mayAct || isMidway);
+  const hasNoWorkLeft = hasFinished || !(mayAct || isMidway);
   // A timeout alone proves no failure: the awaited message may be the session's last, and its
   // author may have completed.
   const isTimeout = abort !== undefined && abortCauseOf(abort)?.code === "Timeout";
   // With a ledger view, require work on every path, because later events may yet show that the role
   // had nothing left.
   const isCutShort = !isTimeout && (view === undefined || mustAct || isMidway);
-  const hasFailed = abort !== undefined && !isThrough && (mustSend || isCutShort);
+  const hasFailed = abort !== undefined && !hasNoWorkLeft && (mustSend || isCutShort);
   return {
     ...known,
-    isThrough,
+    hasNoWorkLeft,
     maySend: !hasFinished && (maySend || isMidway),
     mustSend: !hasFinished && mustSend,
     hasFailed,
@@ -146,7 +146,7 @@ export function errorOfAbortRecord(
 export function pendingSenders(
   role: Role,
   view: LedgerView = ledgerViewOf(role.env),
-): readonly Standing[] {
+): readonly RoleProgress[] {
   const { env } = role;
   const scripts = Object.values(env.scripts);
   if (scripts.some(hasStream)) return [];
@@ -170,7 +170,7 @@ export function pendingSenders(
  */
 export function receivingFamilies(
   { session, scripts }: ProgressReader,
-  senders: readonly Pick<Standing, "role">[],
+  senders: readonly Pick<RoleProgress, "role">[],
 ): readonly string[] {
   const sends = (name: string): boolean => senders.some(({ role }) => role === name);
   const isAwaitedBy =

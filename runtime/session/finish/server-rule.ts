@@ -87,7 +87,7 @@ export function areStepsOver(env: ProgressReader): boolean {
   const view = ledgerViewOf(env);
   return Object.values(env.scripts).every((script) =>
     membersOf(participants, script.role).every((device) => {
-      const { isThrough, maySend, abort } = progressOf(
+      const { hasNoWorkLeft, maySend, abort } = progressOf(
         env,
         script.role,
         device,
@@ -95,7 +95,7 @@ export function areStepsOver(env: ProgressReader): boolean {
         view,
         "all",
       );
-      if (participants[script.role] === device) return isThrough;
+      if (participants[script.role] === device) return hasNoWorkLeft;
       return (
         !maySend ||
         (abort !== undefined && !progressOf(env, script.role, device, script, view).maySend)

@@ -9,7 +9,7 @@
  * against it exists in that round, so all later votes are for it.
  */
 
-export type Standing =
+export type ConsensusState =
   /** The vote is decided. Every device that learns an outcome learns the same one. */
   | { readonly outcome: boolean }
   /** No majority has voted yet. */
@@ -39,8 +39,8 @@ export function consensusState(
   votesIn: (round: number) => readonly boolean[],
   hasEvent: boolean,
   { size, majority }: Electorate,
-): Standing {
-  let standing: Standing = { round: 0 };
+): ConsensusState {
+  let standing: ConsensusState = { round: 0 };
   let justified = hasEvent ? [true, false] : [false];
   for (let round = 0; ; round += 1) {
     const votes = votesIn(round).filter((vote) => justified.includes(vote));

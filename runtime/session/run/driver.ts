@@ -22,7 +22,7 @@ import { flushMicrotasks, settled, sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { mayVary } from "../../value/varying.ts";
 import { isOwnError } from "../actions/own-error.ts";
-import { callOver } from "../actions/step-over.ts";
+import { callOverError } from "../actions/step-over.ts";
 import { isRefusal } from "../actions/step-stall.ts";
 import { calledSession } from "../calls/called-session.ts";
 import { ABSENT, UNCOUNTED } from "../calls/calls.ts";
@@ -208,7 +208,7 @@ function* play(
     return yield* runToEnd(stages, { ...playing, thread });
   } finally {
     if (stages.env.call?.block?.isLost === true)
-      stages.abort.abort(callOver(placeOf(stages.env, stages.step)));
+      stages.abort.abort(callOverError(placeOf(stages.env, stages.step)));
     closeStages(stages);
   }
 }

@@ -18,7 +18,7 @@ import { isDue, waitFor } from "../../wait/watch.ts";
 import { quorumWatch } from "../receive/quorum.ts";
 import type { QuorumWait } from "../receive/quorum.ts";
 import { consensusState } from "../receive/votes.ts";
-import type { Standing } from "../receive/votes.ts";
+import type { ConsensusState } from "../receive/votes.ts";
 import type { Stages } from "./stages.ts";
 
 type Wait = Extract<Instruction, { readonly kind: "AwaitEvent" }>;
@@ -172,7 +172,7 @@ class Ballot {
     });
   }
 
-  #consensusState(): Standing {
+  #consensusState(): ConsensusState {
     return consensusState(
       (round) => this.#votesIn(round).map(({ payload }) => payload === true),
       this.#leader.collector.count > 0,

@@ -33,7 +33,7 @@ export class Compensation {
    * The error that explains why steps of a failed role were not undone. A simulated role ends with
    * it.
    */
-  remark: ProtocolError | undefined;
+  outcomeError: ProtocolError | undefined;
   readonly #settling: Settling;
   readonly #review: EffectReview;
   readonly #undoer: Undoer;
@@ -139,7 +139,9 @@ export class Compensation {
       if (end === "failed" && table.device.keepsJournals) return false;
       if (end !== "undone") review.reportAsOrphan(effect);
     } else if (fate.as === "elsewhere")
-      reporter.tell((this.remark = completedElsewhereError(reporter.orphanOf(effect), session)));
+      reporter.tell(
+        (this.outcomeError = completedElsewhereError(reporter.orphanOf(effect), session)),
+      );
     else if (fate.as === "unknown") reporter.tell(outcomeUnknownError(reporter.orphanOf(effect)));
     else review.confirm(effect);
     if (due.has(effect)) {
@@ -194,7 +196,7 @@ export class Compensation {
    */
   *#awaitRecords(): Task<boolean> {
     const error = yield* this.#doubts.awaitRecords();
-    this.remark = error ?? this.remark;
+    this.outcomeError = error ?? this.outcomeError;
     return error === undefined || this.#doubts.effects.length === 0;
   }
 

@@ -7,7 +7,7 @@ import { membersOf } from "../../event/session.ts";
 import { ledgerViewOf } from "../finish/ledger-view.ts";
 import { withoutIdleSteps } from "../finish/idle-steps.ts";
 import { isServer, serverEnd, serverState } from "../finish/server-rule.ts";
-import type { Role, Standing } from "../finish/role-progress.ts";
+import type { Role, RoleProgress } from "../finish/role-progress.ts";
 import { progressOf } from "../finish/role-progress.ts";
 import { requiredRoles } from "../role/required-roles.ts";
 
@@ -17,7 +17,7 @@ export type Decision = "keep" | "undo";
 export interface Outlook {
   readonly decision: Decision | undefined;
   /** The progress of the roles whose records decide. */
-  readonly deciders: readonly Standing[];
+  readonly deciders: readonly RoleProgress[];
 }
 
 /** A decision, or the devices whose records it waits for. */
@@ -76,7 +76,7 @@ export function callVerdict(role: Role, collectors: readonly string[]): Verdict 
 }
 
 /** Returns the devices whose roles have not recorded their end. */
-export function missingOf(standings: readonly Standing[]): readonly string[] {
+export function missingOf(standings: readonly RoleProgress[]): readonly string[] {
   return standings.flatMap((each) => (each.hasEnded ? [] : each.device));
 }
 
@@ -106,15 +106,18 @@ export function failsWithoutServer(role: Role): boolean {
  * after every last message, and undo if all have ended otherwise. Returns `undefined` until one of
  * these holds.
  */
-function decisionOf({ env: { past } }: Role, deciders: readonly Standing[]): Decision | undefined {
+function decisionOf(
+  { env: { past } }: Role,
+  deciders: readonly RoleProgress[],
+): Decision | undefined {
   if (deciders.some(({ hasFailed }) => hasFailed)) return "undo";
-  if (!deciders.every((each) => each.isThrough || each.hasEnded)) return undefined;
+  if (!deciders.every((each) => each.hasNoWorkLeft || each.hasEnded)) return undefined;
   // A completion counts only if it follows every decider's last message, because an early one says
   // nothing about later steps.
-  const isFinal = (peer: Standing, { hash }: SignedEvent): boolean =>
-    deciders.every(({ lastMessage, abort, isThrough }) => {
+  const isFinal = (peer: RoleProgress, { hash }: SignedEvent): boolean =>
+    deciders.every(({ lastMessage, abort, hasNoWorkLeft }) => {
       if (lastMessage !== undefined && !past.isBefore(lastMessage.hash, hash)) return false;
-      if (abort === undefined || isThrough) return true;
+      if (abort === undefined || hasNoWorkLeft) return true;
       // This decider timed out with a step left. A completion overrules that only if its role sent
       // a message that the decider had not seen when it aborted.
       const missed = peer.hasCalls ? peer.completion : peer.lastMessage;

@@ -30,7 +30,7 @@ export function hasOnlyIdleSteps(env: RoleEnv): boolean {
   const { script, device, session } = env;
   const served = withoutIdleSteps(env);
   if (served.isIdle === undefined || session.participants[script.role] !== device.id) return false;
-  const isThrough = (reader: ProgressReader): boolean =>
-    progressOf(reader, script.role, device.id, script, ledgerViewOf(reader)).isThrough;
-  return isThrough(served) && !isThrough(env);
+  const hasNoWorkLeft = (reader: ProgressReader): boolean =>
+    progressOf(reader, script.role, device.id, script, ledgerViewOf(reader)).hasNoWorkLeft;
+  return hasNoWorkLeft(served) && !hasNoWorkLeft(env);
 }

@@ -29,7 +29,7 @@ import {
   serverRoles,
   serverState,
 } from "../finish/server-rule.ts";
-import type { Standing } from "../finish/role-progress.ts";
+import type { RoleProgress } from "../finish/role-progress.ts";
 import { errorOfAbortRecord, receivingFamilies, pendingSenders } from "../finish/role-progress.ts";
 import { awaitedOnServer } from "../role/awaited.ts";
 import { longestRun, sessionDuration } from "../role/duration.ts";
@@ -108,8 +108,8 @@ function serverHold(role: Finishing): Hold | undefined {
     hasClientPassedUndo(env) ||
     nodesWithin(Object.values(scripts)).some(isOnceInContract);
   if (!hasEffects) return undefined;
-  const isClient = (each: Standing): boolean => each.device !== device.id;
-  const isStillActing = (each: Standing): boolean => isClient(each) && !each.isThrough;
+  const isClient = (each: RoleProgress): boolean => each.device !== device.id;
+  const isStillActing = (each: RoleProgress): boolean => isClient(each) && !each.hasNoWorkLeft;
   // Unlike the wait below, count the clients' `local` steps without side effects here. The hold
   // makes this role record that its script has returned, and that record shows that a failure in
   // such a step came too late to end the session.
@@ -167,7 +167,7 @@ function* awaitMessages(
   awaited?: Awaited,
 ): Task<ProtocolError | undefined> {
   const { env, abort } = role;
-  let senders: readonly Standing[] = [];
+  let senders: readonly RoleProgress[] = [];
   const check = (): ProtocolError | "over" | undefined => {
     senders = pendingSenders(role, ledgerViewOf(env, env.script.role));
     if (senders.length === 0) return abort.failure ?? "over";
@@ -268,8 +268,8 @@ function* awaitSteps(
   areStepsEnough = isRequired(role),
   awaited?: Awaited,
 ): Task<ProtocolError | undefined> {
-  const isStillActing = (each: Standing): boolean =>
-    areStepsEnough ? !each.isThrough : each.completion === undefined;
+  const isStillActing = (each: RoleProgress): boolean =>
+    areStepsEnough ? !each.hasNoWorkLeft : each.completion === undefined;
   const error = yield* awaitDeciders(role, label, isStillActing, deadline, awaited);
   return error === "late" ? holdTimeoutError(role, label) : error;
 }
@@ -294,7 +294,7 @@ function* awaitReceivers(
 function* awaitDeciders(
   role: Finishing,
   label: string,
-  isAwaited: (standing: Standing) => boolean,
+  isAwaited: (standing: RoleProgress) => boolean,
   deadline: number,
   awaited?: Awaited,
 ): Task<ProtocolError | "late" | undefined> {

@@ -39,7 +39,7 @@ export function laterStepsOf(role: Role): LaterSteps | undefined {
   if (scripts.some(hasStream)) return undefined;
   const view = ledgerViewOf(env, env.script.role);
   const required = requiredRoles(role.env);
-  const acting = outlookOf(role, view).deciders.filter(({ isThrough }) => !isThrough);
+  const acting = outlookOf(role, view).deciders.filter(({ hasNoWorkLeft }) => !hasNoWorkLeft);
   const sending = pendingSenders(role, view).filter((each) => !required.includes(each.role));
   const { waits } = protocolFacts(env.scripts);
   const unneeded = new Set([

@@ -33,12 +33,12 @@ export function* withUndo<Result>(
     try {
       const result = yield* play(earlierAbort(role));
       takeOutcome = () => {
-        if (compensation.remark?.reason === "InDoubt") throw compensation.remark;
+        if (compensation.outcomeError?.reason === "InDoubt") throw compensation.outcomeError;
         return result;
       };
     } catch (error) {
       takeOutcome = () => {
-        throw compensation.remark ?? error;
+        throw compensation.outcomeError ?? error;
       };
     }
   };

@@ -50,7 +50,13 @@ export function swarm(seed: number, limits: SwarmLimits = {}): Scenario {
   // Enable few kinds at once, because one fault can mask another. Kinds that the caller asked for
   // are enabled more often.
   const share = limits.faults === undefined ? 0.3 : 0.7;
-  const settings = { share, devices, healed, ill: faulty, liars: faulty.slice(0, threshold - 1) };
+  const settings = {
+    share,
+    devices,
+    healed,
+    faulty: faulty,
+    byzantine: faulty.slice(0, threshold - 1),
+  };
   const aims = limits.aim ?? seed % 2 === 0;
   return {
     seed,
@@ -80,13 +86,13 @@ interface FaultSettings {
   readonly devices: readonly string[];
   readonly healed: number;
   /** The devices whose faults may be permanent. */
-  readonly ill: readonly string[];
+  readonly faulty: readonly string[];
   /** The devices that may be Byzantine. */
-  readonly liars: readonly string[];
+  readonly byzantine: readonly string[];
 }
 
 function faultsOf(kind: FaultKind, settings: FaultSettings, seed: number): readonly DeviceFault[] {
-  const { share, devices, healed, ill: faulty, liars: byzantine } = settings;
+  const { share, devices, healed, faulty: faulty, byzantine: byzantine } = settings;
   const chance = new Chance(seed, "swarm", kind);
   if (kind === "delay" || !chance.happens(share)) return [];
   if (kind === "corrupt")
@@ -118,7 +124,7 @@ const notAimed: ReadonlySet<FaultKind> = new Set(["clock", "full"]);
 
 function aimedFaults(
   kind: FaultKind,
-  { share, devices, ill: faulty }: FaultSettings,
+  { share, devices, faulty: faulty }: FaultSettings,
   seed: number,
 ): readonly DeviceFault[] {
   if (notAimed.has(kind)) return [];

@@ -90,7 +90,7 @@ export class Machine {
       endedKinds: () => call(() => tables.endedKinds()),
       countOf: (owner) => call(() => tables.countOf(owner)),
       expire: (now) => call(() => tables.expire(now)),
-      undated: () => call(tables.undated),
+      withoutEndTime: () => call(tables.withoutEndTime),
       date: (sessions) => call(() => tables.date(sessions)),
       announceRetention: (seconds, now) => call(() => tables.announceRetention(seconds, now)),
       retentions: () => call(() => tables.retentions()),

@@ -108,7 +108,7 @@ describe.each(stores)("pages of heads on %s", (name, it) => {
     expect(await listed(tables.unsettled)).toBe("A BCD EFG");
     expect(await listed(tables.all)).toBe("A BCD EFG a bcd efg");
     expect([await indexed(false), await indexed(true)]).toEqual(["a bcd efg", "gfe dcb a"]);
-    expect((await tables.undated()).map(({ expires }) => expires)).toEqual([0, 1, 1, 2]);
+    expect((await tables.withoutEndTime()).map(({ expires }) => expires)).toEqual([0, 1, 1, 2]);
   });
 });
 

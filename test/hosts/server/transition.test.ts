@@ -57,7 +57,7 @@ const finished: FinishedRoles = {
   stage: "finished",
   isActing: false,
   hasActed: true,
-  debt: undefined,
+  unsettledEffects: undefined,
   end: {
     recorded: "completed",
     ending: undefined,

@@ -46,7 +46,7 @@ test("thousands of events that are taken back are looked at when somebody asks, 
   const { trails, work, byHash } = trailsOf(chain);
   for (const { hash, author } of chain.slice(10)) {
     byHash.delete(hash);
-    trails.takeBack(author);
+    trails.invalidateEnds(author);
   }
   expect(trails.ends("alice")).toEqual(["c9"]);
   trails.add(made("next", "c9"));

@@ -115,7 +115,7 @@ class Expiry {
     if (waitingFor.length > 0) return [{ subject: "choice", waitingFor }];
     const before = time.epoch() - Math.max(...ids.map((id) => publishedRetention(ledger, id)));
     const open = this.#history
-      .manifests()
+      .expiryLists()
       .filter(({ author, epoch }) => ids.includes(author) && Math.abs(time.epoch() - epoch) < DAY);
     if (open.length > 0)
       return open

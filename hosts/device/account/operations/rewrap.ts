@@ -92,7 +92,7 @@ export class Rewrap {
 
   /** Returns true if every data key of this device has been escrowed. */
   async isEscrowed(): Promise<boolean> {
-    return this.#escrow.deposits(await this.keys.all()).length === 0;
+    return this.#escrow.stepsToEscrow(await this.keys.all()).length === 0;
   }
 
   async find(id: string): Promise<DataKey | undefined> {
@@ -182,8 +182,8 @@ export class Rewrap {
     return (
       this.#unwrapSteps(keys)[0] ??
       this.#wrapSteps(keys)[0] ??
-      this.#escrow.deposits(keys)[0] ??
-      (await this.#escrow.withdrawals())[0]
+      this.#escrow.stepsToEscrow(keys)[0] ??
+      (await this.#escrow.stepsToOpenEscrows())[0]
     );
   }
 

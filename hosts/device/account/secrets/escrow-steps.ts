@@ -46,7 +46,7 @@ export function isRecoverableWith(context: KeyContext, dataKeyId: string): boole
 }
 
 /**
- * Works out which escrows this device must write (`deposits`) or help to open (`withdrawals`), and
+ * Works out which escrows this device must write (`stepsToEscrow`) or help to open (`stepsToOpenEscrows`), and
  * returns that work as steps for the caller to run.
  */
 export class EscrowSteps {
@@ -74,7 +74,7 @@ export class EscrowSteps {
    * Returns the steps that publish the missing escrows. Each data key is escrowed to every key that
    * guardians hold, since any one of those may be the only key that a recovery restores.
    */
-  deposits(keys: readonly DataKey[]): readonly Step[] {
+  stepsToEscrow(keys: readonly DataKey[]): readonly Step[] {
     const { ledger, packages } = this.#context;
     return ledger.state.constitution.keys
       .filter(
@@ -118,7 +118,7 @@ export class EscrowSteps {
    * Returns the next steps in opening the escrows of the data keys that this device lacks, if it
    * has a share of the threshold key that they are encrypted to.
    */
-  async withdrawals(): Promise<readonly Step[]> {
+  async stepsToOpenEscrows(): Promise<readonly Step[]> {
     const { ledger } = this.#context;
     const held = new Set((await this.#keys.all()).map(({ id }) => id));
     const steps: Step[] = [];

@@ -89,7 +89,7 @@ export class LogAuthors {
    * True if a message had an unknown author and the membership has changed since, so that reading
    * the log again may accept it.
    */
-  get mayKnowStranger(): boolean {
+  get mayKnowSkippedAuthor(): boolean {
     return (this.#unknownAuthorAt ?? this.#constitution.hash) !== this.#constitution.hash;
   }
 

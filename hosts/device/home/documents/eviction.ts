@@ -161,7 +161,7 @@ export class Eviction {
    */
   #mayDelete(log: DocumentLog): boolean {
     const { current, mayContinue } = this.#options;
-    return mayContinue() && current.interruptions === this.#interruptions && log.isUnderstood;
+    return mayContinue() && current.interruptions === this.#interruptions && log.isFullyApplied;
   }
 
   async #postAll(all: readonly DocumentPart[]): Promise<boolean> {

@@ -84,7 +84,8 @@ export class FormerLogs {
     if (mayWrite && this.#visits.size > 0) adoptUncopied(open);
     for (const visit of this.#all) {
       const { relay, all, isAtEnd, isGone } = visit;
-      const isRead = isAtEnd && (relay.isCopied || all.every(({ isUnderstood }) => isUnderstood));
+      const isRead =
+        isAtEnd && (relay.isCopied || all.every(({ isFullyApplied }) => isFullyApplied));
       if (!isRead && !isGone) continue;
       if (relay.id !== undefined) {
         if (!isSent() || !mayWrite) continue;

@@ -135,7 +135,7 @@ export class DocumentLog {
    * True if every message up to the cursor has been applied or is known to be invalid, so that
    * deleting them loses nothing.
    */
-  get isUnderstood(): boolean {
+  get isFullyApplied(): boolean {
     return this.unverified.length === 0 && !this.#hasSkipped;
   }
 
@@ -152,7 +152,7 @@ export class DocumentLog {
    * have admitted an author whose messages were skipped.
    */
   get needsRereading(): boolean {
-    return this.#isClosed || this.#authors.mayKnowStranger;
+    return this.#isClosed || this.#authors.mayKnowSkippedAuthor;
   }
 
   /**
@@ -170,7 +170,7 @@ export class DocumentLog {
   get position(): LogPosition {
     const { fenced, canResume } = this.#authors;
     const { cursor, bytes } =
-      canResume && this.isUnderstood && !this.isEvictedByOther ? this : { cursor: "", bytes: 0 };
+      canResume && this.isFullyApplied && !this.isEvictedByOther ? this : { cursor: "", bytes: 0 };
     return { cursor, bytes, fenced };
   }
 

@@ -108,7 +108,7 @@ export class DocumentSync {
    * release.
    */
   get hasSkipped(): boolean {
-    return this.#logsToVerify.some(({ isUnderstood }) => !isUnderstood);
+    return this.#logsToVerify.some(({ isFullyApplied }) => !isFullyApplied);
   }
 
   /** True if the library had all the account's documents when the device was last connected. */

@@ -171,7 +171,7 @@ export class Uploader {
     if (open.isClosed) return undefined;
     if (this.#owesDetached) return () => this.#postDetached(log);
     if (log.hadUnverified && this.#mayTruncate(log)) return () => this.#rewrite(log);
-    const old = logs.old.find(({ bytes, isUnderstood }) => bytes > 0 && isUnderstood);
+    const old = logs.old.find(({ bytes, isFullyApplied }) => bytes > 0 && isFullyApplied);
     if (old !== undefined && this.#mayRetire()) return () => this.#retireOldLog(old, log);
     // If the relay refuses the account's own records, removed documents may be filling the quota
     // even though nothing is unsent.
@@ -250,7 +250,7 @@ export class Uploader {
       const { segments = [] } = old;
       const end = segments.findIndex((one) => partsIn(one).some(({ id }) => isNeeded(id)));
       const count = end < 0 ? segments.length : end;
-      if (count === 0 || !old.isUnderstood || !this.#mayRetire()) continue;
+      if (count === 0 || !old.isFullyApplied || !this.#mayRetire()) continue;
       const gone = segments.splice(0, count);
       await old.truncate(gone.at(-1)?.cursor ?? "");
       old.bytes = Math.max(0, old.bytes - gone.reduce((sum, { bytes }) => sum + bytes, 0));
@@ -272,7 +272,7 @@ export class Uploader {
   }
 
   #mayTruncate(log: DocumentLog): boolean {
-    return log.isUnderstood && log.isBetweenUploads && this.#mayPost(log);
+    return log.isFullyApplied && log.isBetweenUploads && this.#mayPost(log);
   }
 
   /** Compacts a log by posting every document whole, and then deleting everything before that. */
@@ -316,7 +316,7 @@ export class Uploader {
     const { open, library, logs } = this.#options;
     const log = logs.current;
     const { size } = library;
-    const isSafe = logs.all.every(({ isUnderstood }) => isUnderstood) && this.#mayDropOldKeys();
+    const isSafe = logs.all.every(({ isFullyApplied }) => isFullyApplied) && this.#mayDropOldKeys();
     if (log === undefined || !this.#mayPost(log) || !isSafe || open.isClosed) return false;
     if (log.isEvictedByOther || this.#sizeAtEviction < size + SLACK_BYTES) return false;
     const total = logs.all.reduce((sum, { bytes }) => sum + bytes, 0);
