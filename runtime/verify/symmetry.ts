@@ -142,7 +142,7 @@ export class Symmetry {
         ...(selected.writer !== undefined && { writer: this.#renameText(selected.writer, names) }),
       },
     };
-    return { session, state, inner };
+    return { ...place, session, state, inner };
   }
 
   #renameSession(session: ScriptSession, names: Names): ScriptSession {
