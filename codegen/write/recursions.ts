@@ -34,6 +34,6 @@ export function writeStreams(streams: readonly Stream[]): {
 }
 
 function describeIterations({ atMost, begins, ends }: WrittenRecursion): string {
-  if (atMost === undefined) return "this role is not told of each turn";
-  return `a turn begins where ${begins.join(" or ")} comes after ${ends.join(" or ")}`;
+  if (atMost === undefined) return "this role cannot count the iterations, because it misses some";
+  return `a new iteration starts when ${begins.join(" or ")} follows ${ends.join(" or ")}`;
 }

@@ -284,7 +284,7 @@ interface AnyPlay extends AnyStart {
  * never returns can cause.
  */
 function hangError([waiter]: readonly Waiter[], protocol: string): ProtocolError {
-  if (waiter === undefined) throw new TypeError("a role that has not ended waits for something");
+  if (waiter === undefined) throw new TypeError("a role has neither ended nor begun to wait");
   const { device, role, step } = waiter;
   return new ProtocolError({
     code: "ActionFailed",

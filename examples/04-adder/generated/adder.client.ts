@@ -72,7 +72,7 @@ export const client = {
     { instruction: "Return", label: "Total" },
   ],
   recursions: [
-    // Next: a turn begins where Add | Done comes after Sum.
+    // Next: a new iteration starts when Add | Done follows Sum.
     {
       label: "Next",
       atMost: 100,

@@ -72,7 +72,7 @@ export const server = {
     { instruction: "Return", label: "Total" },
   ],
   recursions: [
-    // Next: a turn begins where Add or Done comes after Sum.
+    // Next: a new iteration starts when Add or Done follows Sum.
     {
       label: "Next",
       atMost: 100,

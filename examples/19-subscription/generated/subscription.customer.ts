@@ -46,7 +46,7 @@ export const customer = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Month: a turn begins where Invoice comes after Invoice.
+    // Month: a new iteration starts when Invoice follows Invoice.
     {
       label: "Month",
       atMost: 4294967296,

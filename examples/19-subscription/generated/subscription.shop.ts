@@ -50,7 +50,7 @@ export const shop = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Month: a turn begins where Charge comes after Sleep.
+    // Month: a new iteration starts when Charge follows Sleep.
     {
       label: "Month",
       atMost: 4294967296,

@@ -191,7 +191,7 @@ export const agent = {
     { instruction: "Return", label: "Payout" },
   ],
   recursions: [
-    // Haggle: a turn begins where Offer comes after Counter.
+    // Haggle: a new iteration starts when Offer follows Counter.
     {
       label: "Haggle",
       atMost: 3,

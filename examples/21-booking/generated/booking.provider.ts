@@ -182,7 +182,7 @@ export const provider = {
     { instruction: "Return", label: "Payout" },
   ],
   recursions: [
-    // Haggle: a turn begins where Offer comes after Counter.
+    // Haggle: a new iteration starts when Offer follows Counter.
     {
       label: "Haggle",
       atMost: 3,

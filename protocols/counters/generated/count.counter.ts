@@ -94,7 +94,7 @@ export const counter = {
     { instruction: "Return", label: "Values" },
   ],
   recursions: [
-    // Try: a turn begins where Propose comes after Retry.
+    // Try: a new iteration starts when Propose follows Retry.
     {
       label: "Try",
       atMost: "tries",

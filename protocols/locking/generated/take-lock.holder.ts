@@ -87,7 +87,7 @@ export const holder = {
     { instruction: "Return", label: "Held" },
   ],
   recursions: [
-    // Try: a turn begins where Request comes after Pause.
+    // Try: a new iteration starts when Request follows Pause.
     {
       label: "Try",
       atMost: "tries",

@@ -93,7 +93,7 @@ export const voter = {
     { instruction: "Return", label: "Held" },
   ],
   recursions: [
-    // Try: a turn begins where Request comes after Retry.
+    // Try: a new iteration starts when Request follows Retry.
     {
       label: "Try",
       atMost: "tries",

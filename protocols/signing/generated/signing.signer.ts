@@ -117,7 +117,7 @@ export const signer = {
     { instruction: "Return", label: "Finalize" },
   ],
   recursions: [
-    // Round: a turn begins where Commit comes after Retry.
+    // Round: a new iteration starts when Commit follows Retry.
     {
       label: "Round",
       atMost: "attempts",

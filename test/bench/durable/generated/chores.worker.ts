@@ -56,7 +56,7 @@ export const worker = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Chore | Done comes after Chore.
+    // Next: a new iteration starts when Chore | Done follows Chore.
     {
       label: "Next",
       atMost: 1000,

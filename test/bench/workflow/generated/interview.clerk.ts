@@ -85,7 +85,7 @@ export const clerk = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Fill | Ask | End comes after Got or Say.
+    // Next: a new iteration starts when Fill | Ask | End follows Got or Say.
     {
       label: "Next",
       atMost: 2000,

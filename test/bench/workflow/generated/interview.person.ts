@@ -86,7 +86,7 @@ export const person = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Fill or Ask or End comes after Got or Say.
+    // Next: a new iteration starts when Fill or Ask or End follows Got or Say.
     {
       label: "Next",
       atMost: 2000,

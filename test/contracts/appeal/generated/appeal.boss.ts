@@ -85,7 +85,7 @@ export const boss = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Case: a turn begins where Outcome or Escalate or Close comes after Outcome.
+    // Case: a new iteration starts when Outcome or Escalate or Close follows Outcome.
     {
       label: "Case",
       atMost: 5,

@@ -82,7 +82,7 @@ export const desk = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Case: a turn begins where Outcome | Escalate | Close comes after Outcome.
+    // Case: a new iteration starts when Outcome | Escalate | Close follows Outcome.
     {
       label: "Case",
       atMost: 5,

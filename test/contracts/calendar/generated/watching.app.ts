@@ -62,7 +62,7 @@ export const app = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Poll: a turn begins where Event || Nap comes after Check.
+    // Poll: a new iteration starts when Event || Nap follows Check.
     {
       label: "Poll",
       atMost: 4294967296,

@@ -63,7 +63,7 @@ export const asker = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Round: a turn begins where Ask comes after More.
+    // Round: a new iteration starts when Ask follows More.
     {
       label: "Round",
       atMost: 5,

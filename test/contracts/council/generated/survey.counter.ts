@@ -31,7 +31,7 @@ export const counter = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Round: this role is not told of each turn.
+    // Round: this role cannot count the iterations, because it misses some.
     { label: "Round", steps: ["Done", "Count"], begins: [], ends: [] },
   ],
 } as const satisfies ActionsOf<ExpectedScriptType>;

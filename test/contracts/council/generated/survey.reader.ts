@@ -65,7 +65,7 @@ export const reader = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Round: a turn begins where Ask comes after More.
+    // Round: a new iteration starts when Ask follows More.
     { label: "Round", atMost: 5, steps: ["Ask", "More", "Done"], begins: ["Ask"], ends: ["More"] },
   ],
 } as const satisfies ActionsOf<ExpectedScriptType>;

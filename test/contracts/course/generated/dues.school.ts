@@ -119,7 +119,7 @@ export const school = {
     { instruction: "Return", label: "Refund" },
   ],
   recursions: [
-    // Week: a turn begins where Lesson || Stop comes after Next.
+    // Week: a new iteration starts when Lesson || Stop follows Next.
     {
       label: "Week",
       atMost: 4,

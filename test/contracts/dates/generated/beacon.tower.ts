@@ -57,7 +57,7 @@ export const tower = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Beat: a turn begins where Pause comes after Flash.
+    // Beat: a new iteration starts when Pause follows Flash.
     {
       label: "Beat",
       atMost: 4294967296,

@@ -69,7 +69,7 @@ export const borrower = {
     { instruction: "Return", label: "Report" },
   ],
   recursions: [
-    // Plan: a turn begins where More or Last comes after More.
+    // Plan: a new iteration starts when More or Last follows More.
     { label: "Plan", atMost: 3, steps: ["More", "Last"], begins: ["More", "Last"], ends: ["More"] },
   ],
   dates: {

@@ -67,7 +67,7 @@ export const lender = {
     { instruction: "Return", label: "Report" },
   ],
   recursions: [
-    // Plan: a turn begins where Due comes after More.
+    // Plan: a new iteration starts when Due follows More.
     {
       label: "Plan",
       atMost: 3,

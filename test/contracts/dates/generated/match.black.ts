@@ -117,7 +117,7 @@ export const black = {
     { instruction: "Return", label: "Score" },
   ],
   recursions: [
-    // Game: a turn begins where Move comes after Reply.
+    // Game: a new iteration starts when Move follows Reply.
     {
       label: "Game",
       atMost: 200,

@@ -112,7 +112,7 @@ export const white = {
     { instruction: "Return", label: "Score" },
   ],
   recursions: [
-    // Game: a turn begins where Move comes after Reply.
+    // Game: a new iteration starts when Move follows Reply.
     {
       label: "Game",
       atMost: 200,

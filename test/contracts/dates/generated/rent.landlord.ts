@@ -39,7 +39,7 @@ export const landlord = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Month: a turn begins where Invoice comes after Rest.
+    // Month: a new iteration starts when Invoice follows Rest.
     {
       label: "Month",
       atMost: 4294967296,

@@ -38,7 +38,7 @@ export const tenant = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Month: a turn begins where Invoice comes after Invoice.
+    // Month: a new iteration starts when Invoice follows Invoice.
     {
       label: "Month",
       atMost: 4294967296,

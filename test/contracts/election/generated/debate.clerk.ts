@@ -85,7 +85,7 @@ export const clerk = {
     { instruction: "Return", label: "Minutes" },
   ],
   recursions: [
-    // Round: a turn begins where Speak | Rest | Adjourn comes after Speak or Rest.
+    // Round: a new iteration starts when Speak | Rest | Adjourn follows Speak or Rest.
     {
       label: "Round",
       atMost: 9,

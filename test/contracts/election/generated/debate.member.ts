@@ -86,7 +86,7 @@ export const member = {
     { instruction: "Return", label: "Minutes" },
   ],
   recursions: [
-    // Round: a turn begins where Speak | Rest | Adjourn comes after Speak or Rest.
+    // Round: a new iteration starts when Speak | Rest | Adjourn follows Speak or Rest.
     {
       label: "Round",
       atMost: 9,

@@ -126,7 +126,7 @@ export const registrar = {
     { instruction: "Return", label: "Leader" },
   ],
   recursions: [
-    // Term: a turn begins where Lead comes after Next.
+    // Term: a new iteration starts when Lead follows Next.
     {
       label: "Term",
       atMost: ({ participants }) => participants.member.length,

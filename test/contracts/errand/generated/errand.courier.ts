@@ -90,7 +90,7 @@ export const courier = {
     { instruction: "Return", label: "Thanks" },
   ],
   recursions: [
-    // Try: a turn begins where Offer comes after Busy.
+    // Try: a new iteration starts when Offer follows Busy.
     {
       label: "Try",
       atMost: "tries",

@@ -79,7 +79,7 @@ export const sender = {
     { instruction: "Return", label: "Thanks" },
   ],
   recursions: [
-    // Try: a turn begins where Pause comes after Busy.
+    // Try: a new iteration starts when Pause follows Busy.
     {
       label: "Try",
       atMost: "tries",

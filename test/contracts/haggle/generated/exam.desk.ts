@@ -136,7 +136,7 @@ export const desk = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Task: a turn begins where Set comes after Easy or Hard or Next.
+    // Task: a new iteration starts when Set follows Easy or Hard or Next.
     {
       label: "Task",
       atMost: 2,
@@ -155,7 +155,7 @@ export const desk = {
       begins: ["Set"],
       ends: ["Easy", "Hard", "Next"],
     },
-    // Try: a turn begins where Retry or Skip or Pass comes after Retry.
+    // Try: a new iteration starts when Retry or Skip or Pass follows Retry.
     {
       label: "Try",
       atMost: 2,

@@ -143,7 +143,7 @@ export const pupil = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Task: a turn begins where Set comes after Easy or Hard or Next.
+    // Task: a new iteration starts when Set follows Easy or Hard or Next.
     {
       label: "Task",
       atMost: 2,
@@ -161,7 +161,7 @@ export const pupil = {
       begins: ["Set"],
       ends: ["Easy", "Hard", "Next"],
     },
-    // Try: a turn begins where Retry | Skip | Pass comes after Retry.
+    // Try: a new iteration starts when Retry | Skip | Pass follows Retry.
     {
       label: "Try",
       atMost: 2,

@@ -69,7 +69,7 @@ export const desk = {
     { instruction: "Return", label: "Done" },
   ],
   recursions: [
-    // Round: a turn begins where Offer comes after Counter.
+    // Round: a new iteration starts when Offer follows Counter.
     {
       label: "Round",
       atMost: "rounds",

@@ -74,7 +74,7 @@ export const host = {
     { instruction: "Return", label: "Done" },
   ],
   recursions: [
-    // Round: a turn begins where Offer comes after Counter.
+    // Round: a new iteration starts when Offer follows Counter.
     {
       label: "Round",
       atMost: "rounds",

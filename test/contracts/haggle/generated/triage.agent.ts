@@ -115,7 +115,7 @@ export const agent = {
     { instruction: "Return", label: "Done" },
   ],
   recursions: [
-    // Talk: this role is not told of each turn.
+    // Talk: this role cannot count the iterations, because it misses some.
     { label: "Talk", steps: ["Query", "More", "Enough"], begins: ["Query"], ends: ["More"] },
   ],
 } as const satisfies ActionsOf<ExpectedScriptType>;

@@ -96,7 +96,7 @@ export const desk = {
     { instruction: "Return", label: "Done" },
   ],
   recursions: [
-    // Talk: a turn begins where Query comes after More.
+    // Talk: a new iteration starts when Query follows More.
     {
       label: "Talk",
       atMost: 2,

@@ -88,7 +88,7 @@ export const cleaner = {
     { instruction: "Return", label: "Bill" },
   ],
   recursions: [
-    // Nights: a turn begins where More or Leave comes after More.
+    // Nights: a new iteration starts when More or Leave follows More.
     {
       label: "Nights",
       atMost: 3,

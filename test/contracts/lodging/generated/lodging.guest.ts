@@ -77,7 +77,7 @@ export const guest = {
     { instruction: "Return", label: "Bill" },
   ],
   recursions: [
-    // Nights: a turn begins where Stay comes after More.
+    // Nights: a new iteration starts when Stay follows More.
     {
       label: "Nights",
       atMost: 3,

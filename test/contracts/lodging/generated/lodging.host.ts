@@ -91,7 +91,7 @@ export const host = {
     { instruction: "Return", label: "Bill" },
   ],
   recursions: [
-    // Nights: a turn begins where Stay comes after More.
+    // Nights: a new iteration starts when Stay follows More.
     {
       label: "Nights",
       atMost: 3,

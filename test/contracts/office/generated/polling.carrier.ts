@@ -58,7 +58,7 @@ export const carrier = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Rest comes after Pending.
+    // Next: a new iteration starts when Rest follows Pending.
     {
       label: "Next",
       atMost: 1000,

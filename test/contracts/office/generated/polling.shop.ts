@@ -59,7 +59,7 @@ export const shop = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Pending or Arrived comes after Pending.
+    // Next: a new iteration starts when Pending or Arrived follows Pending.
     {
       label: "Next",
       atMost: 1000,

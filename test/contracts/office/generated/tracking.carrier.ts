@@ -45,7 +45,7 @@ export const carrier = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Scan comes after Ack.
+    // Next: a new iteration starts when Scan follows Ack.
     { label: "Next", atMost: 4294967296, steps: ["Scan", "Ack"], begins: ["Scan"], ends: ["Ack"] },
   ],
   streams: [

@@ -42,7 +42,7 @@ export const shop = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Scan comes after Ack.
+    // Next: a new iteration starts when Scan follows Ack.
     {
       label: "Next",
       atMost: 4294967296,

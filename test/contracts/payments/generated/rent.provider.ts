@@ -71,7 +71,7 @@ export const provider = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Bill or Waive comes after Paid or Waive.
+    // Next: a new iteration starts when Bill or Waive follows Paid or Waive.
     {
       label: "Next",
       atMost: 4294967296,

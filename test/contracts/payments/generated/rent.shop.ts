@@ -71,7 +71,7 @@ export const shop = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Bill | Waive comes after Rest.
+    // Next: a new iteration starts when Bill | Waive follows Rest.
     {
       label: "Next",
       atMost: 4294967296,

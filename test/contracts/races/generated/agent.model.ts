@@ -121,7 +121,7 @@ export const model = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Chat: a turn begins where Prompt comes after Stop || Begin.
+    // Chat: a new iteration starts when Prompt follows Stop || Begin.
     {
       label: "Chat",
       atMost: 4294967296,
@@ -139,7 +139,7 @@ export const model = {
       begins: ["Prompt"],
       ends: ["Stop || Begin"],
     },
-    // Gen: a turn begins where Token | Call | Done comes after Token or Result.
+    // Gen: a new iteration starts when Token | Call | Done follows Token or Result.
     {
       label: "Gen",
       atMost: 10000,

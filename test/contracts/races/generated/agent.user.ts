@@ -124,7 +124,7 @@ export const user = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Chat: a turn begins where Prompt comes after Stop || Begin.
+    // Chat: a new iteration starts when Prompt follows Stop || Begin.
     {
       label: "Chat",
       atMost: 4294967296,
@@ -132,7 +132,7 @@ export const user = {
       begins: ["Prompt"],
       ends: ["Stop || Begin"],
     },
-    // Gen: a turn begins where Token or Call or Done comes after Token or Result.
+    // Gen: a new iteration starts when Token or Call or Done follows Token or Result.
     {
       label: "Gen",
       atMost: 10000,

@@ -107,7 +107,7 @@ export const left = {
     { instruction: "Return", label: "Score" },
   ],
   recursions: [
-    // Round: a turn begins where Think || Right || Gong comes after More.
+    // Round: a new iteration starts when Think || Right || Gong follows More.
     {
       label: "Round",
       atMost: 5,

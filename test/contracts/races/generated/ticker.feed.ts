@@ -60,7 +60,7 @@ export const feed = {
     { instruction: "Return", label: "Close" },
   ],
   recursions: [
-    // Live: a turn begins where Price comes after Rest.
+    // Live: a new iteration starts when Price follows Rest.
     {
       label: "Live",
       atMost: 4294967296,

@@ -60,7 +60,7 @@ export const viewer = {
     { instruction: "Return", label: "Close" },
   ],
   recursions: [
-    // Live: a turn begins where Price comes after Price.
+    // Live: a new iteration starts when Price follows Price.
     { label: "Live", atMost: 4294967296, steps: ["Price"], begins: ["Price"], ends: ["Price"] },
   ],
 } as const satisfies ActionsOf<ExpectedScriptType>;

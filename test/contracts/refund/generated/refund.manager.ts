@@ -78,7 +78,7 @@ export const manager = {
     { instruction: "Return", label: "Done" },
   ],
   recursions: [
-    // Rest: a turn begins where More or Done comes after More.
+    // Rest: a new iteration starts when More or Done follows More.
     { label: "Rest", atMost: 4, steps: ["More", "Done"], begins: ["More", "Done"], ends: ["More"] },
   ],
 } as const satisfies ActionsOf<ExpectedScriptType>;

@@ -76,7 +76,7 @@ export const provider = {
     { instruction: "Return", label: "Done" },
   ],
   recursions: [
-    // Rest: a turn begins where Settled comes after More.
+    // Rest: a new iteration starts when Settled follows More.
     {
       label: "Rest",
       atMost: 4,

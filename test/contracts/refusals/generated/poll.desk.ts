@@ -99,7 +99,7 @@ export const desk = {
     { instruction: "Return", label: "Final" },
   ],
   recursions: [
-    // Round: a turn begins where Stay || Tick comes after More.
+    // Round: a new iteration starts when Stay || Tick follows More.
     {
       label: "Round",
       atMost: 3,

@@ -96,7 +96,7 @@ export const guest = {
     { instruction: "Return", label: "Final" },
   ],
   recursions: [
-    // Round: a turn begins where Stay || Tick comes after More.
+    // Round: a new iteration starts when Stay || Tick follows More.
     {
       label: "Round",
       atMost: 3,

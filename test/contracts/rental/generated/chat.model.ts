@@ -97,7 +97,7 @@ export const model = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Chat: a turn begins where Prompt comes after Stop || Token.
+    // Chat: a new iteration starts when Prompt follows Stop || Token.
     {
       label: "Chat",
       atMost: 4294967296,
@@ -105,7 +105,7 @@ export const model = {
       begins: ["Prompt"],
       ends: ["Stop || Token"],
     },
-    // Answer: a turn begins where Token | Done comes after Token.
+    // Answer: a new iteration starts when Token | Done follows Token.
     {
       label: "Answer",
       atMost: 10000,

@@ -98,7 +98,7 @@ export const user = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Chat: a turn begins where Prompt comes after Stop || Token.
+    // Chat: a new iteration starts when Prompt follows Stop || Token.
     {
       label: "Chat",
       atMost: 4294967296,
@@ -106,7 +106,7 @@ export const user = {
       begins: ["Prompt"],
       ends: ["Stop || Token"],
     },
-    // Answer: a turn begins where Token or Done comes after Token.
+    // Answer: a new iteration starts when Token or Done follows Token.
     {
       label: "Answer",
       atMost: 10000,

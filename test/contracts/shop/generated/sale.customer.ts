@@ -95,7 +95,7 @@ export const customer = {
     { instruction: "Return", label: "Total" },
   ],
   recursions: [
-    // Haggle: a turn begins where Quote comes after Counter.
+    // Haggle: a new iteration starts when Quote follows Counter.
     {
       label: "Haggle",
       atMost: 3,

@@ -123,7 +123,7 @@ export const shop = {
     { instruction: "Return", label: "Total" },
   ],
   recursions: [
-    // Haggle: a turn begins where Quote comes after Counter.
+    // Haggle: a new iteration starts when Quote follows Counter.
     {
       label: "Haggle",
       atMost: 3,

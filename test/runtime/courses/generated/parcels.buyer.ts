@@ -67,7 +67,7 @@ export const buyer = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where More or Stop comes after Ship.
+    // Next: a new iteration starts when More or Stop follows Ship.
     {
       label: "Next",
       atMost: 200,

@@ -64,7 +64,7 @@ export const shop = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where More | Stop comes after More.
+    // Next: a new iteration starts when More | Stop follows More.
     {
       label: "Next",
       atMost: 200,

@@ -59,7 +59,7 @@ export const guest = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Pledge comes after More.
+    // Next: a new iteration starts when Pledge follows More.
     {
       label: "Next",
       atMost: 3,

@@ -77,7 +77,7 @@ export const buyer = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Pay comes after More.
+    // Next: a new iteration starts when Pay follows More.
     { label: "Next", atMost: 3, steps: ["Pay", "More", "Stop"], begins: ["Pay"], ends: ["More"] },
   ],
 } as const satisfies ActionsOf<ExpectedScriptType>;

@@ -76,7 +76,7 @@ export const seller = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Pay comes after More.
+    // Next: a new iteration starts when Pay follows More.
     {
       label: "Next",
       atMost: 3,

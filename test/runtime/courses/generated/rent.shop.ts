@@ -70,7 +70,7 @@ export const shop = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where More or Stop comes after More.
+    // Next: a new iteration starts when More or Stop follows More.
     { label: "Next", atMost: 3, steps: ["More", "Stop"], begins: ["More", "Stop"], ends: ["More"] },
   ],
 } as const satisfies ActionsOf<ExpectedScriptType>;

@@ -70,7 +70,7 @@ export const guest = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Skip or Last comes after Skip.
+    // Next: a new iteration starts when Skip or Last follows Skip.
     {
       label: "Next",
       atMost: 2,

@@ -69,7 +69,7 @@ export const lead = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Skip or Last comes after Skip.
+    // Next: a new iteration starts when Skip or Last follows Skip.
     {
       label: "Next",
       atMost: 2,

@@ -64,7 +64,7 @@ export const shop = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Skip | Last comes after Skip.
+    // Next: a new iteration starts when Skip | Last follows Skip.
     {
       label: "Next",
       atMost: 2,

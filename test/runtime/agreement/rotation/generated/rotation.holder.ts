@@ -69,7 +69,7 @@ export const holder = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Key comes after More.
+    // Next: a new iteration starts when Key follows More.
     {
       label: "Next",
       atMost: 3,

@@ -68,7 +68,7 @@ export const issuer = {
     { instruction: "Return" },
   ],
   recursions: [
-    // Next: a turn begins where Key comes after More.
+    // Next: a new iteration starts when Key follows More.
     {
       label: "Next",
       atMost: 3,

@@ -88,7 +88,7 @@ export const learner = {
     { instruction: "Return", label: "Chosen" },
   ],
   recursions: [
-    // Round: a turn begins where Promise comes after Retry.
+    // Round: a new iteration starts when Promise follows Retry.
     {
       label: "Round",
       atMost: 5,

@@ -104,7 +104,7 @@ export const node = {
     { instruction: "Return", label: "Chosen" },
   ],
   recursions: [
-    // Round: a turn begins where Promise comes after Retry.
+    // Round: a new iteration starts when Promise follows Retry.
     {
       label: "Round",
       atMost: 5,
