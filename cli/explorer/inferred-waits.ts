@@ -176,9 +176,7 @@ function visitedSteps({ moments }: Written, all: readonly ShownStep[]): readonly
     const { winner } = moments[Math.min(...writes.values())] ?? {};
     for (const { label, steps } of step.parts)
       if (label === winner) walk(steps);
-      else
-        for (const each of new Map(flatSteps(steps).map((one) => [one.label, one])).values())
-          skip(each, stride);
+      else for (const each of distinctSteps(steps)) skip(each, stride);
     path.push({ ...step, kind: "message", writes });
     skip(step, 1);
     return winner === undefined ? step : undefined;
@@ -215,6 +213,11 @@ function visitedSteps({ moments }: Written, all: readonly ShownStep[]): readonly
   };
   walk(all);
   return path;
+}
+
+/** Returns one step for each label, at any depth. */
+function distinctSteps(steps: readonly ShownStep[]): Iterable<ShownStep> {
+  return new Map(flatSteps(steps).map((step) => [step.label, step])).values();
 }
 
 /**

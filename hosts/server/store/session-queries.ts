@@ -114,16 +114,7 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
     v.parse(values, await query(SETTING, [name]))[0]?.value;
   return {
     service,
-    read: async (id, after) => {
-      const [first, ...rest] = v.parse(parts, await lookUp(READ, id, after));
-      if (!first?.bytes) return undefined;
-      const entries = rest.map((row) => ({
-        version: row.version,
-        events: row.bytes ?? undefined,
-        secrets: row.secrets ?? undefined,
-      }));
-      return { id, version: first.version, kind: first.kind, head: first.bytes, entries };
-    },
+    read: async (id, after) => sessionInRows(id, await lookUp(READ, id, after)),
     truncate: async (id, version, stamp) => {
       const [guard, stamps] = stamp === undefined ? ["", []] : [IF_STAMPED, [Buffer.from(stamp)]];
       await query(`${TRUNCATE} ${guard} RETURNING 1`, [service, id, version, ...stamps]);
@@ -173,6 +164,18 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
       return setting(name);
     },
   };
+}
+
+/** Reads the result of `READ`: the manifest's row, followed by the entries of the log. */
+function sessionInRows(id: string, rows: unknown): Awaited<ReturnType<Queries["read"]>> {
+  const [first, ...rest] = v.parse(parts, rows);
+  if (!first?.bytes) return undefined;
+  const entries = rest.map((row) => ({
+    version: row.version,
+    events: row.bytes ?? undefined,
+    secrets: row.secrets ?? undefined,
+  }));
+  return { id, version: first.version, kind: first.kind, head: first.bytes, entries };
 }
 
 export function storedManifests(rows: unknown): readonly StoredManifest[] {
