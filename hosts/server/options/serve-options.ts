@@ -215,11 +215,12 @@ export interface PromptSettings<Actions, User> {
 /**
  * Makes the client options optional, but requires `authenticate` with `server`. `Http` is inferred
  * from `server`, since a union would lengthen every compiler message.
+ * A `server` of the type `any` takes the first branch.
  */
 export type MaybeClients<Who, User, Http> = Partial<ClientSettings<Who, User>> & {
   readonly server?: Http | HttpServer;
 } & ([Http] extends [undefined]
-    ? UserOption<TypeWitness<User>>
+    ? UserOption<TypeWitness<User> | (unknown extends Http ? OwnSetting : never)>
     : { readonly authenticate: {} } & UserOption<TypeWitness<User> | OwnSetting>);
 
 interface UserOption<Value> {

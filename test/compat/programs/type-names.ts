@@ -125,6 +125,13 @@ declare const loose: { readonly user?: number | null | undefined };
 serve(sale, { ...loose, server, role: "shop", authenticate, actions: { shop } });
 export const declared: ServeOptions<object, typeof participants, unknown, unknown, { id: string }> =
   { ...settings, server, role: "shop", authenticate };
+serve(sale, {
+  ...settings,
+  server: JSON.parse("{}"),
+  role: "shop",
+  authenticate,
+  actions: { shop },
+});
 const whole = { ...settings, server, role: "shop", authenticate, actions: { shop } } as const;
 serve(sale, whole);
 connect(sale, { ...settings, url, role: "customer", params, actions: { customer } });
