@@ -135,7 +135,7 @@ export function serve<
       NoInfer<OfRoles<Actions, Role>> | KeepDurations<Written>,
       IfListed<OfRoles<NoInfer<Actions>, NoInfer<Role>>, Written>
     > &
-    MaybeClients<NoInfer<Who>, User, Http> &
+    MaybeClients<NoInfer<Who>, User, Http, Given> &
     PromptSettings<OfRoles<NoInfer<Actions>, NoInfer<Role>>, NoInfer<User>> &
     Playing<Role, Own>,
 ): WorkflowService<

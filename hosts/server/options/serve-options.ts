@@ -215,12 +215,12 @@ export interface PromptSettings<Actions, User> {
 /**
  * Makes the client options optional, but requires `authenticate` with `server`. `Http` is inferred
  * from `server`, since a union would lengthen every compiler message.
- * A `server` of the type `any` takes the first branch.
+ * `Given` names the options that the call has.
  */
-export type MaybeClients<Who, User, Http> = Partial<ClientSettings<Who, User>> & {
+export type MaybeClients<Who, User, Http, Given = string> = Partial<ClientSettings<Who, User>> & {
   readonly server?: Http | HttpServer;
 } & ([Http] extends [undefined]
-    ? UserOption<TypeWitness<User> | (unknown extends Http ? OwnSetting : never)>
+    ? UserOption<TypeWitness<User> | ("authenticate" extends Given ? OwnSetting : never)>
     : { readonly authenticate: {} } & UserOption<TypeWitness<User> | OwnSetting>);
 
 interface UserOption<Value> {
@@ -232,7 +232,7 @@ interface UserOption<Value> {
 
 /**
  * An application's own setting named `user`, such as a database's, that is spread into the options.
- * It is allowed only with a `server`, where `authenticate` gives the type of users.
+ * It is allowed only beside `authenticate`, which gives the type of users.
  */
 type OwnSetting = string | number | boolean | null | undefined | (object & { witness?: never });
 
