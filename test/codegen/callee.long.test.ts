@@ -220,7 +220,8 @@ export const ${name} = choreography("${name}", {
 });
 
 describe("a nested choreography is refused", () => {
-  const todo = "Import a choreography from the module that exports it, and write its name here. (AURA1802)";
+  const todo =
+    "Import a choreography from the module that exports it, and write its name here. (AURA1802)";
 
   it.each([
     [

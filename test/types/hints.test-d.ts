@@ -16,7 +16,11 @@ expectError(greeted.abort("abort"));
 const plain = choreography("plain", { roles, session: "Ask", within: "1m" });
 expectError(plain.broadcast("Ask", { by: "user", only }));
 
-const loop = choreography("loop", { roles, session: "rec Next { Count . ( A || B ) . Next }", within: "1m" });
+const loop = choreography("loop", {
+  roles,
+  session: "rec Next { Count . ( A || B ) . Next }",
+  within: "1m",
+});
 loop.rec("Next", { until: "cancelled" }, (outer) => {
   expectError(outer.local("Count", { at: "user", action: ({ last }) => last }));
   expectError(outer.broadcast("A", { by: "user" }));

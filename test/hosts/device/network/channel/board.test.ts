@@ -37,42 +37,42 @@ it("of two that were written at once, all follow the same one", async () => {
   const { boardOf } = await departure();
   const [alice, bob] = [boardOf("alice"), boardOf("bob")];
   await Promise.all([alice.write(kept), bob.write(kept)]);
-  const direction = await alice.direction(kept);
+  const direction = await alice.nextSecret(kept);
   expect(direction).toMatchObject({ left: 1 });
-  expect(await bob.direction(kept)).toEqual(direction);
-  expect(await bob.direction(found(direction))).toBeUndefined();
+  expect(await bob.nextSecret(kept)).toEqual(direction);
+  expect(await bob.nextSecret(found(direction))).toBeUndefined();
 });
 
 it("whoever was told nothing writes another one, and all follow that", async () => {
   const { boardOf, offers } = await departure();
   const [alice, dave] = [boardOf("alice"), boardOf("dave")];
   await alice.write(kept);
-  const first = await alice.direction(kept);
-  expect(await dave.direction(kept)).toBeUndefined();
+  const first = await alice.nextSecret(kept);
+  expect(await dave.nextSecret(kept)).toBeUndefined();
   await offers("dave");
   await dave.write(kept);
-  const second = await dave.direction(kept);
+  const second = await dave.nextSecret(kept);
   expect(second).toBeDefined();
-  expect(await alice.direction(found(first))).toEqual(second);
+  expect(await alice.nextSecret(found(first))).toEqual(second);
 });
 
 it("nobody follows who has left, and who has left is told nothing", async () => {
   const { boardOf, unaware, forces } = await departure();
   const [alice, carol] = [boardOf("alice"), boardOf("carol")];
   await forces("carol");
-  expect(await alice.direction(kept)).toBeUndefined();
+  expect(await alice.nextSecret(kept)).toBeUndefined();
   await forces("alice");
-  expect(await alice.direction(kept)).toBeDefined();
-  expect(await carol.direction(kept)).toBeUndefined();
+  expect(await alice.nextSecret(kept)).toBeDefined();
+  expect(await carol.nextSecret(kept)).toBeUndefined();
   // Bob has not heard that carol has left, and has no reason to go anywhere.
-  expect(await boardOf("bob", unaware).direction(kept)).toBeUndefined();
+  expect(await boardOf("bob", unaware).nextSecret(kept)).toBeUndefined();
 });
 
 it("nobody follows who has no vote, a number that none could come after, or another secret than the notice names", async () => {
   const { boardOf, forces, as } = await departure();
   const notice = await forces("frank");
   await forces("erin", Number.MAX_SAFE_INTEGER);
-  expect(await boardOf("alice").direction(kept)).toBeUndefined();
+  expect(await boardOf("alice").nextSecret(kept)).toBeUndefined();
   expect(await openNotice(notice, as("alice"))).toBeDefined();
   expect(await openNotice({ ...notice, commitment: "00" }, as("alice"))).toBeUndefined();
 });
@@ -86,16 +86,16 @@ it("votes that come while the disk is full are stored at the next look", async (
   for (const { bytes } of unaware.events({ session: unaware.account })) ledger.restore(bytes);
   await boardOf("alice").write(kept);
   const bob = boardOf("bob", ledger);
-  await expect(bob.direction(kept)).rejects.toMatchObject({ code: "Storage" });
+  await expect(bob.nextSecret(kept)).rejects.toMatchObject({ code: "Storage" });
   isFull = false;
-  expect(await bob.direction(kept)).toMatchObject({ left: 1 });
+  expect(await bob.nextSecret(kept)).toMatchObject({ left: 1 });
 });
 
 it("a key request is owed a quick answer only when no rotation is pending", async () => {
   const { boardOf, remove } = await departure();
   const [alice, dave] = [boardOf("alice"), boardOf("dave")];
   await alice.write(kept);
-  const rotated = found(await alice.direction(kept));
+  const rotated = found(await alice.nextSecret(kept));
   expect(alice.owesKey(rotated)).toBe(false);
   await dave.requestKey(kept);
   expect(alice.owesKey(rotated)).toBe(true);
@@ -112,10 +112,10 @@ it("a guardian forwards the key to a device without a vote, and to no other requ
   const { boardOf } = await departure();
   const [alice, dave, frank] = [boardOf("alice"), boardOf("dave"), boardOf("frank")];
   await alice.write(kept);
-  const rotated = found(await alice.direction(kept));
+  const rotated = found(await alice.nextSecret(kept));
   for (const board of [frank, dave]) await board.requestKey(kept);
-  expect(await frank.direction(kept)).toBeUndefined();
+  expect(await frank.nextSecret(kept)).toBeUndefined();
   await boardOf("grace").write(rotated);
-  expect(await frank.direction(kept)).toEqual(rotated);
-  expect(await dave.direction(kept)).toBeUndefined();
+  expect(await frank.nextSecret(kept)).toEqual(rotated);
+  expect(await dave.nextSecret(kept)).toBeUndefined();
 });
