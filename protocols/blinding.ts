@@ -36,7 +36,7 @@ export function blind(
   const { self, session, entropy } = context;
   const factor = ownBlind(context);
   const product = times(element, factor);
-  const statement = { base: element, product, occasion: occasionOf(mask, session, self) };
+  const statement = { base: element, product, occasion: proofContext(mask, session, self) };
   return { element: product, proof: proveFactor(factor, statement, entropy("blind proof")) };
 }
 
@@ -48,11 +48,15 @@ export function isBlinded(
   { session, author }: { readonly session: string; readonly author: string },
 ): boolean {
   return provesFactor(
-    { base: element, product, occasion: occasionOf(mask, session, author) },
+    { base: element, product, occasion: proofContext(mask, session, author) },
     proof,
   );
 }
 
-function occasionOf(mask: Uint8Array, session: string, author: string): Uint8Array {
+/**
+ * Returns the context that a proof is bound to, so that it is valid only for this mask, session and
+ * author.
+ */
+function proofContext(mask: Uint8Array, session: string, author: string): Uint8Array {
   return labelled("aura/blind/v1", mask, session, author);
 }

@@ -63,7 +63,7 @@ export const complaints = list(record<Complaint>({ dealer: deviceId, key: bytes(
   max: MAX_MEMBERS,
 });
 
-interface Self {
+interface OwnContext {
   readonly self: string;
   readonly session: string;
   readonly entropy: (purpose: string, ...bound: readonly Uint8Array[]) => RandomBytes;
@@ -73,12 +73,12 @@ interface Self {
  * Returns this member's public encryption key for each dealer. The keys derive from the session's
  * randomness, so they survive a restart and are erased with the session.
  */
-export async function keysFor(dealers: readonly string[], self: Self): Promise<Uint8Array[]> {
+export async function keysFor(dealers: readonly string[], self: OwnContext): Promise<Uint8Array[]> {
   return Promise.all(dealers.map((dealer) => sealingKeyOf(secretFor(dealer, self))));
 }
 
 /** Derives this member's secret decryption key for one dealer. */
-export function secretFor(dealer: string, { entropy }: Pick<Self, "entropy">): Uint8Array {
+export function secretFor(dealer: string, { entropy }: Pick<OwnContext, "entropy">): Uint8Array {
   return entropy("dealing key", utf8ToBytes(dealer))(32);
 }
 
@@ -117,7 +117,7 @@ export function keysFrom(
 export async function dealTo(
   members: readonly Receiver[],
   polynomial: Polynomial,
-  { session, self, entropy }: Self,
+  { session, self, entropy }: OwnContext,
 ): Promise<Dealing> {
   const sealed = members.map(({ id, key: recipient }, index) => {
     const plaintext = shareAt(polynomial, index + 1);
@@ -162,7 +162,7 @@ function aadOf({ session, dealer, member }: ShareSlot): Uint8Array {
   return labelled("aura/dealing/place/v1", session, dealer, member);
 }
 
-interface Receiving extends Self {
+interface Receiving extends OwnContext {
   /**
    * Stores the share before the member confirms it to the others, because it cannot be recomputed
    * after the session.
@@ -226,12 +226,12 @@ export async function verifyComplaints(
   for (const { dealer, key } of complaining) {
     const [own] = keysFrom(made, [member], dealers.indexOf(dealer));
     const dealing = dealt.find(({ author }) => author === dealer)?.payload;
-    const isIts = own !== undefined && equalBytes(await sealingKeyOf(key), own.key);
+    const isPublishedKey = own !== undefined && equalBytes(await sealingKeyOf(key), own.key);
     const number = members.indexOf(member) + 1;
     const place = { session, dealer, member };
-    const isShare =
+    const isUnfounded =
       dealing === undefined || (await openShare(dealing, number, key, place)) !== undefined;
-    if (!isIts || isShare)
+    if (!isPublishedKey || isUnfounded)
       return rejected("FalseComplaint", `the share that ${dealer} dealt to its author is valid`);
   }
   return accepted;
@@ -263,6 +263,10 @@ export function requireNoComplaint(
   });
 }
 
+/**
+ * Decrypts share `number` (from 1) of a dealing. Returns `undefined` if it does not decrypt or does
+ * not match the commitments.
+ */
 async function openShare(
   { coefficients, shares }: Dealing,
   number: number,

@@ -35,7 +35,10 @@ export class KeptShares {
   readonly #secrets: ErasableSecrets;
   /** Serialises writes, so that concurrent sessions do not overwrite each other's shares. */
   readonly #serially = oneByOne();
-  /** The account as last given to `erasePast`. */
+  /**
+   * The account's constitutions as last passed to `erasePast`, by which `save` recognizes a
+   * superseded package.
+   */
   #account: KeyHistory | undefined;
 
   /** @param secrets the device's `erasable` */
@@ -75,7 +78,7 @@ export class KeptShares {
 
   /**
    * Returns this device's share of the account's current package for a key, or `undefined` if it
-   * has none.
+   * has none. If the account has that key, it first erases superseded shares, like `erasePast`.
    * @throws ProtocolError `Storage` if the stored shares are damaged
    */
   async present(keyset: string, account: KeyHistory): Promise<KeyShare | undefined> {
@@ -94,21 +97,21 @@ export class KeptShares {
     this.#account = account;
     return this.#serially(async () => {
       const kept = await this.#load();
-      const isReturning = await Promise.all(kept.map((share) => this.#isRedealt(share)));
-      const present = new Set(account.constitution.keys.map(nameOf));
-      const past = new Set(earlierKeys(account).map(nameOf));
+      const isRedealt = await Promise.all(kept.map((share) => this.#isRedealt(share)));
+      const present = new Set(account.constitution.keys.map(packageHashHex));
+      const past = new Set(earlierKeys(account).map(packageHashHex));
       const all = kept.map((share) => {
         const { publicPackage } = share;
         const name = toHex(packageHash(publicPackage));
         return { share, name, keyset: publicPackage.keyset };
       });
-      const isOver = ({ name, keyset }: (typeof all)[number], at: number): boolean =>
+      const isSuperseded = ({ name, keyset }: (typeof all)[number], at: number): boolean =>
         past.has(name) ||
         // The share comes from an abandoned session: the account has adopted a package that was
         // saved after it.
         all.slice(at).some((later) => later.keyset === keyset && present.has(later.name));
       const left = all.filter(
-        (one, at) => present.has(one.name) || isReturning[at] === true || !isOver(one, at),
+        (one, at) => present.has(one.name) || isRedealt[at] === true || !isSuperseded(one, at),
       );
       if (left.length < kept.length) await this.#write(left.map(({ share }) => share));
       return left.map(({ share }) => share);
@@ -143,9 +146,13 @@ export class KeptShares {
   }
 
   /**
-   * Returns the marker that protects a re-dealt share from erasure until the key next changes. A
-   * 1-of-1 package depends only on the key and its holder, so a superseded one can be dealt again
-   * with the same hash.
+   * Returns a marker to store if a share belongs to a superseded package that has been dealt again,
+   * and otherwise `undefined`.
+   *
+   * A 1-of-1 package depends only on the key and its holder. So when a key goes from one device to
+   * two and back, the new package has the hash of the first, and `erasePast` would erase the new
+   * share before the account adopts it. The marker prevents that. It holds the key's current
+   * fencing token, and so lapses when the key next changes.
    */
   #redealMarker(
     share: KeyShare,
@@ -183,7 +190,7 @@ export class KeptShares {
   }
 }
 
-function nameOf(key: GroupKey): string {
+function packageHashHex(key: GroupKey): string {
   return toHex(key.packageHash);
 }
 

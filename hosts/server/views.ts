@@ -1,5 +1,8 @@
 /**
- * Converts a session's manifest to the objects that the application sees in callbacks and lists.
+ * Converts a session's manifest (its stored state) to the objects that the application sees in
+ * callbacks and lists. A *seat* is a client's place in a session, a *room* is a session of several
+ * clients, and a *workflow* is one that the server starts (`manifest.start`). A *prompt* is a step
+ * that waits for a person's answer, and a *wait* is a step that waits for other parties' messages.
  */
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { Participants } from "../../dsl/model/role.ts";
@@ -35,6 +38,7 @@ import type { ServedPrompt, SessionDetails } from "./options/workflow-types.ts";
 
 export type Client = ServedSession<unknown, unknown>;
 
+/** The values that `authenticate` returned, by the client's id, where they are still in memory. */
 type Users = ReadonlyMap<string, unknown>;
 
 /**
@@ -42,7 +46,7 @@ type Users = ReadonlyMap<string, unknown>;
  * lacks the session's opening.
  */
 export function clientOf(
-  { served, protocol, users: known }: SessionContext,
+  { served, protocol, users: liveUsers }: SessionContext,
   { session: id = "", seats, room, wasJoined, start }: Manifest,
   ledger: Ledger,
 ): Client | undefined {
@@ -61,31 +65,35 @@ export function clientOf(
   );
   const versions = protocol === undefined || digest === served.digest ? undefined : served.versions;
   const params = versions === undefined ? own : versions.paramsFor(own, record.session.params);
-  const named = (start?.users ?? []).flatMap(({ role, isMember, party, user }) => {
+  const namedUsers = (start?.users ?? []).flatMap(({ role, isMember, party, user }) => {
     const name = isMember ? party : role;
     return name === undefined ? [] : [[name, restore(user)] as const];
   });
-  const users = [...named, ...seats.map((seat) => [seat.id, userOf(seat, known)] as const)];
+  const users = [
+    ...namedUsers,
+    ...seats.map((seat) => [seat.id, userOf(seat, liveUsers)] as const),
+  ];
   const all = (room ?? start) && Object.fromEntries(users);
-  const inRoom = present({ id: start?.id, room: room?.name, users: all });
-  return loggable({ user: users[0]?.[1], params, session: id, participants, ...inRoom });
+  const groupFields = present({ id: start?.id, room: room?.name, users: all });
+  return loggable({ user: users[0]?.[1], params, session: id, participants, ...groupFields });
 }
 
 /**
- * Builds a session's entry for `service.list`.
- * @param now prompts whose dates have passed by this time are omitted
+ * Builds a session's entry for `service.list`. Its `waiting` lists the vacant roles of a room that
+ * is still filling, and otherwise the open prompts and the awaited messages.
+ * @param now a prompt that can no longer be answered at this time is omitted
  */
 export function toListEntry(
   id: string,
   manifest: Manifest,
-  known: Users,
+  liveUsers: Users,
   now = -Infinity,
 ): OpenSession {
   const { room, session, seats, since, stall, running = [], waits = [] } = manifest;
   const prompts = openPrompts(manifest).filter(({ until }) => isInTime(now, until));
   const rolesOf = (party: string): readonly string[] =>
     [...ownParties(manifest), ...seats].find((each) => each.id === party)?.roles ?? [];
-  const shown = ({ step, from, deadline }: Wait): OpenSession["waiting"][number] => ({
+  const toWaitingEntry = ({ step, from, deadline }: Wait): OpenSession["waiting"][number] => ({
     step,
     roles: [...new Set(from.flatMap(rolesOf))],
     from,
@@ -93,17 +101,21 @@ export function toListEntry(
   });
   return {
     id: manifest.start?.id ?? id,
-    ...present({ session, room: room?.name, stalled: stall && shownStall(stall) }),
+    ...present({ session, room: room?.name, stalled: stall && toStallSummary(stall) }),
     ...(running.length > 0 && {
       running: running.map(({ step, attempt, retryAt, cause }) => ({
         step,
         attempt,
         ...present({ cause }),
-        ...shownRetry(retryAt),
+        ...retryAtField(retryAt),
       })),
     }),
     since: dateOf(since),
-    clients: seats.map((seat) => ({ id: seat.id, roles: seat.roles, user: userOf(seat, known) })),
+    clients: seats.map((seat) => ({
+      id: seat.id,
+      roles: seat.roles,
+      user: userOf(seat, liveUsers),
+    })),
     waiting:
       room !== undefined && isGathering(manifest)
         ? [{ roles: vacancies(manifest), from: [], deadline: dateOf(room.deadline) }]
@@ -119,35 +131,37 @@ export function toListEntry(
               : manifest.isDone
                 ? clientWaits(seats)
                 : waitsToList(manifest, waits)
-            ).map(shown),
+            ).map(toWaitingEntry),
           ],
   };
 }
 
 /**
- * Selects the waits to list. In a workflow, waits among the server's own parties are omitted,
- * because the prompts represent them. If that leaves nothing, the first to time out is shown.
+ * Selects the waits for messages that a session's list entry shows: all of them, except in a
+ * workflow. There, a wait for the server's own parties is omitted, since the entry already shows
+ * the prompt or action that holds them up. If an idle workflow would then show nothing at all, the
+ * wait with the earliest deadline is shown.
  */
 function waitsToList(manifest: Manifest, waits: readonly Wait[]): readonly Wait[] {
   if (!isWorkflow(manifest)) return waits;
   const own = new Set(ownParties(manifest).map(({ id }) => id));
-  const asked = new Set(openPrompts(manifest).map(labelOf));
-  const outer = waits.filter(({ step, from }) =>
-    from.length === 0 ? !asked.has(step) : from.some((party) => !own.has(party)),
+  const promptedSteps = new Set(openPrompts(manifest).map(labelOf));
+  const externalWaits = waits.filter(({ step, from }) =>
+    from.length === 0 ? !promptedSteps.has(step) : from.some((party) => !own.has(party)),
   );
   if (
-    outer.length + asked.size + (manifest.running?.length ?? 0) === 0 &&
+    externalWaits.length + promptedSteps.size + (manifest.running?.length ?? 0) === 0 &&
     manifest.wake !== 0 &&
     !manifest.failures
   )
     return waits.toSorted((one, other) => one.deadline - other.deadline).slice(0, 1);
-  return [...new Map(outer.map((wait) => [wait.step, wait])).values()];
+  return [...new Map(externalWaits.map((wait) => [wait.step, wait])).values()];
 }
 
 /**
  * Converts a stored prompt to the form that `service.prompts` and `onPrompt` give the application.
  */
-export function shownPrompt(
+export function toServedPrompt(
   { served, time }: ServiceContext,
   id: string,
   manifest: Manifest,
@@ -158,8 +172,8 @@ export function shownPrompt(
   const assignee = assigneeAt(manifest, prompt);
   const context = Object.fromEntries(prompt.context.map(([name, at]) => [name, valueAt(at)]));
   const { params } = context;
-  // Apply the current version's defaults to an older prompt's params, except inside a call, which
-  // has its own params.
+  // If the session began under an older protocol version, fill in the current version's defaults
+  // for its params. A step with a dot is inside a call, which has its own params.
   const versions =
     manifest.digest !== served.digest && !step.includes(".") ? served.versions : undefined;
   return {
@@ -175,8 +189,10 @@ export function shownPrompt(
 }
 
 /**
- * Builds the details that `service.list` adds when it is given a filter.
- * @param events loads the log, which holds the params of a client's session without a room
+ * Builds the details that `service.list` adds when it is given a filter: params, users and, for an
+ * ended session, its outcome.
+ * @param events loads the session's events. It is called only if the manifest lacks the params, as
+ * in a session with a single client
  */
 export async function detailsOf(
   { served }: ServiceContext,
@@ -190,11 +206,13 @@ export async function detailsOf(
   const own =
     version === undefined ? sent : parsedParams(scriptHeaderOf(version), sent, joinedParams);
   const versions = version === undefined || version === served ? undefined : served.versions;
-  const named = start?.users ?? [];
-  const users = [...new Map(named.map((each) => [each.role, each]))].map(([role, { isMember }]) => {
-    const all = named.filter((each) => each.role === role).map(({ user }) => restore(user));
-    return [role, isMember ? all : all[0]] as const;
-  });
+  const namedUsers = start?.users ?? [];
+  const users = [...new Map(namedUsers.map((each) => [each.role, each]))].map(
+    ([role, { isMember }]) => {
+      const all = namedUsers.filter((each) => each.role === role).map(({ user }) => restore(user));
+      return [role, isMember ? all : all[0]] as const;
+    },
+  );
   return {
     params: versions === undefined ? own : versions.paramsFor(own, sent),
     users: Object.fromEntries(users),
@@ -211,11 +229,11 @@ function paramsIn([first]: readonly SignedEvent[]): unknown {
   return record?.kind === "opened" ? record.session.params : undefined;
 }
 
-function shownStall({ step, cause, attempts, retryAt }: Stall): OpenSession["stalled"] {
-  return { ...present({ step }), cause, attempts, ...shownRetry(retryAt) };
+function toStallSummary({ step, cause, attempts, retryAt }: Stall): OpenSession["stalled"] {
+  return { ...present({ step }), cause, attempts, ...retryAtField(retryAt) };
 }
 
-function shownRetry(retryAt: number | undefined): { readonly retryAt?: Date } {
+function retryAtField(retryAt: number | undefined): { readonly retryAt?: Date } {
   return retryAt === undefined ? {} : { retryAt: dateOf(retryAt) };
 }
 
@@ -225,8 +243,12 @@ function clientWaits(seats: readonly Seat[]): readonly Wait[] {
   return [...new Map(waits.map((wait) => [wait.step, wait])).values()];
 }
 
-function userOf({ id, user }: Seat, known: Users): unknown {
-  return known.has(id) || user === undefined ? known.get(id) : restore(user);
+/**
+ * Returns a client's user: the original object if it is still in memory, and otherwise the stored
+ * copy.
+ */
+function userOf({ id, user }: Seat, liveUsers: Users): unknown {
+  return liveUsers.has(id) || user === undefined ? liveUsers.get(id) : restore(user);
 }
 
 function dateOf(seconds: number): Date {

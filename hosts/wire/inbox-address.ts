@@ -1,9 +1,10 @@
 /**
- * The addresses of inboxes. An inbox is a relay channel that anyone with its address can append to,
- * and only its owner can read.
+ * Builds the addresses of inboxes. An inbox is a relay channel that anyone with its address can
+ * append to, and only its owner can read.
  *
- * The address holds a prefix of the hash of the owner's token, to find the credential, and a MAC
- * under the whole hash, which only the owner and the relay know.
+ * An address must not reveal the owner's relay token. It has three parts: a prefix of the token's
+ * hash, by which the relay finds the owner; the inbox's id; and a MAC of that id under the whole
+ * hash, which only the owner and the relay can compute.
  */
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
@@ -28,6 +29,7 @@ export function inboxUrl(relayUrl: string, id: string): string {
   );
 }
 
+/** Returns an inbox's URL without its last path segment, which leaves the relay's base URL. */
 export function relayOf(inbox: string): string {
   return inbox.slice(0, inbox.lastIndexOf("/"));
 }
@@ -44,8 +46,8 @@ export type InboxLimit = "inbox" | "half" | "quota";
 export const INBOX_LIMITS: readonly InboxLimit[] = ["inbox", "half", "quota"];
 
 /**
- * Returns the channel in which the relay names the limit when an inbox refuses a message. Only the
- * owner can read it, and need not.
+ * Returns the channel in which the relay records which limit made an inbox refuse a message. Only
+ * the inbox's owner can read it, and reading it is optional.
  */
 export function refusalChannel(inbox: string): string {
   return `refused-${inbox}`;

@@ -36,7 +36,10 @@ export const droppedShape = v.object({
 
 export type Dropped = v.InferOutput<typeof droppedShape>;
 
-/** The number of recent drops to remember, which exceeds the segments that a peer keeps. */
+/**
+ * The number of recent drops whose session ids are remembered. It exceeds the number of segments
+ * that a peer keeps, and so could send again.
+ */
 const REMEMBERED_DROPS = 40;
 
 export class PartyLedger {
@@ -50,7 +53,7 @@ export class PartyLedger {
   readonly #parties: readonly Party[];
   readonly #self: string;
   #dropped: Dropped | undefined;
-  /** True if a role has finished a stream segment since the last `dropPassed`. */
+  /** True if a role has finished a segment of an unbounded loop since the last `dropPassed`. */
   #mayDrop = false;
 
   /** @param store makes events durable before anything acts on them */
@@ -77,27 +80,32 @@ export class PartyLedger {
   }
 
   /**
-   * Drops the segments of streams that no party needs any more.
-   * @param delivered returns the number of leading events that need not be sent any more
-   * @returns the indexes that the dropped events had
+   * Drops the events of the finished segments of unbounded loops, once no party needs them any
+   * more. A segment with an undelivered event is kept.
+   * @param delivered returns how many of `events`, counted from the start, need not be sent any
+   * more
+   * @returns the indexes that the dropped events had in `events`
    */
   dropPassed(delivered: () => number = () => Infinity): readonly number[] {
     if (!this.#mayDrop) return [];
     this.#mayDrop = false;
     const { events } = this;
-    const passed = new Set(obsoleteSessions(events));
-    for (const { session } of events.slice(delivered())) passed.delete(session);
-    const gone = events.filter(({ session }) => passed.has(session));
-    const positions = events.flatMap(({ session }, at) => (passed.has(session) ? at : []));
-    if (gone.length === 0) return positions;
+    const obsolete = new Set(obsoleteSessions(events));
+    for (const { session } of events.slice(delivered())) obsolete.delete(session);
+    const droppedEvents = events.filter(({ session }) => obsolete.has(session));
+    const positions = events.flatMap(({ session }, at) => (obsolete.has(session) ? at : []));
+    if (droppedEvents.length === 0) return positions;
     const { counts = {}, last = {}, sessions = [] } = this.#dropped ?? {};
     this.dropped = {
-      counts: countsOf(gone, counts),
-      last: { ...last, ...Object.fromEntries(gone.map(({ author, hash }) => [author, hash])) },
-      sessions: [...sessions, [...passed]].slice(-REMEMBERED_DROPS),
+      counts: countsOf(droppedEvents, counts),
+      last: {
+        ...last,
+        ...Object.fromEntries(droppedEvents.map(({ author, hash }) => [author, hash])),
+      },
+      sessions: [...sessions, [...obsolete]].slice(-REMEMBERED_DROPS),
     };
-    this.ledger.drop(gone);
-    for (const event of events.splice(0)) if (!passed.has(event.session)) events.push(event);
+    this.ledger.drop(droppedEvents);
+    for (const event of events.splice(0)) if (!obsolete.has(event.session)) events.push(event);
     return positions;
   }
 
@@ -124,7 +132,8 @@ export class PartyLedger {
    */
   receive(events: readonly SignedEvent[]): boolean {
     const batches = this.session === undefined ? [events.slice(0, 1), events.slice(1)] : [events];
-    for (const batch of batches) this.ledger.receive(batch.filter((event) => this.#belongs(event)));
+    for (const batch of batches)
+      this.ledger.receive(batch.filter((event) => this.#mayAdmit(event)));
     return events.every((event) => this.knows(event));
   }
 
@@ -138,7 +147,7 @@ export class PartyLedger {
    * Returns true if a received event may be admitted: another party of this ledger wrote it, and it
    * opens no second root session. The first event must be a valid opening.
    */
-  #belongs(event: SignedEvent): boolean {
+  #mayAdmit(event: SignedEvent): boolean {
     const { author, session, authorization } = event;
     const ids = this.#parties.map(({ id }) => id);
     if (author === this.#self || !ids.includes(author)) return false;
@@ -181,6 +190,10 @@ export function firstBatch(
   return events.slice(0, end < 0 ? undefined : end).map(({ bytes }) => bytes);
 }
 
+/**
+ * Returns the session that an event opens, unless it is a nested session or the event is no
+ * opening.
+ */
 function rootOpenedBy(event: SignedEvent): OpenedSession | undefined {
   const record = event.step === openedStep ? readRecord(event) : undefined;
   return record?.kind === "opened" && record.origin.kind === "opened" ? record.session : undefined;

@@ -1,13 +1,17 @@
 /**
  * Tracks whether more of the peer's events may be in flight between a client and a server. Until
- * they are read, the local role starts no action.
+ * they are read, the local role starts no action, since one of them may be an abort. A timer ends
+ * the wait if the peer stays silent.
  */
 import { Notifier } from "../../runtime/time/notifier.ts";
 import { nowOf } from "../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { soon } from "../../runtime/time/wall-clock.ts";
 
-/** The longest time, in seconds, for which a peer can delay this side at once. */
+/**
+ * The longest time, in seconds, for which events count as unread before the backlog is cleared
+ * anyway.
+ */
 const MAX_SECONDS = 5;
 
 export class LinkBacklog {
@@ -15,6 +19,7 @@ export class LinkBacklog {
   readonly watch: Notifier["watch"] = this.#changes.watch;
   readonly #time: TimeSource;
   readonly #isOpen: () => boolean;
+  /** Cancels the timer of `MAX_SECONDS`. It is set exactly while events count as unread. */
   #cancelTimer: (() => void) | undefined;
   /**
    * Counts the calls of `expect`, so that a `drain` does not clear an expectation that came after
@@ -22,10 +27,10 @@ export class LinkBacklog {
    */
   #expectations = 0;
   /**
-   * The value of `#expectations` for a `drain` that began with nothing unread, until that drain
-   * ends.
+   * Identifies the running `drain` by its value of `#expectations`, if nothing was unread when it
+   * began. While it is set, the status is `polling` instead of `unread`.
    */
-  #polled: number | undefined;
+  #pollId: number | undefined;
 
   /** @param isOpen returns false from the moment that the peer's close frame is read */
   constructor(time: TimeSource, isOpen: () => boolean) {
@@ -34,12 +39,13 @@ export class LinkBacklog {
   }
 
   /**
-   * The state of the backlog. `polling` is a brief check of the socket, which ends by itself and
-   * notifies the watchers.
+   * The state of the backlog. `read`: nothing is in flight. `unread`: the peer may have more
+   * events. `polling`: nothing is expected, but `drain` is briefly checking the socket, and will
+   * notify the watchers when it is done.
    */
   get status(): "read" | "polling" | "unread" {
     if (!this.isUnread()) return "read";
-    return this.#polled === undefined ? "unread" : "polling";
+    return this.#pollId === undefined ? "unread" : "polling";
   }
 
   isUnread(): boolean {
@@ -56,18 +62,19 @@ export class LinkBacklog {
   }
 
   /**
-   * Clears the backlog after the peer has announced nothing more. Its next message may still be in
-   * the socket's buffer, so the socket is polled first.
+   * Called for a message in which the peer says that it has no more events. A later message may
+   * already be in the socket's buffer, so the backlog is cleared only after the event loop has
+   * polled the socket, and only if nothing arrived and it is still open.
    */
   drain(): void {
-    const isFirst = !this.isUnread();
+    const wasClear = !this.isUnread();
     this.expect();
-    const last = this.#expectations;
-    if (isFirst) this.#polled = last;
+    const ownExpectation = this.#expectations;
+    if (wasClear) this.#pollId = ownExpectation;
     const end = (): void => {
-      if (this.#polled === last) this.#polled = undefined;
-      if (last === this.#expectations && this.#isOpen()) this.clear();
-      else if (isFirst) this.#changes.notify();
+      if (this.#pollId === ownExpectation) this.#pollId = undefined;
+      if (ownExpectation === this.#expectations && this.#isOpen()) this.clear();
+      else if (wasClear) this.#changes.notify();
     };
     // Wait for two tasks, since the event loop polls its sockets between them.
     soon(() => soon(end));

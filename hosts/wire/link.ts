@@ -12,15 +12,18 @@ export class Link {
   readonly backlog: LinkBacklog;
   /** The number of the peer's events that this side has, and so acknowledges. */
   received = 0;
+  /** True once this side will write no more events. */
   isDone = false;
+  /** True if the peer's latest frame said that it will write no more events. */
   isPeerDone = false;
   #outbound: Pick<SignedEvent, "bytes">[] = [];
   /**
-   * The number of outbound events that were dropped from a stream. All positions count them as if
-   * they had come first.
+   * The number of offered events that were dropped with the finished segments of an unbounded loop.
+   * Positions still count them, so `#outbound[0]` has this position.
    */
-  #base = 0;
+  #droppedCount = 0;
   #send: ((frame: Frame<"events">) => void) | undefined;
+  /** The position of the next event to send on the current connection. */
   #sent = 0;
   #acknowledged = 0;
   #isFlushDue = false;
@@ -32,6 +35,7 @@ export class Link {
     this.#wasAttached = isResumed;
   }
 
+  /** True if the peer has acknowledged every offered event. */
   get isDelivered(): boolean {
     return this.undelivered === 0;
   }
@@ -43,7 +47,7 @@ export class Link {
 
   /** The total number of events offered to the peer, including dropped ones. */
   get offered(): number {
-    return this.#base + this.#outbound.length;
+    return this.#droppedCount + this.#outbound.length;
   }
 
   /** Queues events for the peer. A side that can restart offers only those that it has stored. */
@@ -53,11 +57,11 @@ export class Link {
   }
 
   /**
-   * Replaces the offered events after old stream segments were dropped. A peer that lacks a dropped
-   * event may get some others twice.
+   * Replaces the offered events with `kept`, after the ledger has dropped old ones. That renumbers
+   * the events, so a peer that lacks a dropped one may get some others twice.
    */
   rebase(dropped: number, kept: readonly Pick<SignedEvent, "bytes">[]): void {
-    this.#base = dropped;
+    this.#droppedCount = dropped;
     this.#outbound = [];
     this.offer(kept);
   }
@@ -105,17 +109,24 @@ export class Link {
     void Promise.resolve().then(() => this.sendNow());
   }
 
+  /**
+   * Sends all unsent events at once, in as many frames as needed and at least one. Without a
+   * connection they are skipped, and `attach` rewinds to them.
+   */
   sendNow(): void {
     this.#isFlushDue = false;
     do {
       // Keep each message within the maximum size of one event, since on a slow link a browser sees
       // nothing until a message is complete.
-      const from = Math.max(this.#sent, this.#base);
-      const events = firstBatch(this.#outbound.slice(from - this.#base), EVENT_LIMITS.maxBytes);
+      const from = Math.max(this.#sent, this.#droppedCount);
+      const events = firstBatch(
+        this.#outbound.slice(from - this.#droppedCount),
+        EVENT_LIMITS.maxBytes,
+      );
       this.#sent = from + events.length;
       const hasMore = this.#sent < this.offered;
       const frame = { events, have: this.received, isDone: this.isDone && !hasMore, hasMore };
-      this.#send?.({ type: "events", ...frame, ...(this.#base > 0 && { from }) });
+      this.#send?.({ type: "events", ...frame, ...(this.#droppedCount > 0 && { from }) });
     } while (this.#sent < this.offered);
   }
 }

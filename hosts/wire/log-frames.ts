@@ -25,15 +25,20 @@ const notice = v.pipe(
   message,
   v.check(({ length }) => length <= MAX_NOTICE_BYTES),
 );
+/** The presence messages that the relay publishes on a listener's behalf. See `Notices`. */
 const notices = v.optional(v.object({ busy: notice, closed: notice, silent: notice }));
 /** The schema of an optional boolean field. Version 0.2 neither sends nor reads such fields. */
 const flag = v.optional(v.boolean());
 const lifetime = v.picklist(["retention", "until-truncated", "permanent"]);
 /**
- * Version 0.3 ignores `budget` and `range`. A range is therefore sent with an empty cursor, so that
- * an old relay deletes nothing.
+ * The schema of an append's `budget`, which says whether it may exceed the quota. Version 0.3
+ * ignores it.
  */
 const budget = v.optional(v.picklist(["quota", "headroom"]));
+/**
+ * The schema of the range of messages that a `truncate` erases. Version 0.3 ignores it, so such a
+ * frame has an empty `cursor`, which makes an old relay delete nothing.
+ */
 const range = v.optional(v.object({ after: cursor, upTo: cursor }));
 
 const clientFrame = v.variant("type", [

@@ -54,14 +54,15 @@ export function castOf(
  * @param ledger the private ledger of the roster's parties
  * @param roster needs a random `nonce` if it has no client, whose fresh id would otherwise make the
  * session unique
- * @param isJoined true if this party has accepted the params before
+ * @param hasAcceptedParams true if this party has accepted the params before. They are then used as
+ * sent if the schema refuses them
  * @throws ProtocolError `InvalidInput` for params that the schema refuses
  */
 export function sessionOf(
   protocol: AnyProtocol,
   ledger: Ledger,
   roster: Roster & { readonly nonce?: Uint8Array },
-  isJoined = false,
+  hasAcceptedParams = false,
 ): Session {
   const participants = castOf(protocol, roster.parties);
   const keys = roster.parties.map(({ sealingKey = "" }) => sealingKey);
@@ -75,10 +76,13 @@ export function sessionOf(
   return openSessionFromWire(
     spec,
     decodeParams(roster.params),
-    isJoined ? joinedParams : undefined,
+    hasAcceptedParams ? joinedParams : undefined,
   );
 }
 
+/**
+ * Returns a protocol's name, digest and choreography options, which all its roles' scripts share.
+ */
 export function scriptHeaderOf({ name, digest, scripts }: AnyProtocol): ScriptHead {
   return { ...Object.values(scripts)[0], protocol: name, digest };
 }

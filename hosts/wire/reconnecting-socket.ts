@@ -28,9 +28,9 @@ export interface ReconnectingSocketOptions {
   readonly time: TimeSource;
   readonly pingInterval: number;
   /**
-   * Returns the number of ping intervals without a valid message or progress that ends a
-   * connection, open or not. Silence is counted in intervals, so a throttled or suspended timer
-   * closes nothing.
+   * Returns how many silent ping intervals in a row end a connection, or an attempt to open one. An
+   * interval is silent if it brings no valid message and fewer than `PROGRESS_BYTES`. Intervals are
+   * counted instead of time, so a throttled or suspended timer closes nothing.
    */
   readonly patience: () => number;
   /**
@@ -68,7 +68,7 @@ export class ReconnectingSocket {
   #socket: WebSocket | undefined;
   #cancelTimer: (() => void) | undefined;
   #silentIntervals = 0;
-  #bytes = 0;
+  #bytesThisInterval = 0;
 
   constructor(options: ReconnectingSocketOptions) {
     this.#options = options;
@@ -117,7 +117,10 @@ export class ReconnectingSocket {
     if ("once" in socket)
       socket.once("upgrade", ({ socket: stream }: { socket: Readable | null }) =>
         socket.once("open", () =>
-          stream?.on("data", ({ length }: Uint8Array) => isCurrent() && this.#count(length)),
+          stream?.on(
+            "data",
+            ({ length }: Uint8Array) => isCurrent() && this.#recordProgress(length),
+          ),
         ),
       );
     socket.addEventListener("open", () => {
@@ -127,23 +130,23 @@ export class ReconnectingSocket {
     socket.addEventListener("message", ({ data }) => {
       if (!isCurrent() || !isArrayBuffer(data)) return;
       if (onMessage(new Uint8Array(data), reply)) this.#silentIntervals = 0;
-      this.#count(data.byteLength);
+      this.#recordProgress(data.byteLength);
     });
     socket.addEventListener("error", ({ message }) => (cause = message));
     socket.addEventListener("close", (closed) => isCurrent() && this.#lose({ cause, closed }));
     this.#checkLiveness();
   }
 
-  #count(bytes: number): void {
-    if ((this.#bytes += bytes) < PROGRESS_BYTES) return;
-    this.#bytes = this.#silentIntervals = 0;
+  #recordProgress(bytes: number): void {
+    if ((this.#bytesThisInterval += bytes) < PROGRESS_BYTES) return;
+    this.#bytesThisInterval = this.#silentIntervals = 0;
     this.#options.onProgress?.();
   }
 
   #checkLiveness(): void {
     const { pingInterval, patience, ping } = this.#options;
     this.#after(pingInterval, () => {
-      this.#bytes = 0;
+      this.#bytesThisInterval = 0;
       this.#silentIntervals += 1;
       if (this.#silentIntervals >= patience()) return this.#lose({ cause: "it does not answer" });
       this.#checkLiveness();

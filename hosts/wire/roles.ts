@@ -2,15 +2,17 @@
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
 
+/** The server's party id in a session with clients. */
 export const SERVER = "server";
 
 /** The role or roles of one side. The other side plays the rest. */
 export type RolesOf<Who> = (keyof Who & string) | readonly (keyof Who & string)[];
 
 /**
- * Infers `Role` from the `role` option, to type that side's `actions`. It checks the option only
- * for a protocol generated for the specific roles `Own`. The first branch is not `unknown`, which
- * would let `role` widen to `string` in a call whose result has a declared type.
+ * A part of an options type that lets TypeScript infer `Role` from the `role` option, in order to
+ * type that side's `actions`. `Own` is the set of roles that the protocol was generated for, or
+ * `string` if it is not limited, in which case this type adds nothing. It is then `{}`, because
+ * `unknown` would let `role` widen to `string` in a call whose result has a declared type.
  */
 export type Playing<Role, Own> = string extends Own
   ? {}

@@ -43,8 +43,8 @@ const frame = v.union([
     have,
     isDone: v.boolean(),
     /**
-     * The position of this frame's first event. Present once the sender has dropped segments of a
-     * stream.
+     * The position of this frame's first event among all that the sender has offered. Present once
+     * the sender has dropped old events of an unbounded loop.
      */
     from: v.optional(have),
     /** True if the sender has more events than fit into this frame. */
@@ -57,8 +57,9 @@ const frame = v.union([
     /** Sent by the server of a room: true once every party has ended its roles. */
     isOver: flag,
     /**
-     * Sent by a server with `onFailure: "stall"`: `"now"` if a step is stalled or may stall now, or
-     * else the seconds since the last stall. Version 0.3 ignores it.
+     * Sent by a server with `onFailure: "stall"`, where a failed step stalls (waits for a retry)
+     * instead of aborting. It is `"now"` if a step is stalled or may stall now, or else the seconds
+     * since the last stall. Version 0.3 ignores it.
      */
     stall: v.optional(v.union([v.literal("now"), have])),
     /**
@@ -66,7 +67,10 @@ const frame = v.union([
      * session's timeouts are paused.
      */
     isPaused: flag,
-    /** Sent by a server with `onFailure: "stall"`: each `StallPeriod`, in seconds before now. */
+    /**
+     * Sent by a server with `onFailure: "stall"`: for each stall, how many seconds ago the step was
+     * first tried, stalled, and stopped stalling.
+     */
     stallAges: v.optional(
       v.array(v.pipe(v.tuple([v.number(), v.number(), v.number()]), v.readonly())),
     ),
@@ -100,8 +104,8 @@ const frame = v.union([
     login: v.optional(
       v.object({
         /**
-         * True if the server has admitted this run or this credential before, or the run relies on
-         * the session's token.
+         * True if the server has already admitted this client since it started, or if the client
+         * presents no other credential than the one that it was admitted with.
          */
         isKnown: v.boolean(),
         /**
@@ -125,7 +129,7 @@ const frame = v.union([
     type: v.literal("welcome"),
     client: id,
     have,
-    /** True if the server has a `once` step or a `save`. */
+    /** True if the server has side effects: a step marked `once`, or a `save` callback. */
     hasEffects: flag,
     /** True if the server has a store, and keeps the session while the client is offline. */
     isDurable: flag,
@@ -173,7 +177,10 @@ const frame = v.union([
      * unharmed.
      */
     isTemporary: flag,
-    /** Qualifies `isTemporary`: true if the same login will be refused again. */
+    /**
+     * Qualifies `isTemporary`: true if retrying with the same login is pointless, although another
+     * login may be admitted.
+     */
     isDenied: flag,
     /**
      * Qualifies `isDenied`: true if the session belongs to another user. The connection stays open

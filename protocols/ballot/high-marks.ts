@@ -1,10 +1,14 @@
 /**
  * Keeps counter values and lock tokens from being issued twice after the devices that voted on them
- * are lost or restored from a backup. Each counter and lock has a *floor*, and only values above it
- * are issued. A device raises the floor (writes a *high mark*) once half of `SKIP_SIZE` above it is
- * used, so no issued value is more than `SKIP_SIZE` above the floor.
- * When votes may have been forgotten, a *skip* raises all floors of a kind by `SKIP_SIZE`,
- * including those of names that nobody remembers.
+ * are lost or restored from a backup.
+ *
+ * Each counter and lock has a *floor*, and only values above it are issued. Once half of
+ * `SKIP_SIZE` above the floor is used, a device raises the floor by writing a *high mark* on the
+ * ledger. So no issued value is more than `SKIP_SIZE` above the floor.
+ *
+ * When votes may have been forgotten, a device writes a *skip*. It raises the floors of all
+ * counters, or of all locks, by `SKIP_SIZE`, and so past every issued value, even for a counter or
+ * lock that nobody remembers.
  */
 import { keptNotes } from "../../runtime/ledger/kept-notes.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
@@ -28,9 +32,15 @@ export interface Skip {
   readonly kind: SkipKind;
   /** How many skips of this kind the author has made. */
   readonly count: number;
-  /** The account's age in epochs, or 0. It puts the floors above those of an earlier skip that has left no trace. */
+  /**
+   * The account's age in epochs if every voter may have forgotten earlier skips, and otherwise 0.
+   * It is added to the floors, to put them above those of a forgotten skip.
+   */
   readonly age: number;
-  /** Hash of the constitution that the skip is for, so that its other voters do not skip again. Empty for a restore. */
+  /**
+   * Hash of the membership configuration whose adoption caused the skip, so that its other voters
+   * do not skip again. Empty if a restore from a backup caused it.
+   */
   readonly constitution: string;
 }
 
@@ -41,10 +51,14 @@ export interface HighMark {
   readonly offset: number;
 }
 
-/** With these limits, 1,024 Byzantine devices together cannot use up the 2^48 values. */
+/**
+ * The most skips per device. Together with `MAX_AGE` and `MAX_OFFSET`, it keeps 1,024 Byzantine
+ * devices from using up the 2^48 values.
+ */
 export const MAX_SKIPS: number = 2 ** 13;
 export const MAX_AGE: number = 2 ** 45;
 export const MAX_OFFSET: number = 2 ** 47;
+/** The most high marks in one ledger note. */
 export const MAX_MARKS = 64;
 
 export const skipNotes: NoteType<Skip> = noteType(

@@ -37,13 +37,13 @@ export class Rivals<Claim> {
    */
   inOrder(keeper: AccountKeeper, sequence: VoteSequence): readonly Claim[] {
     const { account, state } = keeper.ledger;
-    const ticket = ([device]: readonly [string, Claim]): string =>
+    const tieBreak = ([device]: readonly [string, Claim]): string =>
       tieBreakHash(account, sequence, device);
     return (
       [...(this.#requests.get(keeper)?.get(sequence.step) ?? [])]
         // Ignore requests from guardians, which could otherwise lock out the devices.
         .filter(([id]) => state.member(id)?.kind === "device")
-        .toSorted((a, b) => (ticket(a) < ticket(b) ? -1 : 1))
+        .toSorted((a, b) => (tieBreak(a) < tieBreak(b) ? -1 : 1))
         .map(([, claim]) => claim)
     );
   }

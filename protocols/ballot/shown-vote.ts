@@ -44,8 +44,9 @@ export function showVote(vote: SignedEvent | undefined): ShownVote {
 }
 
 /**
- * Accepts a vote if it is the sender's own and its payload equals `wanted`. The vote is appended to
- * the ledger, which validates it.
+ * Accepts a vote if it is the sender's own and its payload equals `wanted`. An abstention or a vote
+ * for something else is ignored without blame, and another device's vote is rejected. As a side
+ * effect, the vote is appended to the ledger, which validates it.
  */
 export function countsFor(
   { vote }: ShownVote,
@@ -121,7 +122,7 @@ export function decidingVotes(
 
 /**
  * Checks that the attached votes decide `wanted`, so that no device can claim a lock or value that
- * it was not granted.
+ * it was not granted. As a side effect, the votes are appended to the ledger.
  */
 export function decides(
   { votes }: ShownVotes,

@@ -54,8 +54,9 @@ export function votesAt(
 
 /**
  * Returns the lowest counter value or lock token for which a quorum can still vote. A voter cannot
- * vote at or below its highest vote, so a number is closed once more voters have reached it than a
- * quorum can spare. So are all numbers up to the last decision and the floor (see `high-marks.ts`).
+ * vote at or below its highest vote. So with 4 voters and a quorum of 3, a number is closed once 2
+ * voters have voted for it or a higher one. Numbers up to the last decision, and up to the floor of
+ * `high-marks.ts`, are closed too.
  */
 export function nextOpenNumber(ledger: Ledger, sequence: VoteSequence): number {
   const { voters, quorum } = ledger.state.constitution;

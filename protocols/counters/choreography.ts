@@ -1,7 +1,8 @@
 /**
- * Unique sequence numbers. A quorum of voters gives one device the next value of a counter, or a
- * range of values, and never gives them to another. If two devices ask at once, one wins and the
- * other retries with later values.
+ * Unique sequence numbers. A quorum of voters gives one device (the role `counter`) the next value
+ * of a counter, or a range of values, and never gives them to another. Voters note each request
+ * (`Hear`) and wait briefly for competing ones (`Meet`), so that they tend to vote for the same. If
+ * two devices ask at once, one wins and the other retries with later values.
  */
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
 import type { VotingDevice } from "../ballot/shown-vote.ts";

@@ -43,12 +43,14 @@ export function isSessionInput(
   );
 }
 
+/** Returns the key under which the verdict on a blinding proof is cached. */
 function proofKey(input: Uint8Array, mask: Uint8Array, author: string, blinded: Blinded): string {
   return toHex(
     labelled("aura/dkd/memo/blind", input, mask, author, blinded.element, blinded.proof),
   );
 }
 
+/** Returns the session's unblinded PRF input, as a group element. It is cached per session. */
 function inputOf(context: DkdContext, { application, context: what }: DescribeDkdSession) {
   const { account, groupKey } = heldKey(context).publicPackage;
   const name = toHex(labelled("aura/dkd/memo/input", account, groupKey, application, what));

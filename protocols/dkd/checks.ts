@@ -36,17 +36,18 @@ export function usesShare(
   const blinded = evaluations.map((each) => each.blinded);
   const elements = evaluations.map(({ element }) => element);
   const memo = memoOf(context);
-  const holds = memo.proofs.getOrMake(revealKey(context.author, { evaluations, proof }), () =>
-    verifyEvaluation(verifyingShare, blinded, { elements, proof }),
+  const isProofValid = memo.proofs.getOrMake(
+    revealKey(context.author, { evaluations, proof }),
+    () => verifyEvaluation(verifyingShare, blinded, { elements, proof }),
   );
-  if (!holds) return rejected("BadProof", "its author did not use its share of the key");
+  if (!isProofValid) return rejected("BadProof", "its author did not use its share of the key");
   const name = ownName(context);
   const isOwn = (each: { readonly name: Uint8Array }): boolean => equalBytes(each.name, name);
   const own = [context.Initiate, ...context.Commit.map(({ payload }) => payload)].find(isOwn);
   const evaluated = evaluations.find(isOwn);
-  const isThere =
+  const coversOwnInput =
     own !== undefined && evaluated !== undefined && equalBytes(own.element, evaluated.blinded);
-  return isThere ? accepted : uncounted;
+  return coversOwnInput ? accepted : uncounted;
 }
 
 /** Checks that the coordinator derived the same key as this device. */

@@ -33,9 +33,10 @@ export interface DeriverOptions {
    */
   readonly key: (about?: AboutKey) => Awaitable<KeyShare | undefined>;
   /**
-   * The clock that staggers concurrent requests. Its epoch should be one message delay, such as 200
-   * ms; if messages are slower, two sessions may derive the same key. Without `turns`, a device
-   * opens its session at once.
+   * The clock by which devices take turns to open a session, so that those that want the same key
+   * at once can share one. Its epoch should be one message delay, such as 200 ms; if messages are
+   * slower, two sessions may derive the same key. Without `turns`, a device opens its session at
+   * once.
    */
   readonly turns?: TimeSource;
   /** Stops answering invitations, and aborts the running derivations. */

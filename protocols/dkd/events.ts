@@ -49,6 +49,10 @@ export type RecordDkdCommitment = BlindedInput;
 
 /** A participant's evaluations of the blinded inputs with its key share. @tier advanced */
 export interface RevealDkdPoint {
+  /**
+   * One entry per blinded input: its label (`name`), the input (`blinded`), and the input times the
+   * share (`element`).
+   */
   readonly evaluations: readonly {
     readonly name: Uint8Array;
     readonly blinded: Uint8Array;

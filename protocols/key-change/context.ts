@@ -1,6 +1,7 @@
 /**
- * The *plan* of a key change, which a device publishes so that the others can consent before any
- * share moves, and the inputs of the device that carries it out.
+ * The *plan* of a change to the account's threshold keys, which a device publishes so that the
+ * others can consent before any share moves, and the inputs of the device that carries it out. A
+ * *package* is the public description of one sharing of a key.
  */
 import type { ActionContext } from "../../dsl/index.ts";
 import {
@@ -22,7 +23,10 @@ interface Holders {
 
 interface KeyBefore {
   readonly groupKey: Uint8Array;
-  /** For `entrust`, the id of the guardians' package if they have one. */
+  /**
+   * The hash of the key's package. For `entrust`, it identifies the guardians' package if they have
+   * one.
+   */
   readonly packageHash: Uint8Array;
   readonly threshold: number;
 }
@@ -36,13 +40,18 @@ export interface PlannedKey extends Holders {
 }
 
 export interface KeyPlan {
+  /**
+   * The kind of change: generate a key (`make`), generate another in its place (`replace`), deal
+   * new shares of it (`reshare`), remove members (`remove`), or give guardians recovery shares
+   * (`entrust`).
+   */
   readonly operation: "make" | "replace" | "reshare" | "remove" | "entrust";
   readonly keys: readonly PlannedKey[];
   /** Members who leave the account. */
   readonly remove: readonly string[];
   /** The devices whose consent is requested. */
   readonly asked: readonly string[];
-  /** Height of the constitution that the plan was made under. */
+  /** The sequence number of the membership configuration that the plan was made under. */
   readonly height: number;
   /** The epoch at which the proposer stops waiting for consent. */
   readonly deadline: number;

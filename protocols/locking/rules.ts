@@ -49,15 +49,16 @@ export function canGrant(
   grant: Grant,
 ): boolean {
   const { operation, token, from, lease } = grant;
-  const isNow = from <= epoch + MAX_SKEW && epoch < from + lease;
-  if (!isNow || isVoid(ledger, grant)) return false;
+  const isLeaseCurrent = from <= epoch + MAX_SKEW && epoch < from + lease;
+  if (!isLeaseCurrent || isVoid(ledger, grant)) return false;
   const hasEnded = (other: Grant, lag: number): boolean =>
     other.from + other.lease <= Math.min(from, epoch - lag) || isVoid(ledger, other);
   const latest = latestGrant(ledger, operation);
   if (latest !== undefined && show(latest) !== show(grant) && !hasEnded(latest, 0)) return false;
   const sequence = lockVotes(ledger, operation);
-  // The holder's clock may be behind this voter's. So time an earlier lease from this voter's own
-  // vote (at most `MAX_SKEW` later), which makes it end on the holder's clock first.
+  // Check that the lease of an earlier vote has ended for its holder too, whose clock may be behind
+  // this voter's. If this voter voted 5 epochs after the lease's start, the holder may be 5 behind,
+  // so the voter waits 5 epochs longer (at most `MAX_SKEW`).
   const hasExpired = (vote: SignedEvent): boolean =>
     grantsIn([vote]).every((other) =>
       hasEnded(other, Math.min(Math.max(vote.epoch - other.from, 0), MAX_SKEW)),

@@ -1,8 +1,10 @@
 /**
  * Reads the ledger for an account recovery. A recovery changes the membership without a vote, so
  * each participant computes the new *roster* (the membership that its ledger starts from) itself.
- * This file computes the rosters during and after a recovery, lists the account's other recovery
- * attempts, and derives from them the cooldown and the number of vetoes needed.
+ * This file computes the rosters during and after a recovery, and derives from the account's other
+ * attempts the *cooldown* (the time in which the owner's old devices can veto) and the number of
+ * vetoes needed. The *sponsor* is the guardian that starts a recovery, and the *seekers* are the
+ * new devices.
  */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { AccountRoster } from "../../runtime/account/authority.ts";
@@ -19,7 +21,7 @@ import { GuardianApproval, approval } from "./events.ts";
 import { recentSessions } from "../../runtime/ledger/live.ts";
 import { supportsFormat } from "../../runtime/ledger/format-support.ts";
 import type { Session } from "../../runtime/event/session.ts";
-import { showNoVeto } from "../../runtime/compat/abort-reasons.ts";
+import { abortsShowNoVeto } from "../../runtime/compat/abort-reasons.ts";
 
 /**
  * Returns the roster to use during a recovery: the current one, plus the new devices without a
@@ -94,6 +96,7 @@ interface Attempt {
   readonly isVetoed: boolean;
 }
 
+/** Returns the state of the account's recent recovery sessions, other than `session`. */
 export function otherAttempts(
   ledger: Ledger,
   { session, guardians, threshold }: RecoveryIdentity,
@@ -103,25 +106,26 @@ export function otherAttempts(
   );
   const { voters, former } = ledger.state.constitution;
   // A recovery that has given its new devices their votes is over, even if its end records are missing.
-  const settled = new Set([...voters, ...former].map(({ id }) => id));
+  const votersAndFormer = new Set([...voters, ...former].map(({ id }) => id));
   return others.map((other) => {
     const { id, status } = other;
-    const left = (role: string): ReadonlySet<string> =>
+    const abortedBy = (role: string): ReadonlySet<string> =>
       new Set(ledger.events({ session: id, step: abortedStep(role) }).map(({ author }) => author));
     // Count only the real guardians, because any device can open a session that lists itself as a
     // guardian.
-    const yes = ledger
+    const approvals = ledger
       .events({ session: id, type: GuardianApproval.name, authors: guardians })
       .filter(({ payload }) => fits(approval, payload) && payload.approves);
-    const approved = [...new Set(yes.map(({ author }) => author))];
+    const approved = [...new Set(approvals.map(({ author }) => author))];
     return {
       isOver:
-        isOver(other) || membersOf(other.participants, "seeker").some((one) => settled.has(one)),
-      approvedBy: approved.filter((guardian) => !left("guardian").has(guardian)),
+        isOver(other) ||
+        membersOf(other.participants, "seeker").some((one) => votersAndFormer.has(one)),
+      approvedBy: approved.filter((guardian) => !abortedBy("guardian").has(guardian)),
       isVetoed:
         status === "Aborted" &&
         approved.length >= threshold &&
-        left("owner").size > 0 &&
+        abortedBy("owner").size > 0 &&
         // Format 1 guardians treat every abort by an owner's device as a veto, and all guardians
         // must compute the same terms.
         !(supportsFormat(ledger, guardians, 2) && endedWithoutVeto(ledger, other)),
@@ -143,11 +147,12 @@ export function abortReasons(
 }
 
 /**
- * Whether the recovery expired or was withdrawn, which the owner's devices also record as an abort.
- * A thief could disguise a veto that way, so the sponsor's record has to agree.
+ * Returns true if an aborted recovery expired or was withdrawn by its sponsor, and was not vetoed.
+ * The owner's devices record an abort in all three cases. A thief with such a device could word a
+ * veto as a timeout, so the reason in the sponsor's abort has to agree.
  */
 function endedWithoutVeto(ledger: Ledger, session: Pick<Session, "id" | "participants">): boolean {
-  return showNoVeto(
+  return abortsShowNoVeto(
     abortReasons(ledger, session, "owner"),
     abortReasons(ledger, session, "sponsor"),
   );
@@ -164,8 +169,8 @@ export function vetoTerms(
   recovering: RecoveryIdentity,
   shortest: number,
 ): { readonly cooldown: number; readonly vetoes: number } {
-  const isFirst = !otherAttempts(ledger, recovering).some(({ isVetoed }) => isVetoed);
-  if (isFirst) return { cooldown: shortest, vetoes: 1 };
+  const wasNeverVetoed = !otherAttempts(ledger, recovering).some(({ isVetoed }) => isVetoed);
+  if (wasNeverVetoed) return { cooldown: shortest, vetoes: 1 };
   return { cooldown: 3 * shortest, vetoes: ledger.state.constitution.quorum };
 }
 

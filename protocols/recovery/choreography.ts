@@ -1,7 +1,8 @@
 /**
  * Account recovery after a loss of devices. The guardians hold their own sharing of the account's
- * key, and reshare it to the new devices without reconstructing it. Before that, a cooldown gives
- * the owner's remaining devices time to veto.
+ * key, and reshare it to the new devices (`seeker`) without reconstructing it. One guardian
+ * (`sponsor`) starts the session. Before any share moves, a cooldown gives the account's existing
+ * devices (`owner`) time to veto.
  */
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
 import { resharing } from "../resharing/choreography.ts";

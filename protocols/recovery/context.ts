@@ -56,9 +56,9 @@ export const recoveryParams = record<RecoveryParams>({
 /** A proposed recovery, as passed to `policy.recovery.isWanted`. @tier advanced */
 export interface RecoveryRequest {
   /**
-   * The `codeOf` the recovered account. A guardian compares it by phone with the owner, who reads it from the new
-   * device, so that all approve the same devices and keys. Absent on the owner's existing devices, which do not know
-   * the new ones.
+   * A short code for the account's membership after the recovery (see `codeOf`). A guardian
+   * compares it by phone with the owner, who reads it from the new device, so that all approve the
+   * same devices and keys. Absent on the owner's existing devices, which do not know the new ones.
    */
   readonly code?: string;
   /** Id of the guardian that started the recovery. */

@@ -30,6 +30,7 @@ const fields = {
   members: list(deviceId, { max: 64 }),
   commitments: elements,
 };
+/** The schema of the `PinDealers` payload: the hashes of the dealings that the proposer chose. */
 const pins = list(text());
 
 export const packageDescription = record<PackageDescription>(fields);
@@ -73,7 +74,11 @@ export function certifiedPackage(
   return holds === true ? shared : undefined;
 }
 
-/** Assembles an unverified certificate from a resharing session, once every member has acknowledged. */
+/**
+ * Assembles a certificate from the events of a resharing session, without verifying its proofs.
+ * Returns `undefined` until every member has acknowledged its share, or if an event is missing or
+ * malformed.
+ */
 export function certificateOf(
   ledger: Ledger,
   { id: session, participants }: Pick<Session, "id" | "participants">,

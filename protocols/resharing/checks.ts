@@ -23,10 +23,10 @@ export function describesKey(
 ): Verdict {
   const fault = proposalFault({ params, participants, Propose: key });
   if (fault !== undefined) return rejected("BadProposal", fault);
-  const isWell = key.commitments.length === params.threshold && key.commitments.every(isElement);
-  const isIt =
-    isWell && equalBytes(packageHash(publicPackageOf(key, key.commitments)), params.packageHash);
-  return isIt
+  const isValid = key.commitments.length === params.threshold && key.commitments.every(isElement);
+  const isSessionKey =
+    isValid && equalBytes(packageHash(publicPackageOf(key, key.commitments)), params.packageHash);
+  return isSessionKey
     ? accepted
     : rejected("BadProposal", "it describes a different key than the session's");
 }
@@ -44,8 +44,8 @@ export function proposalFault({
   const { nextThreshold } = params;
   const stranger = dealers.find((id) => memberNumber(Propose, id) === 0);
   if (stranger !== undefined) return `${stranger} has no share of the key`;
-  const isWell = nextThreshold >= Math.min(2, members.length) && nextThreshold <= members.length;
-  return isWell
+  const isValid = nextThreshold >= Math.min(2, members.length) && nextThreshold <= members.length;
+  return isValid
     ? undefined
     : `a threshold of ${nextThreshold} is invalid for ${members.length} members`;
 }

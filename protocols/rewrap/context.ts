@@ -1,4 +1,8 @@
-/** The parameters, inputs and action contexts of rewrap. */
+/**
+ * The parameters, inputs and action contexts of rewrap, in which one device (the `keeper`) sends
+ * the account's symmetric data keys to the others. Each constitution (membership configuration) has
+ * its own data key.
+ */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { ActionContext } from "../../dsl/index.ts";
 import type { Participants } from "../../dsl/model/role.ts";

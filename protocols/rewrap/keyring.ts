@@ -1,6 +1,7 @@
 /**
- * Stores the data keys that a device has received through rewrap, and encrypts and decrypts secrets
- * with them.
+ * Stores the account's symmetric data keys, and encrypts and decrypts secrets with them. Each
+ * constitution (membership configuration) has its own data key, which devices hand to each other in
+ * the rewrap protocol.
  */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
@@ -77,7 +78,7 @@ export class Keyring {
     random: RandomBytes,
   ): Promise<Uint8Array> {
     const keys = await this.keys();
-    if (keys?.constitution !== constitution) throw lacking("a key for the current members");
+    if (keys?.constitution !== constitution) throw missingKeyError("a key for the current members");
     const sealed = sealAtRest(secret, keys.present, aadOf(name), random);
     return concatBytes(nameOfKey(keys.present), sealed);
   }
@@ -92,7 +93,7 @@ export class Keyring {
     const key =
       keyNamed(await this.keys(), id) ??
       (await this.#overflow()).find((old) => equalBytes(nameOfKey(old), id));
-    if (key === undefined) throw lacking("the key that encrypts this secret");
+    if (key === undefined) throw missingKeyError("the key that encrypts this secret");
     return openAtRest(wrapped.subarray(NAME_BYTES), key, aadOf(name));
   }
 
@@ -101,7 +102,7 @@ export class Keyring {
   }
 }
 
-function lacking(what: string): ProtocolError {
+function missingKeyError(what: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
     what: `this device does not have ${what}`,

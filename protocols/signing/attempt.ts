@@ -39,7 +39,7 @@ export function signingOf(context: SigningContext): Signing {
   const { account } = publicPackage;
   return {
     frostKey: signingPackage(publicPackage),
-    message: bytesOf(subjectOf(context, account)),
+    message: bytesToSign(subjectOf(context, account)),
     numberOf: (device) => memberNumber(publicPackage, device),
     memo: memoOf(context),
   };
@@ -60,7 +60,7 @@ export function subjectOf(
 
 type Subject = { readonly event: GroupEvent } | { readonly statement: Statement };
 
-function bytesOf(asked: Subject): Uint8Array {
+function bytesToSign(asked: Subject): Uint8Array {
   return "event" in asked ? groupEventBytes(asked.event) : statementBytes(asked.statement);
 }
 

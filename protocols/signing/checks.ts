@@ -56,8 +56,10 @@ export function pinsCommitters({ signers }: PinSigners, context: Attempting): Ve
   if (signers.some(({ device }) => excludedSigners(context).includes(device))) {
     return rejected("BadAttempt", "it pins an excluded signer");
   }
-  const isWell = signers.every(({ commitment }) => isFrostCommitment(commitment, memo));
-  return isWell ? accepted : rejected("BadAttempt", "it pins an invalid commitment");
+  const hasValidCommitments = signers.every(({ commitment }) =>
+    isFrostCommitment(commitment, memo),
+  );
+  return hasValidCommitments ? accepted : rejected("BadAttempt", "it pins an invalid commitment");
 }
 
 /**

@@ -94,7 +94,10 @@ class Countersigner implements Group {
     this.#options = options;
   }
 
-  /** Joins each event-signing session that was opened by its own coordinator. */
+  /**
+   * Answers invitations to sign events, and ignores any that the session's coordinator did not send
+   * itself. A device without a key share only validates the event, and then declines.
+   */
   serve(): Promise<void> {
     const { signal, onError } = this.#options;
     const stopping = signal === undefined ? {} : { signal };
@@ -129,7 +132,7 @@ class Countersigner implements Group {
   ): Promise<GroupSigned> {
     const key = await this.#options.key();
     signal.throwIfAborted();
-    if (key === undefined || !isKeyOf(session, key.publicPackage)) {
+    if (key === undefined || !usesKey(session, key.publicPackage)) {
       throw refused("this device has no share of the key that the session names", event);
     }
     const shared = key.publicPackage;
@@ -147,8 +150,8 @@ class Countersigner implements Group {
     // After a restart, repeat the content first requested for this slot, because the other signers
     // will sign no other.
     const [first = event] = askedBefore(ledger, event).values();
-    const heard = signers.filter((one) => (this.#avoidedUntil.get(one) ?? 0) <= time.epoch());
-    const asked = heard.length < shared.threshold ? signers : heard;
+    const reliable = signers.filter((one) => (this.#avoidedUntil.get(one) ?? 0) <= time.epoch());
+    const asked = reliable.length < shared.threshold ? signers : reliable;
     try {
       return await this.#runSigningSession(first, asked, key, signal, judge);
     } catch (error) {
@@ -209,8 +212,9 @@ class Countersigner implements Group {
   }
 
   /**
-   * Validates the event on a device that has no share, and returns the reason with which it
-   * declines the session. The reason carries its verdict, which the signers may be waiting for.
+   * Validates the event on a device that has no key share, and returns the reason with which it
+   * declines the signing session. If this device is the event's judge (its only validating
+   * receiver), the signers read its verdict from that reason.
    */
   async #judgeWithoutShare(signing: Session, author: string): Promise<string> {
     const { params, account } = signing;
@@ -238,6 +242,10 @@ class Countersigner implements Group {
     };
   }
 
+  /**
+   * Decides whether this device signs an event. The event must be valid, pass the application's
+   * `approve`, and not conflict with one that this device has agreed to sign.
+   */
   async #approve(
     event: GroupEvent,
     signing: Session,
@@ -251,8 +259,10 @@ class Countersigner implements Group {
   }
 
   /**
-   * Returns the verdict of this device's roles on a draft event. If they do not receive the event,
-   * waits for its receiver's verdict.
+   * Returns this device's verdict on an event that is yet to be signed. Its roles validate the
+   * event, except that the author accepts its own. If only another device (the judge) can validate
+   * the event, waits for that device's verdict instead. Either wait ends in a rejection if it times
+   * out.
    */
   async #validateDraft(
     event: GroupEvent,
@@ -279,17 +289,17 @@ class Countersigner implements Group {
   /** Agrees to sign an event unless this device has agreed to other content for the same slot. */
   #agreeOncePerSlot(event: GroupEvent): Verdict {
     const { ledger, device } = this.#agent;
-    const place = [event.author, event.session, event.step, event.iteration].join(" ");
+    const slot = [event.author, event.session, event.step, event.iteration].join(" ");
     const content = toHex(groupEventBytes(event));
     // A closed session's events may be deleted, so assume that this device signed in it.
-    const isSigned = (session: string): boolean =>
+    const hasSignedIn = (session: string): boolean =>
       ledger.closed(session) !== undefined ||
       ledger.events({ session, step: "Commit", authors: [device.id] }).length > 0;
-    const before = [...askedBefore(ledger, event)].find(([session]) => isSigned(session));
+    const before = [...askedBefore(ledger, event)].find(([session]) => hasSignedIn(session));
     const agreed =
-      this.#agreed.get(place) ??
+      this.#agreed.get(slot) ??
       (before === undefined ? content : toHex(groupEventBytes(before[1])));
-    this.#agreed.set(place, agreed);
+    this.#agreed.set(slot, agreed);
     const [oldest] = this.#agreed.keys();
     if (oldest !== undefined && this.#agreed.size > MAX_AGREED_SLOTS) this.#agreed.delete(oldest);
     if (agreed === content) return accepted;
@@ -297,7 +307,7 @@ class Countersigner implements Group {
   }
 }
 
-function isKeyOf({ groupKey }: Session, shared: PublicPackage): boolean {
+function usesKey({ groupKey }: Session, shared: PublicPackage): boolean {
   return groupKey !== undefined && equalBytes(signingPackage(shared).groupKey, groupKey);
 }
 

@@ -1,7 +1,7 @@
 /**
- * Obtains the receiver's verdict on an addressed group event. Only the receiver, called the judge,
- * can run the event's `accept`, so the other signers wait until the signing session shows its
- * approval.
+ * Obtains the receiver's verdict on an event that needs the account's threshold signature and is
+ * sent to one device. Only that receiver, called the judge, can run the event's `accept`, so the
+ * other signers wait until the signing session shows its approval.
  */
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
@@ -12,7 +12,10 @@ import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { abortCauseOf } from "../../runtime/session/role/abort-record.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
 
-/** Wire constant: the reason with which an approving judge leaves if it cannot sign. */
+/**
+ * The abort reason by which a judge without a key share says that it approves the event. Other
+ * devices compare the text, so it must not change.
+ */
 export const APPROVED_WITHOUT_SHARE = "it accepts the event and has no key share";
 
 /** Resolves with the judge's verdict, or with a rejection when `signal` fires. */
@@ -30,6 +33,10 @@ export async function endorsementBy(
   return verdict() ?? rejected("ReceiverSilent", `${judge} has not judged the event`);
 }
 
+/**
+ * Infers the judge's verdict from its events in the signing session. Returns `undefined` while it
+ * has neither committed nor aborted.
+ */
 function verdictOf(judge: string, signing: Session, ledger: Ledger): Verdict | undefined {
   if (!membersOf(signing.participants, "signer").includes(judge)) {
     return rejected("ReceiverNotAsked", `${judge} must judge the event and was not asked`);

@@ -41,8 +41,8 @@ export const eventSigning = Object.freeze({
 });
 
 /**
- * Returns the events that the author has recently asked the group to sign for the same slot, by
- * signing session.
+ * Returns the events that the author has recently asked the group to sign for the same session,
+ * step and iteration as `event`, keyed by the id of the signing session.
  */
 export function askedBefore(ledger: Ledger, event: GroupEvent): ReadonlyMap<string, GroupEvent> {
   const { account, author } = event;

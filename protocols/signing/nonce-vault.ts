@@ -79,8 +79,8 @@ export class NonceVault {
     if (held === undefined) return undefined;
     let isBurnt = false;
     try {
-      const isTheirs = held.turn === turn && equalBytes(held.commitment, commitment);
-      isBurnt = isTheirs && (await this.#options.marks.burn(toHex(commitment)));
+      const matchesAttempt = held.turn === turn && equalBytes(held.commitment, commitment);
+      isBurnt = matchesAttempt && (await this.#options.marks.burn(toHex(commitment)));
       return isBurnt ? held.nonces : undefined;
     } finally {
       if (!isBurnt) held.nonces.fill(0);

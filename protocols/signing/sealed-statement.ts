@@ -32,12 +32,13 @@ export function maskSignature(context: Masking, signature: Uint8Array): Uint8Arr
 }
 
 /**
- * XORs a value with a pad derived for its slot. Each slot is written once per session, so no pad is
- * reused. The event's signature authenticates the result.
+ * XORs a value with a pad derived from `label`, or returns it unchanged if the session's statement
+ * is public. Each label is used for one value per session, so no pad is reused. The event's
+ * signature authenticates the result.
  */
-function masked({ session, device }: Masking, slot: string, value: Uint8Array): Uint8Array {
+function masked({ session, device }: Masking, label: string, value: Uint8Array): Uint8Array {
   if (device.unsealed === undefined || value.length === 0) return value;
-  const info = lengthPrefixed(session, slot);
+  const info = lengthPrefixed(session, label);
   const pad = hkdf(device.unsealed.mask, "aura/signing/mask/v1", info, value.length);
   return value.map((byte, index) => byte ^ (pad[index] ?? 0));
 }

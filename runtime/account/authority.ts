@@ -60,7 +60,11 @@ export class Authority {
   #roster: AccountRoster;
   /** Constitution → successor → votes. */
   readonly #candidacies = new Map<string, Map<string, Candidacy>>();
+  /**
+   * The constitutions under which votes are admitted, by hash. It includes both sides of a fork.
+   */
   #known: ReadonlyMap<string, Constitution>;
+  /** The current constitution and its known ancestors, by hash. */
   #lineage: ReadonlyMap<string, Constitution>;
   #memberStatuses: ReadonlyMap<string, string>;
   #constitution: Constitution;
@@ -137,17 +141,19 @@ export class Authority {
    */
   #recompute(): readonly string[] {
     const known = this.#known;
-    const standing = this.#memberStatuses;
+    const statusesBefore = this.#memberStatuses;
     this.#known = this.#allKnown();
     let next: Constitution | undefined = this.#roster.constitution;
     for (; next !== undefined; next = this.#successor(next)) this.#constitution = next;
     this.#lineage = this.#ancestors();
     this.#memberStatuses = memberStatuses(this.#constitution);
-    const others = new Set([...standing.keys(), ...this.#memberStatuses.keys()]);
+    const memberIds = new Set([...statusesBefore.keys(), ...this.#memberStatuses.keys()]);
     return [
       ...[...this.#known.keys()].filter((hash) => !known.has(hash)),
       ...[...known.keys()].filter((hash) => !this.#known.has(hash)),
-      ...[...others].filter((id) => standing.get(id) !== this.#memberStatuses.get(id)).sort(),
+      ...[...memberIds]
+        .filter((id) => statusesBefore.get(id) !== this.#memberStatuses.get(id))
+        .sort(),
     ];
   }
 

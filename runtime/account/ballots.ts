@@ -14,6 +14,7 @@ import type { AccountFact } from "./events.ts";
 export interface Ballot {
   /** Hex hash of the content and the constitution. */
   readonly hash: string;
+  /** The proposal: the type and payload of the vote events. */
   readonly fact: AccountFact;
   /** Hex hash of the constitution under which the votes were cast. */
   readonly constitution: string;
@@ -67,9 +68,9 @@ export class Ballots {
     return ballots.filter((ballot) => {
       const constitution = this.#authority.past(ballot.constitution);
       const isDecided = constitution !== undefined && ballot.votes.size >= constitution.quorum;
-      const isNew = isDecided !== ballot.isDecided;
+      const hasChanged = isDecided !== ballot.isDecided;
       ballot.isDecided = isDecided;
-      return isNew;
+      return hasChanged;
     });
   }
 }

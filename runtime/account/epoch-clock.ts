@@ -8,7 +8,8 @@ import type { Constitution } from "./constitution.ts";
 
 export class EpochClock {
   /** Author → epoch → the number of its events with that epoch. */
-  readonly #written = new Map<string, Map<number, number>>();
+  readonly #eventCounts = new Map<string, Map<number, number>>();
+  /** The highest epoch in each author's events. */
   readonly #latest = new Map<string, number>();
   /**
    * The last result, cached until an author's latest epoch changes. Every query of a session's
@@ -18,13 +19,13 @@ export class EpochClock {
 
   add({ author, epoch, authorization }: SignedEvent): void {
     if (authorization.kind !== "device") return;
-    const epochs = this.#written.get(author) ?? new Map<number, number>();
-    this.#written.set(author, epochs.set(epoch, (epochs.get(epoch) ?? 0) + 1));
+    const epochs = this.#eventCounts.get(author) ?? new Map<number, number>();
+    this.#eventCounts.set(author, epochs.set(epoch, (epochs.get(epoch) ?? 0) + 1));
     if (epoch > (this.#latest.get(author) ?? 0)) this.#setLatest(author, epoch);
   }
 
   remove({ author, epoch, authorization }: SignedEvent): void {
-    const epochs = this.#written.get(author);
+    const epochs = this.#eventCounts.get(author);
     if (authorization.kind !== "device" || epochs === undefined) return;
     const left = (epochs.get(epoch) ?? 0) - 1;
     if (left > 0) epochs.set(epoch, left);

@@ -1,7 +1,8 @@
 /**
- * The account events: their payloads, who may write each, and the slot that each fills. They belong
- * to the session whose id is the account id. Changes that affect other devices are votes, and take
- * effect once a quorum agrees. Any type not listed here is a protocol event, which devices and
+ * The account events: their payloads, who may write each, and the *slot* (step and iteration) that
+ * each fills. They belong to the session whose id is the account id. Changes that affect other
+ * devices are votes, and take effect once a quorum agrees. A *constitution* is the account's
+ * membership configuration. Any type not listed here is a protocol event, which devices and
  * guardians write in other sessions.
  */
 import * as v from "valibot";
@@ -51,7 +52,14 @@ interface AccountPayloads {
   readonly SupportConstitution: ConstitutionSupport;
   /** A vote for the next constitution. */
   readonly AdoptConstitution: SuccessorPayload;
+  /**
+   * A vote to raise the generation of presence tickets to `to`, which revokes all earlier tickets.
+   */
   readonly BumpSessionEpoch: { readonly to: number };
+  /**
+   * Records the hash of a device's presence ticket, a short-lived bearer token. The highest
+   * `serial` is its current one.
+   */
   readonly CachePresenceTicket: {
     readonly serial: number;
     readonly sessionEpoch: number;
@@ -60,7 +68,10 @@ interface AccountPayloads {
   };
   /** Publishes a key to which sessions can encrypt messages for this device. */
   readonly OfferSealingKey: { readonly serial: number; readonly key: Uint8Array };
-  /** A vote to grant a lock. `token` is its fencing token, higher than that of the last grant. */
+  /**
+   * A vote to grant the lock named `operation`. `token` is its fencing token, higher than that of
+   * the last grant.
+   */
   readonly GrantOperationLock: {
     readonly operation: string;
     readonly holder: string;
@@ -72,8 +83,8 @@ interface AccountPayloads {
   };
   readonly ReleaseOperationLock: { readonly operation: string; readonly token: number };
   /**
-   * A vote to issue the counter value after `previous`. `session` distinguishes concurrent requests
-   * of one device.
+   * A vote to issue the value after `previous` of the counter whose id is `relationship`. `session`
+   * distinguishes concurrent requests of one device.
    */
   readonly IncrementCounter: {
     readonly relationship: string;

@@ -40,7 +40,10 @@ interface LockStep extends Ordered {
 
 interface LockState {
   readonly lock?: OperationLock;
-  /** The previous lock, which is restored if two grants of one token void each other. */
+  /**
+   * The lock as it was before the latest grant. It is restored if a conflicting grant with the same
+   * token voids that one.
+   */
   readonly before?: OperationLock;
   /** The highest token of any grant. */
   readonly token: number;

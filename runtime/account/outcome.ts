@@ -3,14 +3,14 @@
  * their order.
  *
  * The single-device roles decide: the session is completed once each of them has completed, and
- * aborted once any has aborted. If all roles are families, completion takes more than half of each
- * family, and an abort takes half of one.
+ * aborted once any has aborted. If all roles are families (played by several devices), completion
+ * takes more than half of every family, and an abort takes half of any family.
  *
  * Completion overrides an abort. Both can be recorded, because one device may time out on something
  * that another has already done. The status therefore moves only from open to aborted to completed,
- * unless a record is retracted, and an abort stands until the whole session is completed. A
- * completion is valid if the monitor finds that its author had seen everything that its role waits
- * for.
+ * unless a record is retracted, and an abort stands until the whole session is completed. The
+ * caller decides which records are valid; a completion is valid if the monitor finds that its
+ * author had seen everything that its role waits for.
  */
 import * as v from "valibot";
 import type { Blame } from "../../dsl/errors/errors.ts";
@@ -69,21 +69,25 @@ export function sessionOutcome(
     (ends, at) => 2 * ends.length >= membersOf(participants, deciding[at] ?? "").length,
   );
   if (!isAborted) return Object.freeze({ status: "open" });
-  const said = aborted.flat().sort(byEpoch);
-  const [first] = said.flatMap(({ payload }) =>
+  const abortRecords = aborted.flat().sort(byEpoch);
+  const [first] = abortRecords.flatMap(({ payload }) =>
     v.is(withReason, payload) ? [payload.reason] : [],
   );
-  return Object.freeze({ status: "aborted", reason: first ?? "", ...authorsAndBlames(said) });
+  return Object.freeze({
+    status: "aborted",
+    reason: first ?? "",
+    ...authorsAndBlames(abortRecords),
+  });
 }
 
 /** Returns the authors of the records, and the accusations in them. */
 function authorsAndBlames(records: readonly SignedEvent[]) {
   const by = [...new Set(records.map(({ author }) => author))].sort();
   const blamed = plainBlames(records.flatMap(({ payload }) => blamesOf(payload)));
-  return { by, blamed: blamed.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)) };
+  return { by, blamed: blamed.sort((a, b) => (blameSortKey(a) < blameSortKey(b) ? -1 : 1)) };
 }
 
-function keyOf({ device, reason }: Blame): string {
+function blameSortKey({ device, reason }: Blame): string {
   return `${device} ${reason}`;
 }
 

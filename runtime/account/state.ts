@@ -1,7 +1,8 @@
 /**
  * The account's state, as a function of the set of admitted events, so replicas agree whatever the
  * order of arrival. It is maintained incrementally: an event updates only the part that it
- * concerns.
+ * concerns. A *fact* is the type and payload of an account event. A fact that needs votes takes
+ * effect once its *ballot* (tally) has a quorum.
  */
 import { equalBytes } from "../crypto/hash.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -84,6 +85,7 @@ export interface AccountView {
   hash(): Uint8Array;
 }
 
+/** Access to the sessions whose events the ledger has moved out of memory. */
 interface ArchivedSessions {
   readonly ids: () => readonly string[];
   readonly events: (session: string) => readonly SignedEvent[] | undefined;
@@ -150,8 +152,8 @@ export class AccountState implements AccountView {
   ticket(device: string): PresenceTicket | undefined {
     const ticket = this.#tickets.get(device)?.state;
     if (ticket === undefined || this.member(device) === undefined) return undefined;
-    const isGood = ticket.sessionEpoch === this.sessionEpoch && this.epoch < ticket.expires;
-    return isGood ? ticket : undefined;
+    const isValid = ticket.sessionEpoch === this.sessionEpoch && this.epoch < ticket.expires;
+    return isValid ? ticket : undefined;
   }
 
   lock(operation: string): OperationLock | undefined {

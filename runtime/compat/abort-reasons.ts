@@ -67,7 +67,10 @@ export function translateRecord(sentence: string): Translation {
   return translate(sentence, ABORT_PATTERNS);
 }
 
-/** The start of a record's sentence that released devices depend on. */
+/**
+ * Returns the prefix of an abort record's sentence that released devices match on, and that must
+ * therefore stay first. Empty if the sentence has no error code.
+ */
 export function openingOf(sentence: string): string {
   return OPENING.exec(sentence)?.[0] ?? "";
 }
@@ -84,10 +87,13 @@ export function translateRefusal(sentence: string): ProtocolErrorReason {
 }
 
 /**
- * Whether the records of a recovery's owners and sponsor show that it ended without a veto. Guardians of all releases
- * must reach the same verdict on the same records, so this rule reads the sentences as format 2 does.
+ * Returns true if a recovery ended without a veto, given the abort sentences of the owner's devices
+ * and of the sponsor (the guardian that started it). Each owner must have timed out or followed
+ * another device's abort, and the sponsor, if it aborted, must have timed out or cancelled for
+ * another reason than a veto. Guardians of all releases must reach the same verdict, so this rule
+ * reads the sentences as format 2 does.
  */
-export function showNoVeto(owners: readonly string[], sponsors: readonly string[]): boolean {
+export function abortsShowNoVeto(owners: readonly string[], sponsors: readonly string[]): boolean {
   const isReaction = /^(Timeout|Aborted: the session was aborted by)/;
   const isOwnDecision = /^(Timeout|Aborted: this device cancelled its part(?!: vetoed))/;
   return (

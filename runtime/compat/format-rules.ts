@@ -47,7 +47,11 @@ export interface FormatRules {
     type: AnyEvent,
     receiver: { readonly ledger: Ledger; readonly device: Device },
   ) => void;
-  /** Picks the form that the other players of a call use. If absent, sealed params are always withheld. */
+  /**
+   * Picks which of a call's two possible nested sessions its other participants use. If absent, the
+   * one that withholds the params is always used.
+   * @param patience epochs to wait for a participant whose format is unknown
+   */
   readonly pickCallee?: (
     forms: CalleeForms,
     self: string,

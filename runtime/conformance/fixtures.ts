@@ -16,12 +16,14 @@ import { type AccountRoster, accountRoster } from "../account/authority.ts";
 import { openSession } from "../origin/new-session.ts";
 
 export const DEVICES = ["alice", "bob", "carol", "dave", "erin"] as const;
+/** The name of the lock that the tests use. */
 export const OPERATION = "resharing";
+/** The id of the counter that the tests use. */
 export const RELATIONSHIP = "ab".repeat(32);
 
 const pairs = new Map<string, SignatureKeyPair>();
 
-function pairOf(name: string): SignatureKeyPair {
+function keyPairFor(name: string): SignatureKeyPair {
   const pair =
     pairs.get(name) ?? signatures.keyPair(sha256(new TextEncoder().encode(`suite ${name}`)));
   pairs.set(name, pair);
@@ -29,11 +31,12 @@ function pairOf(name: string): SignatureKeyPair {
 }
 
 export function memberKeys(name: string) {
-  const { publicKey } = pairOf(name);
+  const { publicKey } = keyPairFor(name);
   return { signingKey: publicKey };
 }
 
 export const VOTERS = ["alice", "bob"] as const;
+/** The number of successive membership configurations that a voting key can sign for. */
 const HEIGHTS = 16;
 const votingSecrets = new Map<string, VotingSecret>(
   VOTERS.map((name) => {
@@ -98,7 +101,7 @@ export function stepBy(
   author: string,
   { signer = author, ...fields }: EventFields = {},
 ): SignedEvent {
-  return signEvent(bodyOf({ author, ...fields }), pairOf(signer).secretKey);
+  return signEvent(bodyOf({ author, ...fields }), keyPairFor(signer).secretKey);
 }
 
 /** Returns a signed account event in its prescribed slot. */

@@ -65,7 +65,10 @@ export function accountHistory(random: Random, length: number): readonly Uint8Ar
   return random.shuffled([...firstVotes, ...made.filter((bytes) => !withheld.has(bytes))]);
 }
 
-/** Two rival chains of three constitutions each, with the votes that adopt them. */
+/**
+ * Two chains of three membership configurations each, with the votes that adopt them, as one flat
+ * list. They share the first and fork at the second (indexes 1 and 4).
+ */
 const rivalChains: readonly Adoption[] = [0, 1].flatMap((way) => {
   const last = { frank: stepBy("frank", { payload: way, epoch: 3 }).hash };
   const first = adopted({ add: [deviceMember("frank"), guardianMember("gran")] });
@@ -75,7 +78,8 @@ const rivalChains: readonly Adoption[] = [0, 1].flatMap((way) => {
 });
 const firstVotes = rivalChains.slice(0, 1).flatMap(({ votes }) => votes.map(({ bytes }) => bytes));
 
-const name = (random: Random): string => random.of("bob", "carol", "frank", "gran", "heidi");
+const randomMember = (random: Random): string =>
+  random.of("bob", "carol", "frank", "gran", "heidi");
 function oneOf<T>(random: Random, items: readonly T[]): T {
   const item = items[random.below(items.length)];
   if (item === undefined) throw new TypeError("nothing to choose from");
@@ -85,53 +89,62 @@ function oneOf<T>(random: Random, items: readonly T[]): T {
 /**
  * Returns random fields for a vote, sometimes under a constitution that is adopted later or never.
  */
-const asVote = (random: Random) => ({
+const randomVoteFields = (random: Random) => ({
   author: random.of(...VOTERS),
   epoch: random.below(3),
   ...(random.below(4) === 0 ? { on: oneOf(random, rivalChains).next } : {}),
 });
-const byDevice = (random: Random) => ({
-  author: random.of("alice", name(random)),
+const randomDeviceFields = (random: Random) => ({
+  author: random.of("alice", randomMember(random)),
   epoch: random.below(20),
   nonce: random.below(9),
 });
 
+/**
+ * Generators of one random input each: account events, protocol steps, session records, random
+ * bytes, and an event with a flipped bit.
+ */
 const makers: readonly ((random: Random) => Uint8Array)[] = [
   (random) => oneOf(random, oneOf(random, rivalChains).votes).bytes,
   (random) => oneOf(random, oneOf(random, rivalChains).votes).bytes,
-  (random) => accountEvent("BumpSessionEpoch", { to: 1 + random.below(3) }, asVote(random)).bytes,
+  (random) =>
+    accountEvent("BumpSessionEpoch", { to: 1 + random.below(3) }, randomVoteFields(random)).bytes,
   (random) => {
-    const about = { relationship: RELATIONSHIP, session: "07", device: name(random) };
+    const about = { relationship: RELATIONSHIP, session: "07", device: randomMember(random) };
     const payload = { ...about, previous: random.below(5) };
-    return accountEvent("IncrementCounter", payload, asVote(random)).bytes;
+    return accountEvent("IncrementCounter", payload, randomVoteFields(random)).bytes;
   },
   (random) => {
     const range = { start: 1 + random.below(5), size: 1 + random.below(3), expires: 30 };
-    const about = { relationship: RELATIONSHIP, session: "07", device: name(random) };
+    const about = { relationship: RELATIONSHIP, session: "07", device: randomMember(random) };
     const payload = { ...about, ...range };
-    return accountEvent("ReserveCounterRange", payload, asVote(random)).bytes;
+    return accountEvent("ReserveCounterRange", payload, randomVoteFields(random)).bytes;
   },
   (random) => {
     const grant = { token: 1 + random.below(3), from: random.below(9), lease: 4 };
-    const payload = { operation: OPERATION, holder: name(random), session: "07", ...grant };
-    return accountEvent("GrantOperationLock", payload, asVote(random)).bytes;
+    const payload = { operation: OPERATION, holder: randomMember(random), session: "07", ...grant };
+    return accountEvent("GrantOperationLock", payload, randomVoteFields(random)).bytes;
   },
   (random) => {
     const payload = { operation: OPERATION, token: 1 + random.below(3) };
-    return accountEvent("ReleaseOperationLock", payload, byDevice(random)).bytes;
+    return accountEvent("ReleaseOperationLock", payload, randomDeviceFields(random)).bytes;
   },
   (random) => {
     const ticket = { serial: random.below(3), sessionEpoch: random.below(3), expires: 25 };
     const payload = { ...ticket, digest: memberKeys("a ticket").signingKey };
-    return accountEvent("CachePresenceTicket", payload, byDevice(random)).bytes;
+    return accountEvent("CachePresenceTicket", payload, randomDeviceFields(random)).bytes;
   },
   (random) => {
     const kind = random.of("device" as const, "device" as const, "guardian" as const);
-    const fields = { ...byDevice(random), authorization: { kind }, iteration: random.below(2) };
+    const fields = {
+      ...randomDeviceFields(random),
+      authorization: { kind },
+      iteration: random.below(2),
+    };
     return stepBy(fields.author, { ...fields, payload: random.below(2) }).bytes;
   },
   (random) => {
-    const fields = { ...byDevice(random), session: OPENED_SESSION.id };
+    const fields = { ...randomDeviceFields(random), session: OPENED_SESSION.id };
     const opened = { step: "opened", type: "SessionOpened", payload: OPENED_SESSION.origin };
     return stepBy(fields.author, { ...fields, ...opened }).bytes;
   },
@@ -145,12 +158,12 @@ const makers: readonly ((random: Random) => Uint8Array)[] = [
       },
       { step: abortedStep(role), type: "GaveUp", payload: { reason: "tired", blamed: [] } },
     );
-    const fields = { ...byDevice(random), session: OPENED_SESSION.id };
+    const fields = { ...randomDeviceFields(random), session: OPENED_SESSION.id };
     return stepBy(fields.author, { ...fields, ...end }).bytes;
   },
   (random) => Uint8Array.from({ length: 1 + random.below(60) }, () => random.below(256)),
   (random) => {
-    const { bytes } = stepBy(name(random));
+    const { bytes } = stepBy(randomMember(random));
     const at = random.below(bytes.length);
     const bit = random.below(8);
     return bytes.map((byte, index) => (index === at ? byte ^ (1 << bit) : byte));

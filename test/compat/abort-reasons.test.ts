@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { ProtocolErrorCode, ProtocolErrorReason } from "../../dsl/errors/errors.ts";
 import { REASONS } from "../../dsl/errors/reasons.ts";
-import { showNoVeto, translateRefusal } from "../../runtime/compat/abort-reasons.ts";
+import { abortsShowNoVeto, translateRefusal } from "../../runtime/compat/abort-reasons.ts";
 import { abortPayload, fits } from "../../runtime/schema.ts";
 import { abortRecord, readAbort } from "../../runtime/session/role/abort-record.ts";
 import { Cancellation, cancelled } from "../../runtime/session/run/cancel.ts";
@@ -140,8 +140,10 @@ describe("this release's record", () => {
     const declined = left(new Cancellation("Declined", approval));
     expect(declined).toBe(`${CANCELLED} [reason=Declined]: ${approval}`);
     const reaction = written("Aborted", "Conflict", "the session was aborted by bob");
-    expect(showNoVeto([reaction], [declined, left(new Cancellation("Conflict", "x"))])).toBe(true);
-    expect(showNoVeto([reaction], [left(new Cancellation("Vetoed", "x"))])).toBe(false);
+    expect(abortsShowNoVeto([reaction], [declined, left(new Cancellation("Conflict", "x"))])).toBe(
+      true,
+    );
+    expect(abortsShowNoVeto([reaction], [left(new Cancellation("Vetoed", "x"))])).toBe(false);
   });
 
   it.each(["Aborted: [reason=Newer] x", "Aborted: [reason=Paused] x", "Paused: x", ""])(

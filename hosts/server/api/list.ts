@@ -10,7 +10,7 @@ import {
 } from "./arguments.ts";
 import type { ListedSession, OpenSession } from "../options/serve-options.ts";
 import type { ServiceContext } from "../options/context.ts";
-import { detailsOf, shownPrompt } from "../views.ts";
+import { detailsOf, toServedPrompt } from "../views.ts";
 import type { ServedSessions } from "../registry/served-sessions.ts";
 import { assigneeAt, hasLeft, isOpen } from "../state/manifest.ts";
 import { openPrompts, storedIdOf } from "../state/inbox.ts";
@@ -54,7 +54,7 @@ export async function listPrompts(
       .filter((prompt) => prompt.role === (role ?? prompt.role) && !hasLeft(manifest, prompt.party))
       .filter((prompt) => owner === undefined || assigneeAt(manifest, prompt)?.owner === owner)
       .toSorted((one, other) => (one.id < other.id ? -1 : 1))
-      .map((prompt) => shownPrompt(context, rowId, manifest, prompt));
+      .map((prompt) => toServedPrompt(context, rowId, manifest, prompt));
   if (id === undefined)
     return collectPage(sessions, promptList(owner, role), { limit, after }, promptsOf);
   const row = await findManifest(sessions, id);

@@ -14,7 +14,7 @@ import { secondAfter } from "../../wire/seconds.ts";
 import type { Inbox, Notice, Slot, StoredAnswer, StoredPrompt } from "../state/manifest.ts";
 import { abandoned, holderChange, openPrompts, promptIdOf, withoutAnswer } from "../state/inbox.ts";
 import type { SessionCopy } from "../roles/run-scope.ts";
-import { shownPrompt } from "../views.ts";
+import { toServedPrompt } from "../views.ts";
 import { UnusedAnswers } from "./unused-answers.ts";
 import type { Call, CallbackName } from "./unused-answers.ts";
 
@@ -141,7 +141,7 @@ export class InboxNotices {
 
   #callOnPrompt(prompt: StoredPrompt): unknown {
     const { replica, context } = this.#copy;
-    const shown = shownPrompt(context, context.id, replica.manifest, prompt);
+    const shown = toServedPrompt(context, context.id, replica.manifest, prompt);
     return context.settings.onPrompt?.(loggable(shown, ["user", "context"]));
   }
 }

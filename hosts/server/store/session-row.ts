@@ -1,7 +1,8 @@
 /**
- * Reads and writes one session in the tables, encrypted under the server's key. A *stamp* is the
- * random prefix of encrypted data, and identifies one write. *Seat* rows index the session by its
- * clients' tokens and by its keys in lists.
+ * Reads and writes one session in the tables, encrypted under the server's key. A session is a
+ * *manifest* (its state, which each write replaces) and a log of events and secrets. A *stamp* is
+ * the random prefix of encrypted data, and identifies one write. *Seat* rows index the session by
+ * its clients' tokens and by the keys that sort it in `service.list`.
  */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
@@ -38,11 +39,12 @@ export interface Revision {
 
 export interface ManifestRow extends Pick<Revision, "version" | "manifest"> {
   readonly id: string;
-  /** The users' original objects, as in `SessionRecord.users`. */
+  /** The values that `authenticate` returned, by the client's id. See `SessionRecord.users`. */
   readonly users?: ReadonlyMap<string, unknown>;
 }
 
 export interface WriteOptions {
+  /** The time at which a process must next wake the session, or `Infinity` for never. */
   readonly due: number;
   /**
    * True to delete the secrets of earlier writes, because none is left or this write contains them
@@ -75,6 +77,7 @@ export function publicKeyIn(kind: string): string {
   return kind.slice(kind.lastIndexOf(" ") + 1);
 }
 
+/** Returns the `room` column for a room, a named session of several clients. */
 export function roomHash(name: string): string {
   return toHex(labelled("aura/web/room/v1", name));
 }
@@ -94,13 +97,14 @@ export class SessionRow {
   /** The manifest that was last written or read with its log, and its stamp. */
   #lastSeen: { readonly manifest: Manifest; readonly stamp: Uint8Array } | undefined;
   /**
-   * The stamp of the latest write. It comes from the write's events if it had any, since another
-   * process may soon replace its manifest.
+   * The stamp of this object's latest write, which `truncate` passes to prove that the write is
+   * still stored. It is the stamp of the write's events if there were any, since another process
+   * may soon replace the manifest.
    */
   #writeStamp: Uint8Array | undefined;
   /**
-   * The stored seat rows, if this object wrote them. Otherwise they are unknown, since an earlier
-   * release may have stored different rows for the same manifest.
+   * The session's seat (index) rows, if this object wrote them. After a read they are unknown,
+   * since an earlier release may have stored different rows for the same manifest.
    */
   #seats: readonly StoredSeat[] | undefined;
 
@@ -119,7 +123,7 @@ export class SessionRow {
     options: WriteOptions,
   ): Promise<boolean> {
     const { due, erasesSecrets, before } = options;
-    const seats = this.#seatsOf(manifest);
+    const seats = this.#seatRows(manifest);
     const changes = this.#seatChanges(seats, manifest, before);
     const seal = (part: Part, bytes: Uint8Array): Uint8Array =>
       sealAtRest(bytes, this.key.vault, this.#associatedData(part, version), random);
@@ -181,7 +185,8 @@ export class SessionRow {
   }
 
   /**
-   * Decrypts a stored row and its log entries.
+   * Decrypts a stored row and its log entries, and remembers its manifest as the one that the next
+   * write replaces.
    * @throws ProtocolError `Storage` for a damaged session
    */
   revisionOf(row: NonNullable<Awaited<ReturnType<SessionTables["read"]>>>): Revision {
@@ -208,8 +213,9 @@ export class SessionRow {
   }
 
   /**
-   * Computes the seat and index rows to write, as a diff where possible. A family has several index
-   * keys per member, and an answer changes few of them.
+   * Computes the session's seat (index) rows to write: none if they are unchanged, a diff if the
+   * stored rows are known and the session stays open, and otherwise all. The diff matters for a
+   * large family, which has several rows per member, of which a write changes few.
    */
   #seatChanges(
     seats: readonly StoredSeat[],
@@ -217,15 +223,15 @@ export class SessionRow {
     before: Manifest | undefined,
   ): Pick<SessionWrite, "seats" | "unseated"> {
     if (before === undefined) return { seats };
-    const stored = this.#seats ?? this.#seatsOf(before);
-    const added = without(seats, stored);
-    const removed = without(stored, seats);
+    const stored = this.#seats ?? this.#seatRows(before);
+    const added = seatsMissingFrom(seats, stored);
+    const removed = seatsMissingFrom(stored, seats);
     if (added.length + removed.length === 0) return { seats: undefined };
     if (this.#seats === undefined || !isOpen(manifest)) return { seats };
     return { seats: added, unseated: removed.map(({ token }) => token) };
   }
 
-  #seatsOf(manifest: Manifest): readonly StoredSeat[] {
+  #seatRows(manifest: Manifest): readonly StoredSeat[] {
     const keys = indexKeys(this.id, manifest).map((key) => this.tables.service + key);
     return [...tokensOf(manifest), ...keys.map((token) => ({ token, owner: undefined }))];
   }
@@ -249,7 +255,10 @@ export class SessionRow {
   }
 }
 
-function without(seats: readonly StoredSeat[], others: readonly StoredSeat[]): StoredSeat[] {
+function seatsMissingFrom(
+  seats: readonly StoredSeat[],
+  others: readonly StoredSeat[],
+): StoredSeat[] {
   const owners = new Map(others.map(({ token, owner }) => [token, owner]));
   return seats.filter(({ token, owner }) => !owners.has(token) || owners.get(token) !== owner);
 }

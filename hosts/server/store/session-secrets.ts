@@ -1,6 +1,7 @@
 /**
- * Holds the secrets and journals of a session's server roles. A change takes effect at once, and is
- * stored with the session's next write.
+ * Holds the secrets and journals (stored answers, for replay) of a session's server roles. A change
+ * takes effect at once in memory, and the session's next write appends it to the store's log as an
+ * *edit*. Once that log is mostly superseded data, the secrets are rewritten in full.
  */
 import { concatBytes } from "../../../runtime/crypto/hash.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
@@ -13,6 +14,7 @@ export class SessionSecrets {
   readonly erasable: ErasableSecrets;
   /** The secrets as stored. Here and in `#changed`, an erased secret is `undefined`. */
   readonly #stored = new Map<string, Uint8Array | undefined>();
+  /** The changes that have not been written yet. They override `#stored`. */
   readonly #changed = new Map<string, Uint8Array | undefined>();
   /** The number of bytes in the log that later edits have superseded. */
   #waste = 0;
@@ -59,8 +61,9 @@ export class SessionSecrets {
   }
 
   /**
-   * Returns the edits for the next write. A journal page mostly grows, so only its new suffix is
-   * written. If the log is wasteful, the edits replace all earlier ones.
+   * Returns the edits that the next write must append. A secret that has only grown, as a journal
+   * does, yields only its new suffix. If `isWasteful`, the edits contain every secret in full, and
+   * replace all earlier ones.
    */
   edits(): readonly SecretEdit[] {
     if (this.isWasteful) return this.#rewrite();
@@ -86,8 +89,8 @@ export class SessionSecrets {
   }
 
   /**
-   * Returns edits that replace all earlier ones in the log, even for a process that has read only
-   * some of those.
+   * Returns one edit per known name, which sets its whole value or erases it. The result is
+   * therefore right even for a process that has read only some of the earlier edits.
    */
   #rewrite(): readonly SecretEdit[] {
     const names = new Set([...this.#stored.keys(), ...this.#changed.keys()]);

@@ -11,6 +11,7 @@ import type { ServerKey } from "./server-keys.ts";
 import type { ManifestRow, Revision, WriteOptions } from "./session-row.ts";
 import type { KeyRange } from "./session-tables.ts";
 
+/** The details of the error for a call on a closed service. */
 export const CLOSED = {
   code: "InvalidState",
   reason: "Closed",
@@ -19,6 +20,7 @@ export const CLOSED = {
 } as const;
 
 export interface SessionStore {
+  /** True if sessions survive the end of the process. */
   readonly isDurable: boolean;
   /**
    * The server's keys, of which the first is used for new sessions. A shared store may have none
@@ -43,22 +45,34 @@ export interface SessionStore {
   load(id: string): Promise<LoadedSession | undefined>;
   manifest(id: string): Promise<ManifestRow | undefined>;
   /**
-   * Finds a session's row id by a seat's token, by the name of its open room, or by its id on the
+   * Finds a session's row id by a client's token, by the name of its open room, or by its id on the
    * ledger.
    */
   find(by: "token" | "room" | "session", value: string): Promise<string | undefined>;
   /**
-   * Yields all index keys in a range, in order. A session that this process cannot read has no row.
-   * The range's `limit` is only a hint of how many the caller will take.
+   * Yields the entries of the list index in a range, in order. The range's `limit` is only a hint
+   * of how many the caller will take.
    */
   indexed(range: KeyRange): AsyncIterable<IndexEntry>;
-  /** Resolves once the index also covers the sessions of earlier releases. */
+  /**
+   * Adds the sessions that earlier releases stored to the list index, and resolves when that is
+   * done.
+   */
   indexEarlier(): Promise<void>;
-  /** Yields the open and the stalled sessions. One that ends meanwhile may appear twice. */
+  /**
+   * Yields the sessions that are open, or that have ended but still have work due, such as a failed
+   * step to retry. A session that ends meanwhile may appear twice.
+   */
   active(): AsyncIterable<ManifestRow>;
-  /** Returns why this token's session ended, if the store has kept only that. */
+  /**
+   * Returns the refusal for a client that resumes with this token, if the store has dropped the
+   * session and kept only why it ended.
+   */
   endingOf(token: string): Refusal | undefined;
-  /** Deletes the sessions of a key that is not among `keys`, and returns their number. */
+  /**
+   * Deletes the sessions that were encrypted under this server key, which is not among `keys`.
+   * Returns their number.
+   */
   deleteUnreadable(publicKey: string): Promise<number>;
   /** Stops waking sessions, for a shutdown. */
   stop(): void;
@@ -77,6 +91,10 @@ export interface LoadedSession {
   readonly revision: Revision;
 }
 
+/**
+ * An entry of the index by which sessions are listed: a sort key and its session. `row` is absent
+ * if this process cannot read the session.
+ */
 export interface IndexEntry {
   readonly key: string;
   readonly row: ManifestRow | undefined;
@@ -85,6 +103,7 @@ export interface IndexEntry {
 /** A handle for reading and writing one session in its store. */
 export interface SessionRecord {
   readonly id: string;
+  /** The server key under which the session is encrypted. */
   readonly key: ServerKey;
   readonly store: StoreTraits;
   /**

@@ -1,7 +1,8 @@
 /**
- * The low-level interface to a server's session tables. Each session has a manifest, which every
- * write replaces, and a log, to which a write may append. Its *seat* rows index it by its clients'
- * tokens and by its keys in lists.
+ * The low-level interface to a server's session tables. Each session has a *manifest* (its state),
+ * which every write replaces, and a log, to which a write may append. Its *seat* rows index it by
+ * its clients' tokens and by *index keys*, which sort it in lists. Its *kind* is its protocol
+ * version and server key. A *room* is a named session of several clients.
  */
 
 /** The version that listeners get for a session that has been deleted. */
@@ -41,18 +42,28 @@ export interface SessionWrite {
   readonly isOpen: boolean;
   /** The time at which some process must next look at the session. */
   readonly due: number | undefined;
-  /** The `endMark` of the time at which the session ended. */
+  /**
+   * The time at which the session ended, encoded by `endMark`. Despite the column's name, it is not
+   * the time of deletion.
+   */
   readonly expires: number | undefined;
   /** The encrypted manifest, named after its database column. */
   readonly head: Uint8Array;
-  /** The events to append to the log under this version, as are `secrets`. */
+  /** The encrypted events to append to the log under this version. */
   readonly events: Uint8Array | undefined;
+  /** The encrypted edits of secrets to append to the log under this version. */
   readonly secrets: Uint8Array | undefined;
   /** True to remove `secrets` from the log's earlier entries. */
   readonly erasesSecrets: boolean;
-  /** The session's new seat rows, if they have changed. They replace the stored ones. */
+  /**
+   * The session's new seat (index) rows, or `undefined` if they are unchanged. They replace all
+   * stored ones, unless `unseated` is given.
+   */
   readonly seats: readonly StoredSeat[] | undefined;
-  /** If given, only the seats with these tokens are deleted before `seats` are added. The session must stay open. */
+  /**
+   * The tokens of the seat rows to delete. If given, the other stored rows stay, and `seats` are
+   * added to them. Only for a write that leaves the session open.
+   */
   readonly unseated?: readonly string[] | undefined;
 }
 
@@ -115,6 +126,7 @@ export interface TablesListener {
   readonly onWarning?: (warning: Error) => void;
 }
 
+/** Queries for the retention period, for which ended sessions are kept before they are deleted. */
 export interface RetentionQueries {
   /**
    * Returns a page of sessions that an earlier release ended, each with the time at which that
@@ -127,6 +139,9 @@ export interface RetentionQueries {
   readonly date: (
     sessions: readonly { readonly id: string; readonly end: number }[],
   ) => Promise<void>;
+  /**
+   * Records this process's retention period, so that other processes on the database can see it.
+   */
   readonly announceRetention: (seconds: number, now: number) => Promise<void>;
   /**
    * Returns each retention period that a process has announced, with the time of its last
@@ -148,8 +163,9 @@ export interface SessionTables extends RetentionQueries {
   /** True if other processes may use the database. */
   readonly isShared: boolean;
   /**
-   * A random id for the period in which this process has the store open. No other process can have
-   * a SQLite folder open, so there a lease from another opening is void.
+   * A random id that is new each time that the store is opened. A SQLite folder has one process at
+   * a time, so there a session's lease with another id was left by a process that has gone, and is
+   * void.
    */
   readonly opening: string;
   /**
@@ -165,8 +181,9 @@ export interface SessionTables extends RetentionQueries {
     after: number,
   ) => Promise<(StoredManifest & { readonly entries: readonly StoredEntry[] }) | undefined>;
   /**
-   * Deletes the log entries below `version`. With a stamp, it does so only if that version's events
-   * or the manifest have that stamp.
+   * Deletes the log entries below `version`. If `stamp` is given, does nothing unless the stored
+   * manifest or that version's events begin with it, which shows that the caller's write is still
+   * stored.
    */
   readonly truncate: (id: string, version: number, stamp?: Uint8Array) => Promise<void>;
   /** Deletes a session with its log and seats, as durably as a write. Returns false unless its manifest has this stamp. */

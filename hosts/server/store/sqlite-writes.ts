@@ -11,8 +11,8 @@ import { STAMP } from "./session-database.ts";
 import type { SessionWrite } from "./session-tables.ts";
 
 /**
- * Matches the session only at the version before this write and, if `$11` is given, with a manifest
- * that begins with those bytes.
+ * An SQL condition for optimistic locking. It matches the session only if its stored version is one
+ * below the new one (`$3`) and, if `$11` is given, its stored manifest begins with those bytes.
  */
 const PREVIOUS = `service = $1 AND id = $2 AND version = $3 - 1 AND ($11 IS NULL OR ${STAMP} = $11)`;
 const CREATE = `
@@ -25,6 +25,10 @@ const ADVANCE = `
   UPDATE aura_sessions SET version = $3, due = $8, expires = $9, head = $10
   WHERE ${PREVIOUS}
     AND kind = $4 AND room IS $5 AND session IS $6 AND is_open = $7`;
+/**
+ * The general update, which is tried if `ADVANCE` matches no row. It changes nothing if another
+ * session has the room, and never reopens a closed session.
+ */
 const REPLACE = `
   UPDATE OR IGNORE aura_sessions SET version = $3, kind = $4, room = $5, session = $6,
     is_open = is_open AND $7, due = $8, expires = $9, head = $10
@@ -82,9 +86,9 @@ export class SqliteWrites {
     } catch (error) {
       // Retry a failed batch one write at a time, since the cause may be a single write, such as
       // one too large for the disk.
-      const triesEach = batch.length > 1 && this.#clock.epoch() < deadline;
+      const retriesSingly = batch.length > 1 && this.#clock.epoch() < deadline;
       for (const pending of batch) {
-        if (triesEach) void this.#commit([pending]);
+        if (retriesSingly) void this.#commit([pending]);
         else pending.reject(error);
       }
     }

@@ -26,11 +26,16 @@ import type { SessionTables, StoredManifest } from "./session-tables.ts";
 const MANIFESTS = "SELECT id, version, kind, head FROM aura_sessions WHERE service = $1";
 const NEXT_SERVICE =
   "SELECT service FROM aura_sessions WHERE service > $1 ORDER BY service LIMIT 1";
+/**
+ * Counts the open and ended sessions in the next page of ids, per kind (protocol digest and server
+ * key). The first row's `last` is where the next page starts.
+ */
 const KINDS = `
   SELECT kind, max(id) AS last, CAST(count(*) FILTER (WHERE is_open) AS INTEGER) AS open,
     CAST(count(*) FILTER (WHERE NOT is_open) AS INTEGER) AS ended
   FROM (SELECT id, kind, is_open FROM aura_sessions WHERE service = $1 AND id > $2 ORDER BY id LIMIT 2000) AS page
   GROUP BY kind ORDER BY max(id) DESC`;
+/** The fewest hex digits by which a session can be looked up. */
 const MIN_PREFIX = 8;
 
 const kinds = v.array(
@@ -38,11 +43,16 @@ const kinds = v.array(
 );
 const services = v.array(v.object({ service: v.string() }));
 
+/**
+ * The server keys with which to decrypt sessions: the `given` ones and, if `usesStoredKey`, the one
+ * that is kept in the store itself.
+ */
 export interface ReaderKeys {
   readonly given: readonly ServerKey[];
   readonly usesStoredKey: boolean;
 }
 
+/** The number of open and ended sessions that are encrypted under one server key. */
 export interface KeyCount {
   readonly publicKey: string;
   readonly open: number;
@@ -87,6 +97,7 @@ export async function readStore<T>(
   }
 }
 
+/** Returns the hashed names of the store's services that sort after `last`. */
 async function servicesAfter(database: DatabaseConnection, last: string): Promise<string[]> {
   const [next] = v.parse(services, await database.query(NEXT_SERVICE, [last]));
   return next === undefined ? [] : [next.service, ...(await servicesAfter(database, next.service))];
@@ -110,7 +121,8 @@ export class ServiceReader {
   async *sessions(scope: "all" | "active"): AsyncGenerator<ManifestRow | ProtocolError> {
     const { all, unsettled, list } = this.#tables;
     for (const query of scope === "all" ? [all] : [unsettled, list])
-      for await (const page of pagesOf(query)) for (const row of page) yield this.#decrypted(row);
+      for await (const page of pagesOf(query))
+        for (const row of page) yield this.#decryptOrError(row);
   }
 
   /**
@@ -178,7 +190,7 @@ export class ServiceReader {
   async #revision(id: string): Promise<(Revision & { readonly key: ServerKey }) | undefined> {
     const row = await this.#tables.read(id, 0);
     if (row === undefined) return undefined;
-    const key = this.#keyOf(row);
+    const key = this.#requireKey(row);
     return { ...new SessionRow(this.#tables, id, key).revisionOf(row), key };
   }
 
@@ -189,11 +201,11 @@ export class ServiceReader {
     return storedManifests(await this.#database.query(sql, [this.#tables.service, ...parameters]));
   }
 
-  #decrypted(row: StoredManifest): ManifestRow | ProtocolError {
+  #decryptOrError(row: StoredManifest): ManifestRow | ProtocolError {
     try {
       return {
         ...row,
-        manifest: new SessionRow(this.#tables, row.id, this.#keyOf(row)).manifestOf(row),
+        manifest: new SessionRow(this.#tables, row.id, this.#requireKey(row)).manifestOf(row),
       };
     } catch (error) {
       if (error instanceof ProtocolError) return error;
@@ -201,7 +213,7 @@ export class ServiceReader {
     }
   }
 
-  #keyOf({ kind }: StoredManifest): ServerKey {
+  #requireKey({ kind }: StoredManifest): ServerKey {
     const key = this.#keys.find(({ publicKey }) => publicKey === publicKeyIn(kind));
     if (key !== undefined) return key;
     throw new ProtocolError({

@@ -14,6 +14,7 @@ import { isAt, isPending } from "../state/inbox.ts";
 import { ownershipOf } from "../state/owner.ts";
 import { REFUSAL_CODES } from "../../wire/web-frames.ts";
 
+/** The newest manifest format that this release reads and writes. */
 const VERSION = 3;
 
 const text = v.optional(v.string());
@@ -222,14 +223,15 @@ const manifest = v.object({
 });
 
 export function encodeManifest(value: Manifest): Uint8Array {
-  return utf8ToBytes(JSON.stringify({ version: versionOf(value), ...value }));
+  return utf8ToBytes(JSON.stringify({ version: lowestFormatVersion(value), ...value }));
 }
 
 /**
- * Returns the lowest format version for a manifest. An earlier release refuses a higher version, so
- * only sessions that it would run wrongly get one.
+ * Returns the format version to store with a manifest: 3 if it has reassignments, 2 for another
+ * workflow, and otherwise 1. An earlier release refuses versions that it does not know, so the
+ * lowest possible one lets it keep running the sessions that it understands.
  */
-function versionOf(value: Manifest): number {
+function lowestFormatVersion(value: Manifest): number {
   if (value.reassignments !== undefined) return VERSION;
   return isWorkflow(value) ? 2 : 1;
 }
@@ -250,8 +252,10 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
 }
 
 /**
- * Fills in which iterations took an answer, which version 0.3 did not record. In doubt it assumes
- * that one did, so that a second answer is not undone.
+ * Upgrades the prompts and answers that version 0.3 stored, which lack `taken`: the ranges of loop
+ * iterations in which a step consumed an answer. If the session no longer stores all its answers,
+ * every iteration that is not still waiting is assumed to have consumed one, so that a second
+ * answer is not undone.
  */
 function withTakenTurns(stored: v.InferOutput<typeof inbox>): Inbox {
   const { prompts, answers, tickets } = stored;
@@ -264,7 +268,10 @@ function withTakenTurns(stored: v.InferOutput<typeof inbox>): Inbox {
   return { ...stored, asked };
 }
 
-/** Recomputes the owner of a seat from version 0.2, which recognized fewer kinds of user ids. */
+/**
+ * Recomputes the user id hash (`owner`) of a client's entry that version 0.2 stored, since that
+ * version recognized fewer kinds of user ids.
+ */
 function withCurrentOwner(stored: Seat): Seat {
   if (stored.credential !== undefined || stored.user === undefined) return stored;
   return { ...stored, owner: ownershipOf(restore(stored.user)).owner };

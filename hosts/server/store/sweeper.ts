@@ -34,32 +34,37 @@ const START_SECONDS = 3;
  */
 const SHARED_SECONDS = 2;
 const TICK_SECONDS = 10;
+/** The most due sessions that one query fetches. */
 const BATCH = 32;
 /**
  * The total stored size of the sessions that are woken together. In memory they take several times
  * as much.
  */
 const GROUP_BYTES = 2 * 1024 * 1024;
+/** The delay before another sweep, after a session could not be woken. */
 const RETRY_SECONDS = 10;
 
 export class Sweeper {
   readonly #options: SweeperOptions;
   readonly #changes = new Notifier();
-  #next: number;
+  #nextSweepAt: number;
   #tickAt = 0;
   isStopped = false;
+  /**
+   * The rate limit's current second: when it ends, and how many more sessions may be woken in it.
+   */
   #budget = { until: -Infinity, left: 0 };
 
   constructor(options: SweeperOptions) {
     this.#options = options;
-    this.#next = options.time.epoch() + START_SECONDS;
+    this.#nextSweepAt = options.time.epoch() + START_SECONDS;
     void detached(() => this.#run());
   }
 
   /** Schedules a sweep for the time at which an unloaded session is due. */
   expect(due: number): void {
-    if (due >= this.#next) return;
-    this.#next = Math.max(due, this.#options.time.epoch() + 1);
+    if (due >= this.#nextSweepAt) return;
+    this.#nextSweepAt = Math.max(due, this.#options.time.epoch() + 1);
     this.#changes.notify();
   }
 
@@ -71,11 +76,16 @@ export class Sweeper {
   async #run(): Promise<void> {
     const { time, onError } = this.#options;
     while (!this.isStopped) {
-      const epoch = this.#next;
-      const isChanged = (): boolean => this.isStopped || this.#next !== epoch;
-      if (await waitUntil(isChanged, { watch: this.#changes.watch, deadline: { time, epoch } }))
+      const epoch = this.#nextSweepAt;
+      const isRescheduledOrStopped = (): boolean => this.isStopped || this.#nextSweepAt !== epoch;
+      if (
+        await waitUntil(isRescheduledOrStopped, {
+          watch: this.#changes.watch,
+          deadline: { time, epoch },
+        })
+      )
         continue;
-      this.#next = Infinity;
+      this.#nextSweepAt = Infinity;
       const next = await this.#sweep().catch((error: unknown) => {
         if (!this.isStopped) onError(error);
         return time.epoch() + SHARED_SECONDS;
@@ -126,7 +136,7 @@ export class Sweeper {
 
   async #wakeAll(tables: SessionTables, due: readonly DueSession[]): Promise<void> {
     const ids = due.map(({ id }) => id);
-    for (const group of await groupsOf(tables, ids))
+    for (const group of await groupBySize(tables, ids))
       if (!this.isStopped) await Promise.all(group.map((id) => this.#wake(id)));
   }
 
@@ -151,7 +161,7 @@ export class Sweeper {
  * Splits sessions into groups to wake together, keeping their order. A group ends with the session
  * that reaches `GROUP_BYTES`.
  */
-async function groupsOf(
+async function groupBySize(
   tables: SessionTables,
   ids: readonly string[],
 ): Promise<readonly (readonly string[])[]> {

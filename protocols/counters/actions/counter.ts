@@ -30,6 +30,6 @@ export function isTaken(context: Proposed): boolean {
 export function take(context: Proposed): ShownVotes {
   const { ledger } = context.device.keeper;
   const { first, size } = valuesOf(context);
-  const row = counterVotes(ledger, context.params.relationship);
-  return showVotes(ledger, row, first + size - 1, countOf(context).payload);
+  const sequence = counterVotes(ledger, context.params.relationship);
+  return showVotes(ledger, sequence, first + size - 1, countOf(context).payload);
 }

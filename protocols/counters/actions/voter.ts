@@ -10,6 +10,10 @@ import { counterVotes } from "../rules.ts";
 import type { Count } from "../rules.ts";
 import { countOf, valuesOf } from "./everyone.ts";
 
+/**
+ * A competing request for counter values: its first value, the epoch at which it expires, and the
+ * vote that would grant it.
+ */
 interface Claim {
   readonly first: number;
   readonly expires?: number;
@@ -21,8 +25,8 @@ const rivals = new Rivals<Claim>();
 /** Records this session's proposal among the competing requests for the counter. */
 export function hear(context: Proposed): true {
   const { device, params, participants } = context;
-  const row = counterVotes(device.keeper.ledger, params.relationship);
-  rivals.hear(device.keeper, row, participants.counter, {
+  const sequence = counterVotes(device.keeper.ledger, params.relationship);
+  rivals.hear(device.keeper, sequence, participants.counter, {
     ...valuesOf(context),
     count: countOf(context),
   });
@@ -40,13 +44,14 @@ export async function vote(context: Proposed): Promise<ShownVote> {
   const own = countOf(context);
   const isOwn = ({ payload }: SignedEvent): boolean => show(payload) === show(own.payload);
   const cast = await keeper.vote(() => {
-    const row = counterVotes(ledger, params.relationship);
+    const sequence = counterVotes(ledger, params.relationship);
     // Repeat an earlier vote for this proposal, which may have been cast before a restart.
-    if (votesOf(ledger, row, self).some(isOwn)) return own;
+    if (votesOf(ledger, sequence, self).some(isOwn)) return own;
     return rivals
-      .inOrder(keeper, row)
+      .inOrder(keeper, sequence)
       .find(
-        ({ first, expires = Infinity }) => epoch < expires && mayVoteFor(ledger, row, self, first),
+        ({ first, expires = Infinity }) =>
+          epoch < expires && mayVoteFor(ledger, sequence, self, first),
       )?.count;
   });
   return showVote(cast);

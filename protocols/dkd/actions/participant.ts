@@ -22,18 +22,18 @@ export function commit(context: Described): BlindedInput {
 export async function approve(context: Described & Committed): Promise<readonly BlindedInput[]> {
   const { Initiate, Describe, Commit, device, participants, session, epoch } = context;
   const { coordinator } = participants;
-  const isPresent = ({ author }: { readonly author: string }): boolean =>
+  const isStillMember = ({ author }: { readonly author: string }): boolean =>
     context.account.members.some(({ id }) => id === author);
   const inputs = [
     { author: coordinator, payload: Initiate },
     ...Commit.filter(({ author, payload }) => isSessionInput(context, Describe, author, payload)),
-  ].filter(isPresent);
+  ].filter(isStillMember);
   const { application, context: what } = Describe;
   const devices = [...new Set(inputs.map(({ author }) => author))];
   const about = { application, context: what, coordinator, devices, session, epoch };
   requireApproval(await device.approve(about, askingIn(context)), context.self, "the derivation");
   // Check membership again, because a device may have been removed while the user was deciding.
-  return inputs.filter(isPresent).map(({ payload }) => payload);
+  return inputs.filter(isStillMember).map(({ payload }) => payload);
 }
 
 /** Evaluates the approved blinded inputs with this device's key share, and proves the result. */
@@ -52,7 +52,8 @@ export function reveal(
     blinded: element,
     element: elements[i] ?? new Uint8Array(),
   }));
-  // This device's own proof holds unless its stored share is damaged, and that is the cheaper check.
+  // Cache the verdict on this device's own proof, to save verifying it later. The proof holds
+  // unless the stored share is damaged, so checking the share is enough, and cheaper.
   const isOwnShare = (): boolean =>
     equalBytes(times(baseElement, scalars.fromBytes(secret)), verifyingShare);
   if (blinded.length > 0)

@@ -20,15 +20,15 @@ import type { Link } from "../secret.ts";
  * apply their shares to.
  */
 export function ask(context: LinkContext): AskForLink {
-  const { offer, groupKey } = requestOf(context);
+  const { offer, groupKey } = requireRequest(context);
   const fault = offerFault(offer, groupKey, linkKey(context).publicPackage);
-  if (fault !== undefined) throw unusable(context, fault);
+  if (fault !== undefined) throw invalidRequestError(context, fault);
   return blind(offer.linkKey, describe(context).mask, context);
 }
 
 /** Returns the peer's offer, which is sent encrypted to each participant. */
 export function describe(context: LinkContext): DescribeLink {
-  const { offer, groupKey } = requestOf(context);
+  const { offer, groupKey } = requireRequest(context);
   return { offer, groupKey, mask: context.entropy("mask")(32) };
 }
 
@@ -37,16 +37,16 @@ export function describe(context: LinkContext): DescribeLink {
  * the link.
  */
 export async function join(context: Evaluated): Promise<Link> {
-  const { ephemeral, offer, save } = requestOf(context);
+  const { ephemeral, offer, save } = requireRequest(context);
   const { publicPackage } = linkKey(context);
   const values = context.Evaluate.map(({ author, payload }) => ({
     identifier: memberNumber(publicPackage, author),
     element: payload.element,
   }));
-  const lasting = combine(values, publicPackage.threshold, ownBlind(context));
-  const fresh = times(offer.ephemeral, scalars.fromBytes(ephemeral));
-  const link = linkOf(sideOf(publicPackage, ephemeral), offer, lasting, fresh);
-  for (const secret of [lasting, fresh]) secret.fill(0);
+  const longTermProduct = combine(values, publicPackage.threshold, ownBlind(context));
+  const ephemeralProduct = times(offer.ephemeral, scalars.fromBytes(ephemeral));
+  const link = linkOf(sideOf(publicPackage, ephemeral), offer, longTermProduct, ephemeralProduct);
+  for (const secret of [longTermProduct, ephemeralProduct]) secret.fill(0);
   await save(link);
   return link;
 }
@@ -56,13 +56,13 @@ export function show({ Join }: { readonly Join: Link }): ShowLink {
   return { confirmation: Join.shown };
 }
 
-function requestOf(context: LinkContext): LinkRequest {
+function requireRequest(context: LinkContext): LinkRequest {
   const { request } = context.device;
   if (request !== undefined) return request;
-  throw unusable(context, "the coordinator has no link request");
+  throw invalidRequestError(context, "the coordinator has no link request");
 }
 
-function unusable({ self }: LinkContext, what: string): ProtocolError {
+function invalidRequestError({ self }: LinkContext, what: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
     what,

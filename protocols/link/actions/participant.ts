@@ -14,6 +14,7 @@ export async function approve(context: Described): Promise<true> {
   return true;
 }
 
+/** Rejects an expired offer, and otherwise returns the policy's verdict. */
 async function judge(context: Described): Promise<Verdict> {
   const { Describe, device, participants, session, epoch } = context;
   const { offer, groupKey } = Describe;

@@ -26,10 +26,11 @@ export function request({ device, params, self, epoch }: LockContext): RequestOp
 }
 
 /**
- * Returns true if the ledger shows the lock as granted to this request. If not, it releases the
- * requested token, provided that the token has any votes or this is the last try. A voter supports
- * no other request while late votes could still grant this one, so without the release it would
- * wait for the whole lease.
+ * Returns true if the ledger shows the lock as granted to this request.
+ *
+ * Otherwise it releases the requested token as a side effect, if the token has any votes or this is
+ * the last try. Late votes could still grant the failed request, so its voters support no other one
+ * until it is released or its whole lease has passed.
  */
 export function isGranted(context: Requested): boolean {
   const { device, params, self, session, epoch, Request, turn } = context;
@@ -41,14 +42,14 @@ export function isGranted(context: Requested): boolean {
     // Another session of this device was granted the same token, so it must not be released here.
     if (grant.session !== session) return false;
     const lock = ledger.state.lock(operation);
-    const isDecided =
+    const isInForce =
       params.majority === true
         ? epoch < from + params.lease
         : lock?.token === token && isHeld(lock, epoch);
-    if (isDecided && grant.from === from) return true;
+    if (isInForce && grant.from === from) return true;
   }
-  const isLast = turn + 1 === tries;
-  if (isLast || votesAt(ledger, lockVotes(ledger, operation), token).length > 0)
+  const isLastTry = turn + 1 === tries;
+  if (isLastTry || votesAt(ledger, lockVotes(ledger, operation), token).length > 0)
     device.keeper.release(operation, token);
   return false;
 }
@@ -56,10 +57,10 @@ export function isGranted(context: Requested): boolean {
 /** Attaches the deciding votes, so that the other devices need not wait for replication. */
 export function hold(context: Requested): ShownVotes {
   const { ledger } = context.device.keeper;
-  const row = lockVotes(ledger, context.params.operation);
+  const sequence = lockVotes(ledger, context.params.operation);
   return showVotes(
     ledger,
-    row,
+    sequence,
     context.Request.token,
     requestedGrant(context),
     votesNeeded(context.params),

@@ -11,8 +11,8 @@ const rivals = new Rivals<Grant>();
 /** Records this session's request among the competing requests for the lock. */
 export function hear(context: Requested): true {
   const { device, params, participants } = context;
-  const row = lockVotes(device.keeper.ledger, params.operation);
-  rivals.hear(device.keeper, row, participants.holder, requestedGrant(context));
+  const sequence = lockVotes(device.keeper.ledger, params.operation);
+  rivals.hear(device.keeper, sequence, participants.holder, requestedGrant(context));
   return true;
 }
 
@@ -25,11 +25,11 @@ export async function vote(context: Requested): Promise<ShownVote> {
   const { keeper } = context.device;
   const { ledger } = keeper;
   const cast = await keeper.vote(() => {
-    const said = grantsVotedForBy(ledger, params.operation, self);
-    const asked = rivals.inOrder(keeper, lockVotes(ledger, params.operation));
+    const alreadyVotedFor = grantsVotedForBy(ledger, params.operation, self);
+    const requests = rivals.inOrder(keeper, lockVotes(ledger, params.operation));
     const payload =
-      said.find(({ token }) => token === Request.token) ??
-      asked.find((grant) => canGrant(ledger, { device: self, epoch }, grant));
+      alreadyVotedFor.find(({ token }) => token === Request.token) ??
+      requests.find((grant) => canGrant(ledger, { device: self, epoch }, grant));
     return payload === undefined ? undefined : { type: "GrantOperationLock", payload };
   });
   return showVote(cast);

@@ -31,13 +31,13 @@ function refusalReason({ self, session, device, params, participants }: Recovery
   const { constitution } = ledger.state;
   const recovering = { session, guardians: participants.guardian, threshold: params.threshold };
   const terms = vetoTerms(ledger, recovering, cooldown);
-  const isElsewhere = otherAttempts(ledger, recovering).some(
+  const hasOpenRival = otherAttempts(ledger, recovering).some(
     ({ isOver, approvedBy }) =>
       !isOver && (approvedBy.includes(self) || approvedBy.length >= params.threshold),
   );
   const voters = constitution.voters.map(({ id }) => id);
   const added = params.add.map((one) => one.device);
-  if (isElsewhere) return "guardians have approved another recovery that is still open";
+  if (hasOpenRival) return "guardians have approved another recovery that is still open";
   if (show(participants.owner.toSorted()) !== show(voters))
     return "the session omits a device that can veto";
   if (show(participants.seeker) !== show(added))

@@ -1,4 +1,7 @@
-/** The records of a format 0 ledger folder. */
+/**
+ * Parses the records of a ledger folder in format 0, the library's oldest storage format. Each
+ * reader returns `undefined` for a malformed record.
+ */
 import * as v from "valibot";
 import { isBytes } from "../../../dsl/support/built-ins.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
@@ -17,6 +20,7 @@ export function format0AccountId(devices: readonly Format0Device[]): string {
   return toHex(labelled("aura/account/genesis/v1", encode(sorted)));
 }
 
+/** The first record of a file, which names the account and the device that owns the folder. */
 export interface Format0Origin {
   readonly account: string;
   readonly device: string;
@@ -35,11 +39,16 @@ export interface Format0Body extends Omit<
   readonly signature: Uint8Array;
 }
 
+/** A session whose events were deleted by compaction, with their hashes. */
 export interface Format0Closed {
   readonly session: string;
   readonly hashes: readonly string[];
 }
 
+/**
+ * The number of events and the files that the folder had when it was last open, by which losses are
+ * detected.
+ */
 interface Format0State {
   readonly events: number;
   readonly files: readonly { readonly file: string }[];

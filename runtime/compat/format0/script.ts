@@ -1,6 +1,8 @@
 /**
- * Converts scripts that format 0 generated to the current layout. Their calls have `cast` for
- * `roles`, and they list no recursions: an iteration ends at its `Again`.
+ * Converts role scripts that were generated in format 0, the library's oldest, to the current
+ * layout. They differ in two ways. A call names its role mapping `cast` instead of `roles`. And
+ * they lack `recursions`, the table of each loop's steps, which is rebuilt here with each iteration
+ * ending at the loop's `Again`.
  */
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Recursion, Script, ScriptNode } from "../../../dsl/projection/script.ts";
@@ -18,31 +20,38 @@ export function fromFormat0<S extends Script>(script: S): S {
   const recursions = loops.map((loop): Recursion & { readonly again: string } => {
     const { label, atMost } = loop;
     const steps = allNodes<ScriptNode>([loop]).flatMap(labelsOf);
-    return { label, atMost, steps, begins: steps, ends: [endOf(label)], again: endOf(label) };
+    return {
+      label,
+      atMost,
+      steps,
+      begins: steps,
+      ends: [loopEndLabel(label)],
+      again: loopEndLabel(label),
+    };
   });
   // If a step occurs both inside and outside a loop, roles would count iterations differently.
   // Omitting `recursions` makes the interpreter refuse the loop.
-  const isUnrolled = recursions.some(
+  const hasStepOutsideLoop = recursions.some(
     ({ steps }) =>
       nodes.flatMap(labelsOf).filter((label) => steps.includes(label)).length > steps.length,
   );
-  const steps = changedBody(script.steps, (body) => body.map(withRoles));
-  return { ...script, steps, ...(!isUnrolled && { recursions }) };
+  const steps = changedBody(script.steps, (body) => body.map(upgradeCall));
+  return { ...script, steps, ...(!hasStepOutsideLoop && { recursions }) };
 }
 
 /** Returns a synthetic label for a loop's `Again`, which no real step can have. */
-function endOf(loop: string): string {
+function loopEndLabel(loop: string): string {
   return `again ${loop}`;
 }
 
 function labelsOf(node: ScriptNode): readonly string[] {
-  if (node.instruction === "Loop") return [endOf(node.label)];
+  if (node.instruction === "Loop") return [loopEndLabel(node.label)];
   return isStep(node)
     ? [node.label ?? "", ...Object.keys("branches" in node ? node.branches : {})]
     : [];
 }
 
-function withRoles(
+function upgradeCall(
   node: ScriptNode & { readonly cast?: Readonly<Record<string, string>> },
 ): ScriptNode {
   if (node.instruction !== "RunSubProtocol") return node;

@@ -1,20 +1,22 @@
 /**
- * Enforces format 1's limits on an account's lifetime, such as this number of account events per
- * device. Format 1 devices reject events beyond the limits, so no device writes one until all have
- * upgraded.
+ * Enforces the limits that format 1, an earlier wire format, puts on an account's lifetime. Format
+ * 1 devices reject events beyond the limits, so no device writes one until all have upgraded.
  */
 import type { SuccessorPayload } from "../../account/successor.ts";
 import { MAX_TREE_PATH } from "../../crypto/voting-path.ts";
 import { requireFormat } from "../../ledger/format-support.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 
-const ACCOUNT_EVENTS = 65_536;
+const MAX_ACCOUNT_EVENTS_PER_DEVICE = 65_536;
 /**
  * The number of account events reserved for membership changes, so that a device that cannot
  * upgrade can still be removed.
  */
 const RESERVED = 1024;
-/** The event types that may not use the reserved nonces. */
+/**
+ * The types of account events that may not use the last `RESERVED` nonces. A nonce numbers a
+ * device's account events.
+ */
 const ROUTINE: ReadonlySet<string> = new Set([
   "CachePresenceTicket",
   "IncrementCounter",
@@ -24,7 +26,7 @@ const ROUTINE: ReadonlySet<string> = new Set([
 
 /** @throws ProtocolError `Outdated` if a member would reject an account event with this nonce */
 export function requireNonceSupport(ledger: Ledger, nonce: number, type: string): void {
-  if (nonce >= ACCOUNT_EVENTS - (ROUTINE.has(type) ? RESERVED : 0))
+  if (nonce >= MAX_ACCOUNT_EVENTS_PER_DEVICE - (ROUTINE.has(type) ? RESERVED : 0))
     requireUpgrade(ledger, "going beyond 65,536 account events per device");
 }
 

@@ -13,10 +13,10 @@ import { waitFor } from "../../wait/watch.ts";
 import type { CalleeForms } from "../format-rules.ts";
 
 /**
- * Picks the form of a call's session that the other players use. This device never publishes the
- * params: it joins the public form only after a format 1 device has opened it.
- *
- * @param patience epochs to wait for a player whose format is unknown
+ * Picks which of a call's two possible nested sessions to join: whichever a participant has opened.
+ * If none has, it picks `withheld` once all peers are known to support format 2, the caller has
+ * aborted, or the wait times out. So this device never publishes the params itself.
+ * @param patience epochs to wait for a participant whose format is unknown
  */
 export function* pickCalleeSession(
   { withheld, published }: CalleeForms,
@@ -29,11 +29,11 @@ export function* pickCalleeSession(
   const peers = players.filter((id) => id !== self);
   const isOpened = ({ id }: Session): boolean =>
     ledger.events({ session: id, step: openedStep, authors: players }).length > 0;
-  const isSettled = (): boolean => supportsFormat(ledger, peers, 2) || wait.aborts().decided;
+  const needNotWait = (): boolean => supportsFormat(ledger, peers, 2) || wait.aborts().decided;
   return yield* waitFor({
     ...abortWatch(wait),
     sessions: [...wait.sessions, withheld.id, published.id, FORMAT_SESSION],
-    check: () => [withheld, published].find(isOpened) ?? (isSettled() ? withheld : undefined),
+    check: () => [withheld, published].find(isOpened) ?? (needNotWait() ? withheld : undefined),
     deadline: time.epoch() + patience,
     atDeadline: () => withheld,
     missing: () => peers,
