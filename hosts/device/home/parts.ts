@@ -55,6 +55,7 @@ import { switchNotes, switchesOf } from "../account/recovery-set/relay-switches.
  */
 export type Closers = (() => unknown)[];
 
+/** The open key store and ledger of a device, with the other state that it keeps in its folder. */
 export interface Storage {
   readonly disk: Disk;
   readonly store: KeyStore;
@@ -62,15 +63,25 @@ export interface Storage {
   readonly ledger: MemoryLedger;
   /** False if the ledger was damaged or missing when the device was opened. */
   readonly isWhole: boolean;
+  /** The record of used signing nonces, which must never be used again. */
   readonly marks: BurnFolder;
+  /** The relays that the device has left, kept until it has read their documents. */
   readonly formerRelays: FormerRelayList;
   /**
-   * The relays that the `relay` option has replaced, kept until the members there have been
-   * notified.
+   * The relays that this device has left by being opened with another `relay` URL (a *switch*).
+   * Each is kept until the members there have been notified.
    */
   readonly switches: FormerRelayList;
   readonly setPassphrase: (passphrase: string | null) => void;
+  /**
+   * Returns the stored account record: the device's id, its roster, and its `place` (relay URL and
+   * channel key).
+   */
   readonly saved: () => AccountRecord;
+  /**
+   * Updates the account record. If the relay URL changes, the old relay is added to `formerRelays`,
+   * except on a guardian.
+   */
   readonly save: (change: Partial<AccountRecord>) => void;
 }
 
@@ -81,7 +92,8 @@ export interface Storage {
 export type DiskListener = Pick<DiskAccess, "onAsked" | "onLoss" | "isClosing">;
 
 /**
- * Validates the options, and opens the key store and ledger in the device's folder.
+ * Validates the options, and opens the key store and ledger in the device's folder. If the `relay`
+ * option differs from the stored URL, it stores the new URL and records the switch.
  * @throws ProtocolError `Storage` if the folder has no device, is damaged, or is open in another process
  */
 export async function openStorage(
@@ -120,7 +132,7 @@ export async function openStorage(
   closers.unshift(store.reserve(), close);
   reportDamage(`${folder}/ledger`, report, onError);
   reportMissingLedger(files, folder, report, onError);
-  reportMissingKeys(store, folder, expectedKeys(ledger, id), onError);
+  reportMissingKeys(store, folder, expectedKeyFiles(ledger, id), onError);
   const formerRelays = new FormerRelayList(store, onError);
   const save = (change: Partial<AccountRecord>, isCopied: boolean = true): void => {
     const from = account.place?.url;
@@ -168,8 +180,9 @@ function changePassphrase(
 }
 
 /**
- * Stores a switch away from the relay at `url`. Each switch gets a later epoch than all earlier
- * ones, so that no earlier acknowledgement covers it.
+ * Stores a switch away from the relay at `url`. A switch is identified by its epoch, which is
+ * raised above those of this device's earlier switches and moves. Otherwise a member's
+ * acknowledgement of an earlier one would count for this one too.
  */
 export function addSwitch(
   { switches, ledger, device }: Pick<Storage, "switches" | "ledger" | "device">,
@@ -196,7 +209,7 @@ export function unrecordedSwitch({ switches, ledger, device }: Storage): number 
 }
 
 /** Returns, for each key file, whether the ledger shows that the device once had it. */
-function expectedKeys(ledger: MemoryLedger, id: string): Readonly<Record<string, boolean>> {
+function expectedKeyFiles(ledger: MemoryLedger, id: string): Readonly<Record<string, boolean>> {
   return {
     "voting-key": ledger.state.constitution.voters.some((voter) => voter.id === id),
     "data-keys":
@@ -204,6 +217,10 @@ function expectedKeys(ledger: MemoryLedger, id: string): Readonly<Record<string,
   };
 }
 
+/**
+ * Creates the device's peer network. It accepts direct WebSocket connections if `listen` is set,
+ * and uses WebRTC where the platform has it.
+ */
 export async function openNetwork(
   options: HomeOptions & { readonly onChange: () => void },
   { device, ledger, disk: { afterWriting } }: Storage,
@@ -260,6 +277,10 @@ export async function openRelay(
   return relay;
 }
 
+/**
+ * Describes the two sets of events that the relay keeps without expiry for a recovery: the
+ * membership votes, and the other records.
+ */
 function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents {
   return {
     membership: {

@@ -75,6 +75,10 @@ function changeTime(path: string): string {
   return String(nodeModule("node:fs")?.statSync(path, { bigint: true }).ctimeNs ?? "");
 }
 
+/**
+ * Collects the options that a relay client needs: a replaced transport, if any, and the hook that
+ * delays messages until earlier writes are on disk.
+ */
 export function relayAccess(
   options: PlatformOptions,
   { afterWriting }: Pick<Disk, "afterWriting">,

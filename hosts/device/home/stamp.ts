@@ -14,13 +14,17 @@ import { platformOf } from "./platform.ts";
 const MARKER = "instance";
 const STAMP = "instance.stamp";
 
+/**
+ * Returns true if the folder was copied or restored since it was last stamped. A folder without a
+ * stamp counts as the original.
+ */
 export function isCopy(home: HomeFolder, files: Files): boolean {
   return withStorageErrors(`${home.folder} cannot be read`, () => {
     const names = files.list(home.folder);
     if (!names.includes(STAMP)) return false;
     if (!names.includes(MARKER)) return true;
     const stamp = new TextDecoder().decode(files.read(`${home.folder}/${STAMP}`));
-    if (stamp === stampOf(home)) return false;
+    if (stamp === currentStamp(home)) return false;
     return !isOriginal({ home, files, marker: MARKER }, stamp);
   });
 }
@@ -37,7 +41,7 @@ export function stampFolder(home: HomeFolder, files: Files): void {
       files.syncFolder(folder);
     }
     writeWhole(files, folder, MARKER, platformOf(home).random(16));
-    const stamp = stampOf(home);
+    const stamp = currentStamp(home);
     recordInodes({ home, files, marker: MARKER }, stamp);
     writeWhole(files, folder, STAMP, utf8ToBytes(stamp));
   });
@@ -50,6 +54,6 @@ export function voidStamp({ folder }: HomeFolder, files: Files): void {
   );
 }
 
-function stampOf(home: HomeFolder): string {
+function currentStamp(home: HomeFolder): string {
   return `changed ${platformOf(home).changeTime(`${home.folder}/${MARKER}`)}`;
 }

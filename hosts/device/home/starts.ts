@@ -27,12 +27,12 @@ const RETRY_SECONDS = 1;
 export class Starts {
   readonly #open: OpenDevice;
   /** The errors thrown by `requireSpace`, for which nothing was written. */
-  readonly #refusals = new WeakSet<object>();
+  readonly #noSpaceErrors = new WeakSet<object>();
   /**
    * For each failed session whose abort is not stored yet, a function that writes it, by session
    * id.
    */
-  readonly #unaborted = new Map<string, () => void>();
+  readonly #pendingAborts = new Map<string, () => void>();
   #cancelTimer: (() => void) | undefined;
 
   constructor(open: OpenDevice) {
@@ -53,14 +53,17 @@ export class Starts {
         where: { device: device.id },
         cause,
       });
-      this.#refusals.add(error);
+      this.#noSpaceErrors.add(error);
       throw error;
     }
   };
 
-  /** Returns true if the session's start has failed, so that no handler may resume it. */
+  /**
+   * Returns true if the session has failed and its abort is not stored yet. No handler may resume
+   * such a session.
+   */
   hasFailed(session: string): boolean {
-    return this.#unaborted.has(session);
+    return this.#pendingAborts.has(session);
   }
 
   /**
@@ -82,16 +85,16 @@ export class Starts {
   retry(): void {
     const time = inSeconds(this.#open.clock);
     this.#cancelTimer?.();
-    for (const [session, abort] of this.#unaborted) {
+    for (const [session, abort] of this.#pendingAborts) {
       try {
         abort();
-        this.#unaborted.delete(session);
+        this.#pendingAborts.delete(session);
       } catch (error) {
         if (!(error instanceof ProtocolError)) throw error;
-        if (error.code !== "Storage") this.#unaborted.delete(session);
+        if (error.code !== "Storage") this.#pendingAborts.delete(session);
       }
     }
-    if (this.#unaborted.size > 0 && !this.#open.closing.aborted)
+    if (this.#pendingAborts.size > 0 && !this.#open.closing.aborted)
       this.#cancelTimer = time.at(time.epoch() + RETRY_SECONDS, () => this.retry());
   }
 
@@ -102,9 +105,10 @@ export class Starts {
   #handleFailure(started: StartedRun<unknown>, error: unknown): unknown {
     const { agent, run } = started;
     const { id } = run.session;
-    if (!(error instanceof ProtocolError) || this.#refusals.has(error)) return error;
+    if (!(error instanceof ProtocolError) || this.#noSpaceErrors.has(error)) return error;
     const isStorage = error.code === "Storage";
-    // The ledger has no opening record, but a write that failed may still have reached the disk.
+    // The ledger lacks the event that opens the session, but a write of it that failed may still
+    // have reached the disk.
     if (agent.ledger.events({ session: id, step: openedStep }).length === 0)
       return isStorage ? mayHaveStarted(error, `session ${id} may have started`) : error;
     // Write an abort only if the role was aborting. A role that failed while completing stays open,
@@ -112,10 +116,10 @@ export class Starts {
     const latest = run.latest();
     const isAborting = latest === undefined ? isStorage : latest.kind === "aborted";
     if (isAborting && !this.#open.isClosed) {
-      this.#unaborted.set(id, () => abortRoles(started, error));
+      this.#pendingAborts.set(id, () => abortRoles(started, error));
       this.retry();
     }
-    if (!isStorage && !this.#unaborted.has(id)) return error;
+    if (!isStorage && !this.#pendingAborts.has(id)) return error;
     const isAborted = agent.ledger.state.session(id)?.status === "Aborted";
     return mayHaveStarted(
       error,
@@ -126,6 +130,7 @@ export class Starts {
   }
 }
 
+/** Writes an abort to the ledger for each role that this device plays in the session. */
 function abortRoles({ agent, scripts, run }: StartedRun<unknown>, error: ProtocolError): void {
   const { device, ledger, time } = agent;
   const { session } = run;

@@ -8,13 +8,17 @@ import { encode } from "../../../runtime/value/cbor.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { Losses } from "./lost.ts";
 import { StatusPromise } from "./status-promise.ts";
-import { changesOf, statusOf } from "./status.ts";
+import { subscribedValues, statusOf } from "./status.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
 
 interface Subscriber {
   readonly listener: (change: HomeChange) => void;
+  /**
+   * The encoding of the last change of each kind that was queued for this listener, to skip
+   * repeats.
+   */
   readonly seen: Map<HomeChange["kind"], Uint8Array>;
-  /** Changes that are held back until the snapshot reflects them. */
+  /** Changes to pass to the listener, held back until `snapshot` reflects them. */
   readonly queue: HomeChange[];
 }
 
@@ -27,16 +31,18 @@ export class StatusStore {
    * The current status as JSON, taken when it was published, since a caller may have mutated the
    * object.
    */
-  #text = "";
+  #publishedJson = "";
   /** True if the status may have changed since the current promise was handed out. */
   #isStale = false;
-  #wantsSnapshots = false;
+  #hasUsedSnapshot = false;
   /**
    * True once the application has read the status. Computing one is expensive, so it is kept
    * current only from then on.
    */
-  #isRead = false;
+  #hasBeenRead = false;
+  /** The end of the chain of status computations. */
   #running: Promise<unknown> = Promise.resolve();
+  /** The computation that is queued and has not begun, which all callers of `refresh` share. */
   #next: Promise<HomeStatus> | undefined;
   #cancelTimer: (() => void) | undefined;
 
@@ -52,15 +58,23 @@ export class StatusStore {
     open.steps.watch(() => this.#hasPendingWork() && this.#invalidate());
   }
 
+  /**
+   * Returns the last computed status at once. It may be out of date, so a refresh is started unless
+   * subscribers already keep it current.
+   */
   snapshot(): HomeStatus {
     if (!this.#hasLiveReaders()) void this.refresh();
-    this.#isRead = this.#wantsSnapshots = true;
+    this.#hasBeenRead = this.#hasUsedSnapshot = true;
     return this.#current.value;
   }
 
+  /**
+   * Returns a promise of an up-to-date status. The promise object stays the same while the status
+   * does not change.
+   */
   promise(): Promise<HomeStatus> {
     if (this.#isStale) this.#current = new StatusPromise(this.#current.value);
-    this.#isRead = true;
+    this.#hasBeenRead = true;
     this.#isStale = false;
     this.#current.latest = this.refresh();
     return this.#current;
@@ -71,7 +85,7 @@ export class StatusStore {
     this.#enqueue(subscriber);
     subscriber.queue.length = 0;
     this.#subscribers.add(subscriber);
-    if (this.#isRead) void this.refresh();
+    if (this.#hasBeenRead) void this.refresh();
     return () => {
       subscriber.queue.length = 0;
       this.#subscribers.delete(subscriber);
@@ -99,7 +113,8 @@ export class StatusStore {
       const status = statusOf(open, this.#losses, await open.account.status());
       const text = JSON.stringify(status);
       this.#isStale &&= !this.#isUpToDate();
-      if (text === this.#text && isIntact(this.#current.value, text)) return this.#current.value;
+      if (text === this.#publishedJson && isUnmodified(this.#current.value, text))
+        return this.#current.value;
       if (!open.isClosed) this.#publish(status, text);
       return status;
     } finally {
@@ -109,14 +124,14 @@ export class StatusStore {
   }
 
   #publish(status: HomeStatus, text: string): void {
-    const isNew = text !== this.#text;
+    const isNew = text !== this.#publishedJson;
     this.#current = new StatusPromise(status);
-    this.#text = text;
+    this.#publishedJson = text;
     for (const subscriber of isNew ? this.#subscribers : []) {
       this.#enqueue(subscriber);
       // Send the `status` kind only to applications that use snapshots, since a listener written
       // for an earlier release may reject an unknown kind. React's listener takes no argument.
-      if (this.#wantsSnapshots || subscriber.listener.length === 0)
+      if (this.#hasUsedSnapshot || subscriber.listener.length === 0)
         subscriber.queue.push({ kind: "status", status });
     }
   }
@@ -125,11 +140,14 @@ export class StatusStore {
     if (this.#open.isClosed) return this.#setTimer();
     for (const subscriber of this.#subscribers) this.#enqueue(subscriber);
     this.#invalidate();
-    if (!this.#isRead) this.#deliver();
+    if (!this.#hasBeenRead) this.#deliver();
   }
 
+  /**
+   * Queues a change for each part of the state that differs from what the subscriber was last sent.
+   */
   #enqueue({ seen, queue }: Subscriber): void {
-    for (const change of changesOf(this.#open, this.#losses)) {
+    for (const change of subscribedValues(this.#open, this.#losses)) {
       const before = seen.get(change.kind);
       const now = encode(present(change));
       if (before === undefined || !equalBytes(before, now)) queue.push(change);
@@ -144,8 +162,12 @@ export class StatusStore {
         open.reporting(listener.bind(undefined, change));
   }
 
+  /**
+   * Returns true if the status must be recomputed after every change: it has been read, there are
+   * subscribers, and the device is open.
+   */
   #hasLiveReaders(): boolean {
-    return this.#isRead && this.#subscribers.size > 0 && !this.#open.isClosed;
+    return this.#hasBeenRead && this.#subscribers.size > 0 && !this.#open.isClosed;
   }
 
   #isUpToDate(): boolean {
@@ -177,7 +199,7 @@ export class StatusStore {
   }
 }
 
-function isIntact(status: HomeStatus, text: string): boolean {
+function isUnmodified(status: HomeStatus, text: string): boolean {
   try {
     return JSON.stringify(status) === text;
   } catch {

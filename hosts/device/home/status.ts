@@ -30,7 +30,10 @@ export interface HomeStatus extends AccountStatus {
   readonly quorum: number;
   /** The state of the relay connection; `none` if the account has no relay. */
   readonly relay: "connected" | "disconnected" | "none";
-  /** Reported losses that this device has not adopted. */
+  /**
+   * Reports that a device is lost, as made with `Home.lost`, whose change of membership this device
+   * has not adopted.
+   */
   readonly losses: readonly LossStatus[];
   /** Conflicting membership votes, as after a copy of a device has changed the account. */
   readonly forks: readonly AccountFork[];
@@ -48,6 +51,10 @@ export type HomeChange =
   | { readonly kind: "restoring"; readonly restoring: RestoreNeed | undefined }
   | { readonly kind: "status"; readonly status: HomeStatus };
 
+/**
+ * Completes the account's `status` with this device's view: members, connections, reports of lost
+ * devices, and further pending work.
+ */
 export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus): HomeStatus {
   const { ledger, device, network, relay, catchUp } = open;
   const { members, quorum } = ledger.state.constitution;
@@ -56,13 +63,13 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
   const membership = pendingMembership(open);
   // A member that has missed a change of membership cannot know what the guardians hold, so it must
   // not report `recoverable`.
-  const isCurrent =
+  const knowsLatestMembership =
     membership.length === 0 &&
     ledger.state.member(device.id) !== undefined &&
     losses.status().every(({ confirmed }) => !confirmed);
   return {
     ...status,
-    recoverable: status.recoverable && isCurrent && !documents.isAtRisk,
+    recoverable: status.recoverable && knowsLatestMembership && !documents.isAtRisk,
     pending: [...status.pending, ...losses.pending(), ...membership, ...documents.pending],
     members: members.map(({ id, kind }) => ({
       id,
@@ -78,7 +85,11 @@ export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus
   };
 }
 
-export function changesOf(open: OpenDevice, losses: Losses): readonly HomeChange[] {
+/**
+ * Returns the current value of every kind of `HomeChange` except `status`. The caller compares them
+ * with earlier values to find what has changed.
+ */
+export function subscribedValues(open: OpenDevice, losses: Losses): readonly HomeChange[] {
   return [
     { kind: "members", members: open.ledger.state.constitution.members },
     { kind: "keys", keys: open.ledger.state.constitution.keys },

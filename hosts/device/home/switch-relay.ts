@@ -23,23 +23,27 @@ const NOTIFY_FOR = 30 * DAY;
  */
 export function watchSwitches(open: OpenDevice): void {
   const { storage, ledger, device, options } = open;
-  const isFirst = (): boolean =>
+  const hasNoSwitches = (): boolean =>
     storage.switches.all.length + switchesOf(ledger, device.id).length === 0;
   // Migrate from version 0.3, which recorded a switch only in the list of former relays.
-  for (const { url, leftAt, isCopied } of isFirst() ? storage.formerRelays.all : [])
+  for (const { url, leftAt, isCopied } of hasNoSwitches() ? storage.formerRelays.all : [])
     if (!isCopied) open.reporting(() => addSwitch(storage, url, leftAt));
-  if (isFirst() && !open.wasRestored) return;
+  if (hasNoSwitches() && !open.wasRestored) return;
   announce(open).catch((error: unknown) => open.closing.aborted || options.onError(error));
 }
 
+/**
+ * Records each switch on the ledger and notifies its former relay, as soon as the device may write.
+ * A guardian also writes a `met` note once it has heard from a voter at the new relay.
+ */
 async function announce(open: OpenDevice): Promise<void> {
   const { storage, ledger, device, network } = open;
   const roomKey = storage.saved().place?.roomKey;
   if (roomKey === undefined) return;
-  const heard = new Set<string>();
+  const heardFrom = new Set<string>();
   const stop = ledger.subscribe(({ author }) => {
-    if (!heard.has(author)) open.notify();
-    heard.add(author);
+    if (!heardFrom.has(author)) open.notify();
+    heardFrom.add(author);
   });
   open.onClose(async () => stop());
   // Read the relay before writing, since that is how a restored disk image learns that it must
@@ -55,7 +59,7 @@ async function announce(open: OpenDevice): Promise<void> {
         () => undefined,
       );
     if (kind !== "guardian") return;
-    if (voterIds(open).some((id) => heard.has(id) || network.connected.includes(id)))
+    if (voterIds(open).some((id) => heardFrom.has(id) || network.connected.includes(id)))
       for (const epoch of switchesBefore(ledger, device.id, "met"))
         switchNotes.write(open, { epoch, stage: "met" });
   };
@@ -63,14 +67,17 @@ async function announce(open: OpenDevice): Promise<void> {
   step();
 }
 
+/**
+ * Writes the `left` and `arrived` notes that the ledger lacks for this device's stored switches.
+ */
 function recordSwitches(open: OpenDevice): void {
   const { storage, ledger, device } = open;
   for (const { leftAt: epoch } of storage.switches.all)
     if (switchesOf(ledger, device.id).every(({ payload }) => payload.epoch !== epoch))
       switchNotes.write(open, { epoch, stage: "left" });
   for (const epoch of switchesBefore(ledger, device.id, "arrived")) {
-    // Add a move note to the recovery set, which a guardian can acknowledge only through the new
-    // relay.
+    // Also write a move note, which the relay keeps for recoveries. A guardian can acknowledge that
+    // note only through the new relay.
     if (ledger.state.member(device.id)?.kind === "device") moveNotes.write(open, { epoch });
     switchNotes.write(open, { epoch, stage: "arrived" });
   }

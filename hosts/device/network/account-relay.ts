@@ -1,4 +1,8 @@
-/** A device's connection to its account's relay, which follows the account when it moves. */
+/**
+ * A device's connection to its account's relay. When a voter announces that the account has moved
+ * to another relay, the device connects there and switches over. A *place* is a relay URL with the
+ * key of the account's channel at that relay.
+ */
 import type { NegotiatedClient } from "../../wire/log-client.ts";
 import type { BacklogSource } from "./backlog.ts";
 import { connectClient } from "./connect.ts";
@@ -12,6 +16,10 @@ export interface RelayOptions
   readonly keep: (place: AccountPlace) => void;
 }
 
+/**
+ * A relay client that is shared with another component, which calls `release` instead of closing
+ * it.
+ */
 export interface LentClient {
   readonly client: NegotiatedClient;
   readonly release: () => Promise<void>;
@@ -49,6 +57,10 @@ export class RelayConnection implements BacklogSource {
 
   readonly place = (): AccountPlace => ({ url: this.#url, ...this.accountChannel.kept });
 
+  /**
+   * Returns the progress of reading the account's channel. While connected with a move pending, it
+   * is `loading`.
+   */
   state(): ChannelState {
     return this.accountChannel.state === "disconnected" || this.#destination() === undefined
       ? this.accountChannel.state
@@ -59,13 +71,17 @@ export class RelayConnection implements BacklogSource {
     return this.client.isConnected();
   }
 
+  /**
+   * Returns true if the relay may hold events that this device has not applied, or a move is
+   * pending.
+   */
   isBehind(): boolean {
     return this.accountChannel.isBehind() || this.#destination() !== undefined;
   }
 
   /**
-   * Returns true if a move has been announced, or the device lacks the channel key under which one
-   * would be.
+   * Returns true if a move has been announced. Also returns true while the device waits for a new
+   * channel key, without which it could not read such an announcement.
    */
   mayHaveMoved(): boolean {
     const { board, kept } = this.accountChannel;
@@ -76,10 +92,12 @@ export class RelayConnection implements BacklogSource {
     return this.client.logs?.()?.isCongested() === true;
   }
 
+  /** Asks the relay for new mailbox messages. */
   check(): void {
     this.accountChannel.mailboxes.check();
   }
 
+  /** Replaces the connection if it is down or silent. */
   revive(): void {
     this.client.logs?.()?.revive();
   }
@@ -122,6 +140,10 @@ export class RelayConnection implements BacklogSource {
     });
   }
 
+  /**
+   * Returns the URL of the relay to which the account has moved, or `undefined` if the device
+   * should stay.
+   */
   #destination(): string | undefined {
     return this.#isClosed ? undefined : this.accountChannel.moves.destination(this.#url);
   }

@@ -7,6 +7,10 @@
  */
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 
+/**
+ * The relay connection whose stored messages (its *backlog*) the device reads. A long backlog
+ * arrives in several pages, called *pieces*.
+ */
 export interface BacklogSource {
   readonly isConnected: () => boolean;
   /** Returns true if a read is unanswered, or received messages have not been applied. */
@@ -23,16 +27,16 @@ export interface BacklogSource {
  * How long an answer from the relay counts as current. All times in this file are in milliseconds.
  */
 export const FRESH_MS = 1000;
-const TICK = 250;
-const OFFLINE_TICK = 5000;
+const TICK_MS = 250;
+const OFFLINE_TICK_MS = 5000;
 /** A timer that fires this many milliseconds late shows that the process was suspended. */
 const SUSPENDED_IF_LATE_MS = 2000;
 /**
  * After this many milliseconds of silence the relay counts as stalled, and directly connected peers
  * can answer in its place.
  */
-const STALLED_AFTER = 500;
-const REVIVE_AFTER = 3000;
+const STALLED_AFTER_MS = 500;
+const REVIVE_AFTER_MS = 3000;
 /**
  * Milliseconds of silence after which the device stops waiting: without a connection, with one, and
  * after a piece of a longer backlog.
@@ -41,6 +45,10 @@ const MAX_SILENCE_MS = { unreachable: 5000, silent: 10_000, piece: 20_000 };
 /** The longest total wait in milliseconds, for a backlog that never ends. */
 const MAX_WAIT_MS = 600_000;
 
+/**
+ * The state of a wait for the relay: when it began, its `total` duration, and the length of the
+ * current `silence`.
+ */
 interface Waiting {
   readonly kind: "waiting";
   readonly since: number;
@@ -61,7 +69,10 @@ interface Waiting {
 type State =
   | Waiting
   | { readonly kind: "read" | "closed" }
-  /** The device has stopped waiting and acts without the relay, until the relay responds again. */
+  /**
+   * The device has stopped waiting and acts without the relay, until the relay responds again.
+   * `isEndless` means that the wait reached `MAX_WAIT_MS`.
+   */
   | { readonly kind: "gave-up"; readonly wasConnected: boolean; readonly isEndless: boolean };
 
 export class RelayBacklog {
@@ -70,7 +81,7 @@ export class RelayBacklog {
   readonly #onRead: () => void;
   readonly #group: Set<RelayBacklog>;
   #state: State = { kind: "read" };
-  #checkedAt = -Infinity;
+  #answeredAt = -Infinity;
   #timer = { setAt: 0, dueAt: 0, cancel: (): void => undefined };
 
   /**
@@ -100,7 +111,7 @@ export class RelayBacklog {
   isUnread(): boolean {
     if (this.#state.kind === "gave-up") this.#retryIfRelayIsBack(this.#state.wasConnected);
     if (this.#state.kind !== "read") return this.#state.kind === "waiting";
-    const isStale = this.#now() - this.#checkedAt >= FRESH_MS;
+    const isStale = this.#now() - this.#answeredAt >= FRESH_MS;
     if (isStale) this.#source.check();
     if (!this.#source.isBehind()) return false;
     const isConnected = this.#source.isConnected();
@@ -119,10 +130,11 @@ export class RelayBacklog {
     if (state.kind !== "waiting") return;
     this.#restartIfSuspended(state);
     if (this.#source.isBehind()) return;
-    // Also refresh the group's other recent answers, or two slow relays would alternate in being
-    // out of date.
+    // A device may wait for several relays. Renew the other relays' recent answers too, or each of
+    // two slow relays would go out of date while the device waits for the other.
     for (const each of state.isChecked ? this.#group : [])
-      if (each === this || each.#checkedAt > state.since - FRESH_MS) each.#checkedAt = this.#now();
+      if (each === this || each.#answeredAt > state.since - FRESH_MS)
+        each.#answeredAt = this.#now();
     this.#enter({ kind: "read" });
   }
 
@@ -141,7 +153,7 @@ export class RelayBacklog {
 
   /** Discards the relay's earlier answers. Call it for each new connection. */
   noteConnection(): void {
-    this.#checkedAt = -Infinity;
+    this.#answeredAt = -Infinity;
     if (this.#state.kind === "gave-up") this.#enter({ kind: "read" });
   }
 
@@ -165,7 +177,7 @@ export class RelayBacklog {
     const counts = { total: 0, silence: 0, hasPieces: false, isStalled, mayRestart: true };
     const state: Waiting = { kind: "waiting", since: this.#now(), ...counts, ...how };
     this.#enter(state);
-    this.#setTimer(TICK, () => this.#tick(state));
+    this.#setTimer(TICK_MS, () => this.#tick(state));
   }
 
   /**
@@ -178,19 +190,19 @@ export class RelayBacklog {
     const elapsed = this.#now() - this.#timer.setAt;
     state.total += elapsed;
     state.silence = this.#source.isCongested?.() === true ? 0 : state.silence + elapsed;
-    state.isStalled ||= state.silence >= STALLED_AFTER;
-    if (state.mayRevive && state.silence >= REVIVE_AFTER) {
+    state.isStalled ||= state.silence >= STALLED_AFTER_MS;
+    if (state.mayRevive && state.silence >= REVIVE_AFTER_MS) {
       state.mayRevive = false;
       state.silence = 0;
       this.#source.revive();
     }
     const wasConnected = this.#source.isConnected();
-    const patience =
+    const maxSilence =
       MAX_SILENCE_MS[state.hasPieces ? "piece" : wasConnected ? "silent" : "unreachable"];
     const isEndless = state.total >= MAX_WAIT_MS;
-    if (isEndless || state.silence >= patience)
+    if (isEndless || state.silence >= maxSilence)
       return this.#enter({ kind: "gave-up", wasConnected, isEndless });
-    this.#setTimer(TICK, () => this.#tick(state));
+    this.#setTimer(TICK_MS, () => this.#tick(state));
     if (state.isStalled) this.#onRead();
   }
 
@@ -202,7 +214,7 @@ export class RelayBacklog {
     if (!state.mayRestart || !this.#wasSuspended()) return;
     Object.assign(state, { mayRestart: false, mayRevive: true, isChecked: true, silence: 0 });
     this.#source.check();
-    this.#setTimer(TICK, () => this.#tick(state));
+    this.#setTimer(TICK_MS, () => this.#tick(state));
   }
 
   #retryIfRelayIsBack(wasConnected: boolean): void {
@@ -217,7 +229,7 @@ export class RelayBacklog {
   #watchForSuspension(): void {
     const look = (): void =>
       this.#wasSuspended() ? this.noteConnection() : this.#watchForSuspension();
-    this.#setTimer(OFFLINE_TICK, look);
+    this.#setTimer(OFFLINE_TICK_MS, look);
   }
 
   #wasSuspended(): boolean {

@@ -128,8 +128,8 @@ export function permanentLogs(
     isConnected: () => logs.isConnected(),
     topic: (id, listener) => logs.topic(id, listener),
     log: (id) => {
-      // Messages appended but not yet read back. Losing them would show as no gap, so they are sent
-      // again on each connection.
+      // Messages appended but not yet read back. The relay reports a loss only at the read cursor,
+      // and these lie beyond it, so they are sent again on each connection.
       let unread: Uint8Array[] = [];
       logs.onConnect(() => unread.forEach((message) => append(id, message)));
       return {

@@ -34,7 +34,10 @@ export interface Signals {
   next(): Promise<Uint8Array>;
 }
 
-/** With its header byte, a piece fits the 65,536 bytes that every WebRTC implementation accepts. */
+/**
+ * Messages are cut into pieces of this size. With its header byte, a piece fits the 65,536 bytes
+ * that every WebRTC implementation accepts.
+ */
 const PIECE_BYTES = 65_535;
 /** An unreachable STUN server delays the end of gathering. After this many epochs, the candidates so far are sent. */
 const GATHER_WITHIN = 5;
@@ -64,8 +67,9 @@ export async function openDataChannel(
   });
   try {
     const dataChannel = connection.createDataChannel("aura", { negotiated: true, id: 0 });
-    const channel = channelOf(dataChannel, connection);
-    if (!isOfferer) await connection.setRemoteDescription({ type: "offer", sdp: textOf(heard) });
+    const channel = wrapDataChannel(dataChannel, connection);
+    if (!isOfferer)
+      await connection.setRemoteDescription({ type: "offer", sdp: decodeText(heard) });
     await connection.setLocalDescription();
     const deadline = { time, epoch: time.epoch() + GATHER_WITHIN };
     await until(
@@ -76,7 +80,7 @@ export async function openDataChannel(
     );
     signals.send(utf8ToBytes(connection.localDescription?.sdp ?? ""));
     if (isOfferer) {
-      const sdp = textOf(await signals.next());
+      const sdp = decodeText(await signals.next());
       await connection.setRemoteDescription({ type: "answer", sdp });
     }
     await until(connection, dataChannel, () => dataChannel.readyState === "open");
@@ -87,7 +91,7 @@ export async function openDataChannel(
   }
 }
 
-function channelOf(dataChannel: RTCDataChannel, connection: RTCPeerConnection): Channel {
+function wrapDataChannel(dataChannel: RTCDataChannel, connection: RTCPeerConnection): Channel {
   const inbox = new Inbox();
   const pieces: Uint8Array[] = [];
   dataChannel.binaryType = "arraybuffer";
@@ -103,7 +107,7 @@ function channelOf(dataChannel: RTCDataChannel, connection: RTCPeerConnection): 
   });
   dataChannel.addEventListener("close", close);
   connection.addEventListener("connectionstatechange", () => {
-    if (isOver(connection)) close();
+    if (isConnectionLost(connection)) close();
   });
   const send = (message: Uint8Array): void => {
     if (dataChannel.readyState !== "open" || dataChannel.bufferedAmount > MAX_BUFFERED_BYTES)
@@ -134,19 +138,19 @@ async function until(
     dataChannel.addEventListener("open", wake, options);
     return () => listening.abort();
   };
-  await waitUntil(() => condition() || isOver(connection), { watch, deadline });
-  if (!condition() && isOver(connection)) throw noDirectConnection();
+  await waitUntil(() => condition() || isConnectionLost(connection), { watch, deadline });
+  if (!condition() && isConnectionLost(connection)) throw noDirectConnection();
 }
 
 /**
  * Returns true if the WebRTC connection is lost or has failed. The devices then keep using their
  * relayed connection.
  */
-function isOver({ connectionState }: RTCPeerConnection): boolean {
+function isConnectionLost({ connectionState }: RTCPeerConnection): boolean {
   return ["disconnected", "failed", "closed"].includes(connectionState);
 }
 
-function textOf(message: Uint8Array): string {
+function decodeText(message: Uint8Array): string {
   return new TextDecoder().decode(message);
 }
 

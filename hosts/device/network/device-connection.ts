@@ -20,13 +20,26 @@ export interface WatchedChannel extends Channel {
   readonly onPresence?: (handle: (presence: Presence) => void) => void;
 }
 
-/** Message kinds, sent as a message's first byte. Version 0.2 and earlier ignore kinds above 5. */
+/**
+ * Message kinds, sent as a message's first byte. Version 0.2 and earlier ignore kinds above 5.
+ * `LEDGER` carries ledger synchronization.
+ */
 export const LEDGER = 0;
 export const APPLICATION = 1;
+/** A message with the URL at which the sender accepts direct connections. */
 export const ADDRESS = 2;
+/** A message that negotiates a WebRTC connection. */
 export const SIGNAL = 3;
+/**
+ * A message with the digest of the sender's ledger. The peer answers `SAME` if its own digest is
+ * equal.
+ */
 export const DIGEST = 6;
 export const SAME = 7;
+/**
+ * An application message with a random tag, sent over all connections to the peer and delivered
+ * once.
+ */
 export const FLUSHED = 9;
 const PING = 4;
 const PONG = 5;
@@ -42,8 +55,8 @@ const ECHOED = 11;
 const PING_EVERY = 2;
 const MAX_UNANSWERED = 3;
 /**
- * After this many epochs of silence, a direct connection must answer a ping before application
- * messages are sent on it.
+ * After this many epochs of silence, a direct connection is *stale*: it must answer a ping before
+ * application messages are sent on it.
  */
 const STALE_AFTER = 25;
 /**
@@ -58,8 +71,8 @@ interface DeviceConnectionOptions {
   readonly time: TimeSource;
   readonly onMessage: (kind: number | undefined, content: Uint8Array) => void;
   /**
-   * Returns true if a relayed connection would detect that the peer is gone. This connection is
-   * then pinged only while it is in use.
+   * Returns true if a relayed connection to the same peer would detect that it is gone. This
+   * connection is then pinged only while it is in use.
    */
   readonly isBackedUp: () => boolean;
 }
@@ -77,12 +90,13 @@ export class DeviceConnection {
    * `FLUSHED` sends one first.
    */
   supportsExtensions = false;
+  /** True while the peer's presence on this connection is `absent`. */
   isAbsent = false;
   readonly #options: DeviceConnectionOptions;
   readonly #assembler = new Assembler();
   #heardAt: number;
   #awaitsAnswer = false;
-  #unanswered = 0;
+  #unansweredPings = 0;
   #onEchoed: (() => void) | undefined;
   #cancelTimer: (() => void) | undefined;
 
@@ -94,7 +108,7 @@ export class DeviceConnection {
   }
 
   start(): void {
-    if (this.way === "direct") this.#check();
+    if (this.way === "direct") this.#pingOrClose();
     this.channel.onClose(() => this.#cancelTimer?.());
     this.channel.onMessage((message) => this.#receive(message));
   }
@@ -126,10 +140,10 @@ export class DeviceConnection {
 
   /** Starts pinging a stale connection, and closes it if this many pings go unanswered. */
   probe(pings: number): void {
-    if (!this.#isStale() || this.#unanswered > 0) return;
+    if (!this.#isStale() || this.#unansweredPings > 0) return;
     this.#cancelTimer?.();
-    this.#unanswered = MAX_UNANSWERED - pings;
-    this.#check();
+    this.#unansweredPings = MAX_UNANSWERED - pings;
+    this.#pingOrClose();
   }
 
   #isStale(): boolean {
@@ -140,12 +154,12 @@ export class DeviceConnection {
    * Sends the next ping, or closes the connection. It counts pings instead of time, so that a clock
    * jump closes nothing.
    */
-  #check(): void {
+  #pingOrClose(): void {
     const { time, isBackedUp } = this.#options;
-    this.#cancelTimer = time.at(time.epoch() + PING_EVERY, () => this.#check());
-    if (!this.#awaitsAnswer && this.#unanswered === 0 && isBackedUp()) return;
-    this.#unanswered += 1;
-    if (this.#unanswered > MAX_UNANSWERED) this.channel.close();
+    this.#cancelTimer = time.at(time.epoch() + PING_EVERY, () => this.#pingOrClose());
+    if (!this.#awaitsAnswer && this.#unansweredPings === 0 && isBackedUp()) return;
+    this.#unansweredPings += 1;
+    if (this.#unansweredPings > MAX_UNANSWERED) this.channel.close();
     else this.send(PING);
   }
 
@@ -155,7 +169,7 @@ export class DeviceConnection {
     // behind them.
     const isPongDue = bytes[0] === PING || (bytes[0] === PIECE && now > this.#heardAt);
     this.#heardAt = now;
-    this.#unanswered = 0;
+    this.#unansweredPings = 0;
     this.#awaitsAnswer = false;
     this.supportsExtensions ||= bytes[0] === DIGEST;
     if (isPongDue) this.send(PONG);

@@ -22,7 +22,7 @@ export function invitationCode(meeting: RelayPlace): string {
  * The prefix of every invitation code, which encodes a CBOR map of two entries whose first key is
  * `url`.
  */
-const START = "omN1cm";
+const CODE_PREFIX = "omN1cm";
 
 /**
  * Parses an invitation code, also from within a message or a whole `aura device join` command line.
@@ -30,15 +30,15 @@ const START = "omN1cm";
  */
 export function readInvitationCode(pasted: string): RelayPlace {
   const given = typeof pasted === "string" ? pasted : "";
-  const alone = decodeInvitation(
+  const wholeText = decodeInvitation(
     given
       .replace(/^.*\bdevice\s+join\s+(?:<[^>]*>|\S+)/s, "")
       .replaceAll(WRAPPING, "")
       .replaceAll(/[\s"'`<>()[\]“”„‘’«».,;!=]/gu, ""),
   );
-  if (alone !== undefined) return alone;
-  const found = codesIn(given, START).map((words) =>
-    readWords(words, (rest) => decodeInvitation(START + rest)),
+  if (wholeText !== undefined) return wholeText;
+  const found = codesIn(given, CODE_PREFIX).map((words) =>
+    readWords(words, (rest) => decodeInvitation(CODE_PREFIX + rest)),
   );
   // An incomplete second code also makes the text ambiguous, since it may be the intended one.
   const isAmbiguous = new Set(found.map((place) => place && invitationCode(place))).size > 1;

@@ -42,6 +42,7 @@ type JoinerKeys = Required<Omit<DeviceMember, "kind">>;
 
 /** The new device's request to join. */
 interface Request {
+  /** The new device's id and public keys. */
   readonly card: JoinerKeys;
   /** A random key under which the inviter encrypts its answer. */
   readonly secret: Uint8Array;
@@ -62,6 +63,7 @@ const INFO = "aura/invitation/v1";
 const RESEND_AFTER = 5;
 /** Epochs that a joining device waits for the inviting one to appear. */
 const INVITER_WAIT = 120;
+/** The error text for each reason why an invitation has ended. */
 const CLOSED = new Map([
   ["used", "the invitation has already been used"],
   ["withdrawn", "the invitation was withdrawn"],
@@ -132,8 +134,8 @@ export interface DeviceInvitation {
 export async function invite(inviting: InviteContext): Promise<DeviceInvitation> {
   const { device, time, access, relay, expires, onError } = inviting;
   const { random } = device;
-  const opening = random(32);
-  const key = await sealingKeyOf(opening);
+  const oneTimeSecret = random(32);
+  const key = await sealingKeyOf(oneTimeSecret);
   const meeting = { url: relay.place().url, roomKey: channelKeyOf(key) };
   const { promise: joined, resolve, reject } = withResolver<string>();
   joined.catch(() => undefined);
@@ -143,7 +145,7 @@ export async function invite(inviting: InviteContext): Promise<DeviceInvitation>
   let admitted: string | undefined;
   const take = async (card: JoinerKeys, gone: Asking): Promise<void> => {
     closing.signal.throwIfAborted();
-    if (!isMember(card, inviting.roster())) {
+    if (!isAlreadyAdmitted(card, inviting.roster())) {
       if (admission !== undefined) throw alreadyUsedError();
       requireFreeName(card, inviting.roster());
       const signal = anySignal([gone.signal, closing.signal]);
@@ -165,7 +167,7 @@ export async function invite(inviting: InviteContext): Promise<DeviceInvitation>
     admitted = card.id;
   };
   const found = (channel: Channel): void => {
-    serveJoinRequest(channel, { ...inviting, key, opening, take }).then(
+    serveJoinRequest(channel, { ...inviting, key, opening: oneTimeSecret, take }).then(
       resolve,
       (error: unknown) => {
         if (!closing.signal.aborted) onError(error);
@@ -177,7 +179,7 @@ export async function invite(inviting: InviteContext): Promise<DeviceInvitation>
   const leave = await meetAtRelay(meeting, { time, random, found, ...access, onError, lent });
   const close = async (reason: "withdrawn" | "expired"): Promise<void> => {
     cancelTimer();
-    closing.abort(closed(reason));
+    closing.abort(closedInvitationError(reason));
     // Wait for an admission in progress, so that the joining device is sent its outcome.
     await Promise.allSettled([admission]);
     if (admitted === undefined) reject(closing.signal.reason);
@@ -187,7 +189,7 @@ export async function invite(inviting: InviteContext): Promise<DeviceInvitation>
       admitted === undefined ? reason : "used",
     );
     await leave();
-    opening.fill(0);
+    oneTimeSecret.fill(0);
   };
   let ended: Promise<void> | undefined;
   const cancelTimer = time.at(expires, () => void (ended ??= close("expired")).catch(onError));
@@ -246,6 +248,10 @@ interface JoinRequestContext extends Pick<
   readonly key: Uint8Array;
   /** The secret half of the one-time key `key`. */
   readonly opening: Uint8Array;
+  /**
+   * Admits the device with these keys, unless it is a member already. Throws if the account refuses
+   * it, or another device has used the invitation.
+   */
   readonly take: (card: JoinerKeys, asking: Asking) => Promise<void>;
 }
 
@@ -254,7 +260,7 @@ interface JoinRequestContext extends Pick<
  * request, has the device admitted, and answers. Returns the new device's id.
  */
 async function serveJoinRequest(channel: Channel, receiving: JoinRequestContext): Promise<string> {
-  const { device, relay, roster, time, key, opening, take } = receiving;
+  const { device, relay, roster, time, key, opening: oneTimeSecret, take } = receiving;
   const inbox = Inbox.of(channel);
   const hello = encode({ height: roster().constitution.height + 1, key });
   const sealed = {
@@ -262,11 +268,11 @@ async function serveJoinRequest(channel: Channel, receiving: JoinRequestContext)
     aad: key,
     sealed: await sendUntilAnswered(hello, { channel, inbox, time }),
   };
-  const { card, secret, signature } = read(await open(opening, sealed), request);
+  const { card, secret, signature } = parseMessage(await open(oneTimeSecret, sealed), request);
   if (!signatures.verify(card.signingKey, signedBytes(key, { card, secret }), signature))
     throw refusedError(`${card.id} sent an invalid signature for its keys`);
   const sendMessage = (message: Answer, dataKeys?: Uint8Array): void => {
-    const before = dataKeys ? [keysChannel(secret, device).seal(dataKeys)] : [];
+    const before = dataKeys ? [dataKeysCipher(secret, device).seal(dataKeys)] : [];
     const answered = new RelayChannel(secret, device.random).seal(encode(message));
     const send = (): void => [...before, answered].forEach((one) => channel.send(one));
     send();
@@ -295,7 +301,7 @@ async function serveJoinRequest(channel: Channel, receiving: JoinRequestContext)
  * Returns the cipher for the data keys, which travel in a separate message. Earlier releases skip a
  * message that they cannot decrypt, but would refuse an unknown field.
  */
-function keysChannel(secret: Uint8Array, { random }: Device): RelayChannel {
+function dataKeysCipher(secret: Uint8Array, { random }: Device): RelayChannel {
   return new RelayChannel(labelled(`${INFO} data keys`, secret), random);
 }
 
@@ -303,7 +309,7 @@ function keysChannel(secret: Uint8Array, { random }: Device): RelayChannel {
  * Returns true if the account has already admitted this device, which may have gone offline before
  * it got the answer.
  */
-function isMember(
+function isAlreadyAdmitted(
   { id, signingKey, votingKey }: JoinerKeys,
   { constitution }: AccountRoster,
 ): boolean {
@@ -347,7 +353,7 @@ export async function join(
     // as this one is.
     inbox.next().then(onFirstMessage, () => undefined);
   };
-  const onClosed = (reason: string): void => reject(closed(reason));
+  const onClosed = (reason: string): void => reject(closedInvitationError(reason));
   met.catch(() => undefined);
   const leave = await meetAtRelay(meeting, {
     time,
@@ -427,7 +433,7 @@ async function requestAdmission(
   name: Uint8Array,
   device: Device,
 ) {
-  const { height, key } = read(first, welcome);
+  const { height, key } = parseMessage(first, welcome);
   if (!equalBytes(channelKeyOf(key), name))
     throw refusedError("the inviter's key does not match the code");
   const { random, signing } = device;
@@ -443,10 +449,10 @@ async function requestAdmission(
   // Skip messages that are not the answer, such as a repetition of the inviter's first message.
   while (opened === undefined) {
     const message = await sendUntilAnswered(sealed, end);
-    dataKeys ??= keysChannel(asked.secret, device).open(message);
+    dataKeys ??= dataKeysCipher(asked.secret, device).open(message);
     opened = relayChannel.open(message);
   }
-  const { joined, refusal = "it gave no reason" } = read(opened, answer);
+  const { joined, refusal = "it gave no reason" } = parseMessage(opened, answer);
   if (joined === undefined) throw refusedError(refusal);
   return { ...joined, dataKeys };
 }
@@ -468,7 +474,7 @@ function signedBytes(key: Uint8Array, { card, secret }: Omit<Request, "signature
   return labelled(`${INFO} request`, key, secret, encode({ id, signingKey, votingKey }));
 }
 
-function read<Value>(encoded: Uint8Array | undefined, schema: Schema<Value>): Value {
+function parseMessage<Value>(encoded: Uint8Array | undefined, schema: Schema<Value>): Value {
   const reading = encoded && readCbor(encoded, LIMITS);
   if (reading?.ok === true && fits(schema, reading.value)) return reading.value;
   refuseNewerMessage("the other device's message", encoded);
@@ -477,7 +483,7 @@ function read<Value>(encoded: Uint8Array | undefined, schema: Schema<Value>): Va
   );
 }
 
-function closed(state: string): ProtocolError {
+function closedInvitationError(state: string): ProtocolError {
   const what = CLOSED.get(state) ?? "the invitation is no longer valid";
   const reason = state === "withdrawn" ? "Cancelled" : state === "expired" ? "Expired" : undefined;
   return new ProtocolError({ code: "NotAdmitted", reason, what, todo: "Use a new invitation" });

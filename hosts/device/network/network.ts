@@ -71,8 +71,8 @@ const ANNOUNCE_EVERY = 3600;
 /** The most connections to one peer over each transport. Above it, the oldest is closed. */
 const MAX_CONNECTIONS = 4;
 /**
- * The length of the random tag on a flushed message, which is sent on every connection and
- * deduplicated by that tag.
+ * The length of the random tag on a message that `flush` sends. Such a message goes over every
+ * connection, and the receiver drops the copies by that tag.
  */
 const TAG_BYTES = 8;
 const MAX_TAGS = 65_536;
@@ -100,10 +100,10 @@ export class DeviceNetwork {
    * For each connection, the last digest of this ledger that the peer has confirmed as equal to its
    * own.
    */
-  readonly #agreed = new WeakMap<DeviceConnection, Uint8Array>();
+  readonly #confirmedDigests = new WeakMap<DeviceConnection, Uint8Array>();
   readonly #inboxes = new Map<string, Inbox>();
   /** The tags of the flushed messages that have been delivered, to drop their copies. */
-  readonly #tags = new Set<string>();
+  readonly #flushedTags = new Set<string>();
   /** The ids of the peers that count as online, as last reported through `onChange`. */
   readonly #online = new Set<string>();
   /** Ids of the peers to which a direct connection is being opened. */
@@ -198,17 +198,18 @@ export class DeviceNetwork {
   }
 
   /**
-   * Calls back if a round trip shows that this ledger has all events that the peer has written so
-   * far. A connection carries new events in order, so it is enough that the two ledgers were equal
-   * once.
+   * Calls `onRead` if a round trip on a direct connection shows that this ledger has all events
+   * that the peer has written so far. A connection carries new events in order, so it is enough
+   * that the two ledgers were equal once. Does nothing without a direct connection, or while a
+   * round trip is in progress.
    * @internal
    */
   readFrom(peer: string, onRead: () => void): void {
     const connection = this.#connections.get(peer)?.[0];
     if (connection === undefined || !isDirect(connection) || connection.isInRoundTrip) return;
-    if (!this.#agreed.has(connection)) connection.send(DIGEST, this.#digest());
+    if (!this.#confirmedDigests.has(connection)) connection.send(DIGEST, this.#digest());
     connection.roundTrip(() => {
-      if (this.#agreed.has(connection)) onRead();
+      if (this.#confirmedDigests.has(connection)) onRead();
     });
   }
 
@@ -242,7 +243,7 @@ export class DeviceNetwork {
       else if (kind === FLUSHED) this.#receiveFlushed(peer, content);
       else if (kind === ADDRESS) this.#dial(peer, content);
       else if (kind === SIGNAL) signals.receive(content);
-      else if (kind === SAME) this.#agreed.set(connection, content);
+      else if (kind === SAME) this.#confirmedDigests.set(connection, content);
       else if (kind === DIGEST && equalBytes(content, this.#digest()))
         connection.send(SAME, content);
     };
@@ -265,8 +266,8 @@ export class DeviceNetwork {
     for (const some of [direct, relayed]) some[MAX_CONNECTIONS]?.channel.close();
     connection.start();
     if (way === "relayed") {
-      this.#announce(peer, connection);
-      this.#findLine(peer, {
+      this.#announceAddress(peer, connection);
+      this.#negotiateDirect(peer, {
         send: (sdp) => connection.send(SIGNAL, sdp),
         next: () => signals.next(),
       });
@@ -288,7 +289,7 @@ export class DeviceNetwork {
   }
 
   #receiveFlushed(peer: string, content: Uint8Array): void {
-    const tags = this.#tags;
+    const tags = this.#flushedTags;
     const tag = content.subarray(0, TAG_BYTES).join();
     if (tags.has(tag)) return;
     if (tags.size >= MAX_TAGS) tags.clear();
@@ -311,7 +312,7 @@ export class DeviceNetwork {
    * Sends this device's address to the peer, with backoff, for as long as there is no direct
    * connection. Both the message and the connection can be lost.
    */
-  #announce(peer: string, connection: DeviceConnection): void {
+  #announceAddress(peer: string, connection: DeviceConnection): void {
     const { address, time } = this.#options;
     if (address === undefined) return;
     let sent = 0;
@@ -332,11 +333,11 @@ export class DeviceNetwork {
   /**
    * Negotiates a direct connection through `findLine`, and again whenever that connection is lost.
    */
-  #findLine(peer: string, signals: Signals): void {
+  #negotiateDirect(peer: string, signals: Signals): void {
     const { findLine, device, onRefusal } = this.#options;
     findLine?.(signals, device.id < peer)
       .then((channel) => {
-        channel.onClose(() => this.#findLine(peer, signals));
+        channel.onClose(() => this.#negotiateDirect(peer, signals));
         return this.add(channel, "direct");
       })
       .catch((error: unknown) => onRefusal?.(error));
@@ -349,8 +350,8 @@ export class DeviceNetwork {
   #dial(peer: string, theirs: Uint8Array): void {
     const { dial, device, address, onRefusal } = this.#options;
     const isConnected = this.#connections.get(peer)?.some(isDirect) === true;
-    const isCalled = address !== undefined && device.id > peer;
-    if (dial === undefined || isConnected || isCalled) return;
+    const peerDials = address !== undefined && device.id > peer;
+    if (dial === undefined || isConnected || peerDials) return;
     // Allow one attempt at a time, so that a peer cannot make this device connect to thousands of
     // addresses at once.
     if (this.#dialled.has(peer)) return;
@@ -382,12 +383,14 @@ export class DeviceNetwork {
   }
 
   /**
-   * Returns true unless the peer has confirmed this ledger's digest, and then asks it to. A peer
-   * whose own ledger changes asks in the same way.
+   * Returns false if the peer has confirmed that its ledger has this ledger's current digest.
+   * Otherwise sends the digest for confirmation, and returns true. A peer whose own ledger changes
+   * sends its digest in the same way.
    */
   #mayDiffer(connection: DeviceConnection): boolean {
     const digest = this.#digest();
-    if (equalBytes(digest, this.#agreed.get(connection) ?? new Uint8Array())) return false;
+    if (equalBytes(digest, this.#confirmedDigests.get(connection) ?? new Uint8Array()))
+      return false;
     if (connection.supportsExtensions) connection.send(DIGEST, digest);
     return true;
   }

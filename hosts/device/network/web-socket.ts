@@ -69,6 +69,10 @@ export function channelOf(socket: WebSocket): Channel {
   });
 }
 
+/**
+ * Builds the error for a failure to listen or to connect. `what` completes the sentence "this
+ * device …".
+ */
 export function unreachable(
   what: string,
   cause: unknown,

@@ -44,10 +44,13 @@ export class WebSocketLogClient implements LogClient {
   readonly #requests = new Map<number, Request>();
   readonly #readers = new Map<number, (page: LogPage) => void>();
   readonly #topics = new Map<number, TopicListener>();
-  readonly #connections = new Notifier();
-  readonly onConnect: Notifier["watch"] = this.#connections.watch;
+  readonly #connectNotifier = new Notifier();
+  readonly onConnect: Notifier["watch"] = this.#connectNotifier.watch;
   #lastId = 0;
   #isFailureReported = false;
+  /**
+   * Ends the wait in `close`. Called when the last request is answered, or the connection drops.
+   */
   #onIdle: () => void = () => undefined;
   #closing: Promise<void> | undefined;
 
@@ -58,7 +61,7 @@ export class WebSocketLogClient implements LogClient {
       onOpen: () => {
         for (const frame of this.#framesToResend.values()) this.#socket.send(frame);
         for (const { onConnect } of this.#topics.values()) onConnect();
-        this.#connections.notify();
+        this.#connectNotifier.notify();
       },
       onFrame: (frame) => {
         try {
@@ -100,6 +103,7 @@ export class WebSocketLogClient implements LogClient {
     return this.#request({ type: "truncate", id: (this.#lastId += 1), channel, cursor });
   }
 
+  /** Deletes a range of a channel's messages, whereas `truncate` deletes from its start. */
   erase(channel: string, range: LogRange): Promise<void> {
     return this.#request({ type: "truncate", id: (this.#lastId += 1), channel, cursor: "", range });
   }
@@ -165,7 +169,7 @@ export class WebSocketLogClient implements LogClient {
     this.#socket.close();
     for (const { reject, cancelRetry } of this.#requests.values()) {
       cancelRetry?.();
-      reject(closed());
+      reject(connectionClosedError());
     }
     this.#requests.clear();
     this.#framesToResend.clear();
@@ -182,7 +186,7 @@ export class WebSocketLogClient implements LogClient {
 
   #request(frame: ClientFrame & { readonly id: number }): Promise<void> {
     return new Promise((resolve, reject) => {
-      if (this.#closing !== undefined) throw closed();
+      if (this.#closing !== undefined) throw connectionClosedError();
       requireValidFrame(frame);
       this.#requests.set(frame.id, { resolve, reject, failures: 0 });
       this.#afterWriting(() => this.#start(frame.id, frame));
@@ -234,7 +238,7 @@ function requireValidFrame(frame: ClientFrame): ClientFrame {
   });
 }
 
-function closed(): ProtocolError {
+function connectionClosedError(): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
     reason: "Disconnected",

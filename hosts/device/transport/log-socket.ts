@@ -1,4 +1,8 @@
-/** The log protocol's connection to a relay: the greeting, the liveness policy and outage reports. */
+/**
+ * The WebSocket over which a device speaks the relay's log protocol. It greets the relay, pings it,
+ * replaces a silent connection, and reports outages. A relay may *watch* (monitor) its clients: it
+ * then tells a client's peers when the connection ends, and needs fewer pings.
+ */
 import type { RandomBytes } from "../../../dsl/model/action.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { newerFormat } from "../../../runtime/format.ts";
@@ -44,13 +48,24 @@ interface Listener {
 
 const INTERVAL_MS = 5000;
 /**
- * The ping and timeout limits here are in units of `INTERVAL_MS`. `ANSWER_WITHIN` is generous
- * because a stalled link loses nothing, whereas closing it loses the messages in flight.
+ * The silent intervals before a ping. This and the next five constants are in units of
+ * `INTERVAL_MS`.
  */
 const PING_EVERY = 2;
+/**
+ * The silent intervals before a ping, on an idle connection to a relay that monitors its clients.
+ */
 const WATCHED_PING_EVERY = 5;
+/**
+ * The intervals that the relay has to answer a ping. The limit is generous because a stalled link
+ * loses nothing, whereas closing it loses the messages in flight.
+ */
 const ANSWER_WITHIN = 4;
 const CONNECT_TIMEOUT = 4;
+/**
+ * The silent intervals after which a connection is replaced. The limit doubles with each such
+ * timeout, up to the maximum, and shrinks again with each pong.
+ */
 const MIN_SILENCE_TIMEOUT = 6;
 const MAX_SILENCE_TIMEOUT = 96;
 const RETRY_MS = { first: 100, max: 4000 };
@@ -74,13 +89,19 @@ export class LogSocket {
   #quietIntervals = 0;
   /** True if a frame has been sent since the last one was received. */
   #awaitsReply = false;
-  /** The interval of the current silence in which the relay was first pinged, or `Infinity`. */
+  /**
+   * The number of intervals for which the relay had been silent when it was first pinged, or
+   * `Infinity` if it has not been pinged during this silence.
+   */
   #firstPingInterval = Infinity;
   #relayMonitorsClients = false;
   readonly #assembler = new Assembler();
   #isClosed = false;
   #silenceTimeout = MIN_SILENCE_TIMEOUT;
-  /** The time at which the current outage is to be reported, or `Infinity` once it has been. */
+  /**
+   * The time at which the current outage is to be reported, `Infinity` once it has been, or
+   * `undefined` without an outage.
+   */
   #reportAt: number | undefined = 0;
 
   constructor(options: LogSocketOptions, listener: Listener) {
@@ -97,7 +118,10 @@ export class LogSocket {
     return this.state === "open" && this.#relayMonitorsClients;
   }
 
-  /** True if data is moving in either direction, and a ping is queued behind it. */
+  /**
+   * True if data is moving but a ping is unanswered, which means that the ping is queued behind
+   * that data.
+   */
   get isCongested(): boolean {
     const isMoving = this.#options.clock.epoch() < this.#progressAt + INTERVAL_MS;
     return this.state === "open" && isMoving && this.#unansweredPings > 0;
@@ -136,7 +160,7 @@ export class LogSocket {
       ping: (silentIntervals) => this.#keepAlive(silentIntervals),
       onProgress: () => this.#noteProgress(),
       onMessage: (bytes) => this.#read(bytes),
-      onLoss: (loss) => this.#lost(loss),
+      onLoss: (loss) => this.#handleLoss(loss),
     });
   }
 
@@ -154,7 +178,7 @@ export class LogSocket {
   close(): void {
     this.#isClosed = true;
     this.#socket.close();
-    this.#down();
+    this.#markDown();
   }
 
   /**
@@ -241,7 +265,7 @@ export class LogSocket {
     }
   }
 
-  #lost({ cause, closed }: ConnectionLoss): void {
+  #handleLoss({ cause, closed }: ConnectionLoss): void {
     if (closed === undefined && this.state === "open") {
       this.#noteSilence();
       // The link may only be very slow, so double the timeout for the next connection.
@@ -252,17 +276,18 @@ export class LogSocket {
     this.#fail(relayUnreachable(this.#options.url, isRefused ? closed.reason : cause));
   }
 
+  /** Marks the connection as down, and reports the error if the outage is due to be reported. */
   #fail(error: Error): void {
     const { clock, onError } = this.#options;
     const now = clock.epoch();
-    this.#down();
+    this.#markDown();
     this.#reportAt ??= now + REPORT_AFTER_MS;
     if (now < this.#reportAt) return;
     this.#reportAt = Infinity;
     onError(error);
   }
 
-  #down(): void {
+  #markDown(): void {
     this.state = "down";
     this.#listener.onDrop();
   }

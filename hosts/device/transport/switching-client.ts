@@ -60,7 +60,7 @@ export class SwitchingClient implements RelayClient {
  */
 class LocalLog implements RelayLog {
   readonly #messages = new Map<string, Uint8Array>();
-  readonly #own: Uint8Array[] = [];
+  readonly #appended: Uint8Array[] = [];
   readonly #readers = new Set<(messages: readonly Uint8Array[]) => void>();
   #remote: RelayLog;
   #stop: (() => void) | undefined;
@@ -71,7 +71,7 @@ class LocalLog implements RelayLog {
 
   switchTo(remote: RelayLog): void {
     this.#remote = remote;
-    for (const message of this.#own) remote.append(message);
+    for (const message of this.#appended) remote.append(message);
     this.#stop?.();
     this.#stop &&= remote.read((messages) => this.#add(messages));
   }
@@ -89,7 +89,7 @@ class LocalLog implements RelayLog {
   }
 
   append(message: Uint8Array): void {
-    this.#own.push(message);
+    this.#appended.push(message);
     this.#remote.append(message);
     this.#add([message]);
   }

@@ -29,8 +29,11 @@ import type { RecoveryContents } from "./stored-sets.ts";
 
 export interface AccountChannelOptions {
   readonly relay: NegotiatedClient;
+  /** Stores how far the mailbox has been read. */
   readonly positions?: PositionStore;
+  /** Stores the announcement of the current channel key, to post again if the relay loses it. */
   readonly lastNotice?: PositionStore<{ readonly encoded: Uint8Array }>;
+  /** The events that the relay keeps without expiry, because a recovery needs them. */
   readonly recoverySet?: RecoveryContents;
   /** Called when more has been read from the relay. */
   readonly onProgress?: () => void;
@@ -43,9 +46,11 @@ export interface AccountChannelOptions {
   readonly device: Device;
   readonly ledger: MemoryLedger;
   readonly time: TimeSource;
+  /** The channel secret that this device has stored. */
   readonly kept: ChannelSecret;
   /** Stores the new channel secret after a rotation. */
   readonly keep: (secret: ChannelSecret) => void;
+  /** Receives a connection to each online peer, which is not authenticated yet. */
   readonly found: (channel: WatchedChannel) => void;
   readonly onError: (error: unknown) => void;
   /**
@@ -98,15 +103,15 @@ export class AccountChannel {
   readonly storedSets: StoredSets;
   readonly #options: AccountChannelOptions;
   readonly #unsubscribe: () => void;
-  readonly #inTurn = oneByOne();
+  readonly #serially = oneByOne();
   #secret: ChannelSecret;
   #parts: Parts;
   #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
   /**
-   * The state of `readAhead`: the constitution at which this device is stuck, and the later channel
-   * that it reads.
+   * The state of `readAhead`: the hash of the constitution at which this device is stuck, and the
+   * key commitment of the later channel that it reads.
    */
-  #ahead: { readonly stuckAt: string; commitment?: string; stop?: () => void } | undefined;
+  #readingAhead: { readonly stuckAt: string; commitment?: string; stop?: () => void } | undefined;
   #pendingRefreshes = 0;
   #isClosed = false;
 
@@ -156,13 +161,13 @@ export class AccountChannel {
   }
 
   /**
-   * Looks in the latest channel for the proof of the next change of members. The proof was
-   * originally posted under the channel key of its time, which a restored device lacks and no other
-   * device keeps.
+   * Starts reading the latest announced channel, for a restored device that has missed a change of
+   * members. The events that prove the change were first posted under an earlier channel key, which
+   * this device lacks and no other device keeps.
    */
   readAhead(): void {
-    this.#ahead?.stop?.();
-    this.#ahead = { stuckAt: this.#options.ledger.state.constitution.hash };
+    this.#readingAhead?.stop?.();
+    this.#readingAhead = { stuckAt: this.#options.ledger.state.constitution.hash };
     this.refresh();
   }
 
@@ -172,17 +177,17 @@ export class AccountChannel {
    */
   async #followAhead(): Promise<void> {
     const { relay, ledger, device, onError } = this.#options;
-    const ahead = this.#ahead;
+    const ahead = this.#readingAhead;
     const logs = relay.logs?.();
     const notice = this.board.laterNotice();
     if (ahead?.stuckAt !== ledger.state.constitution.hash) {
-      this.#ahead = undefined;
+      this.#readingAhead = undefined;
       return ahead?.stop?.();
     }
     if (logs === undefined || notice === undefined || notice.commitment === ahead.commitment)
       return;
     const key = await this.board.laterKey();
-    if (key === undefined || this.#isClosed || this.#ahead !== ahead) return;
+    if (key === undefined || this.#isClosed || this.#readingAhead !== ahead) return;
     ahead.stop?.();
     ahead.commitment = notice.commitment;
     ahead.stop = readMailbox(logs, {
@@ -194,7 +199,7 @@ export class AccountChannel {
 
   close(): void {
     this.#isClosed = true;
-    this.#ahead?.stop?.();
+    this.#readingAhead?.stop?.();
     this.mailboxes.flush();
     this.storedSets.flush();
     this.storedSets.close();
@@ -242,7 +247,7 @@ export class AccountChannel {
    */
   refresh(): void {
     this.#pendingRefreshes += 1;
-    this.#inTurn(() =>
+    this.#serially(() =>
       this.#followAnnouncements().finally(() => (this.#pendingRefreshes -= 1)),
     ).catch(this.#options.onError);
   }
@@ -254,7 +259,7 @@ export class AccountChannel {
   async #followAnnouncements(): Promise<void> {
     if (this.#isClosed) return;
     this.#options.onRefresh?.();
-    if (this.#ahead !== undefined) await this.#followAhead();
+    if (this.#readingAhead !== undefined) await this.#followAhead();
     const next = await this.board.nextSecret(this.#secret);
     if (next !== undefined) return this.#switchToKey(next);
     const { ledger, device, isRestoring, onProgress } = this.#options;
@@ -282,7 +287,10 @@ export class AccountChannel {
     this.refresh();
   }
 
-  /** Schedules writing a key announcement, unless another member has written one by then. */
+  /**
+   * Schedules writing a key announcement, unless another member has written one by then. Members
+   * wait longer the later they are in the member list, so that normally only one writes.
+   */
   #scheduleAnnouncement(): void {
     const { time, relay, ledger, device } = this.#options;
     // A member without a sealing key could not be sent the new key, so it leaves the announcement
@@ -291,17 +299,17 @@ export class AccountChannel {
       .filter(({ id }) => offeredBy(ledger, id).length > 0)
       .findIndex(({ id }) => id === device.id);
     if (place < 0 || this.#isClosed) return;
-    const isOwed = this.board.owesKey(this.#secret);
+    const hasOpenRequest = this.board.owesKey(this.#secret);
     const delay = this.board.lacksNotice(this.#secret) ? REPEATS_AFTER : ROTATES_AFTER;
-    const epoch = time.epoch() + (isOwed ? ANSWERS_AFTER : delay) + place * NEXT_AFTER;
-    if (this.#timer !== undefined && !(isOwed && epoch < this.#timer.epoch)) return;
+    const epoch = time.epoch() + (hasOpenRequest ? ANSWERS_AFTER : delay) + place * NEXT_AFTER;
+    if (this.#timer !== undefined && !(hasOpenRequest && epoch < this.#timer.epoch)) return;
     this.#timer?.cancel();
     const cancel = time.at(epoch, () => {
       this.#timer = undefined;
       // Wait until the relay has been read. It may hold an announcement that this device has not
       // seen, and nobody would find one written offline.
       if (!relay.isConnected() || !this.storedSets.isCurrent) this.#scheduleAnnouncement();
-      else this.#inTurn(() => this.#announce()).catch(this.#options.onError);
+      else this.#serially(() => this.#announce()).catch(this.#options.onError);
     });
     this.#timer = { epoch, cancel };
   }
@@ -314,9 +322,9 @@ export class AccountChannel {
   }
 
   /**
-   * Posts the proof of a removal without votes in the old channel, for offline members. The
-   * messages are permanent, since nobody will refill that mailbox. An Automerge mailbox needs none,
-   * since it never expires.
+   * After a removal without votes (a recovery or a lost device), posts the events that prove it in
+   * the old channel, for offline members. The messages are permanent, since nobody posts there
+   * again once they expire. An Automerge mailbox needs no such copy, since it never expires.
    */
   #postRemovalProof(): void {
     const { relay, ledger, device } = this.#options;

@@ -41,8 +41,9 @@ export interface BoardOptions {
 }
 
 /**
- * The highest serial of an announcement that is posted again, which takes that many copies. A
- * higher one implies junk on the board.
+ * The highest serial of an announcement that is posted again after the relay has lost it. An
+ * announcement's `serial` is the number of announcements that its author had seen, and reposting
+ * takes that many copies. A higher serial implies junk on the board.
  */
 const MAX_REPEATS = 64;
 
@@ -53,15 +54,17 @@ export class Board {
   readonly relayChannel: RelayChannel;
   readonly #log: RelayLog;
   readonly #lastNotice: BoardOptions["lastNotice"];
-  #saved: ChannelNotice | undefined;
-  readonly #notices: ChannelNotice[] = [];
+  #savedAnnouncement: ChannelNotice | undefined;
+  readonly #announcements: ChannelNotice[] = [];
+  /** Copies of an announced key that a guardian has sealed to the new device of a recovery. */
   readonly #forwards: ChannelNotice[] = [];
+  /** The requests for the current channel key that members have posted. */
   readonly #requests: KeyRequest[] = [];
   /**
    * The temporary sealing keys of this device's requests for the channel key, by the number of
    * former members.
    */
-  readonly #requested = new Map<number, { readonly name: string; readonly secret: Uint8Array }>();
+  readonly #ownRequests = new Map<number, { readonly name: string; readonly secret: Uint8Array }>();
   readonly #isSigned = new Map<ChannelNotice, boolean>();
   /** Hashes of the ledger events that are on the board. */
   readonly #posted = new Set<string>();
@@ -86,7 +89,7 @@ export class Board {
         const notice = readNotice(opened);
         const request = readKeyRequest(opened);
         const forward = readForward(opened);
-        if (notice !== undefined) this.#notices.push(notice);
+        if (notice !== undefined) this.#announcements.push(notice);
         else if (request !== undefined) this.#requests.push(request);
         else if (forward !== undefined) this.#forwards.push(forward);
         else events.push(opened);
@@ -104,14 +107,14 @@ export class Board {
   async nextSecret(from: ChannelSecret): Promise<ChannelSecret | undefined> {
     for (; this.#unstored[0] !== undefined; this.#unstored.shift())
       this.#reader.ledger.receive(this.#unstored[0], []);
-    const announcement = this.#noticeInForce(from);
+    const announcement = this.#announcementInForce(from);
     if (announcement === undefined) return undefined;
     if (announcesKey(announcement, from)) {
       this.#save(announcement);
       return undefined;
     }
     for (const one of [announcement, ...this.#forwardsOf(announcement)]) {
-      const key = await openNotice(one, this.#reader, this.#requested.get(announcement.left));
+      const key = await openNotice(one, this.#reader, this.#ownRequests.get(announcement.left));
       if (key !== undefined) return { roomKey: key, left: announcement.left, boardKey: this.#key };
     }
     return undefined;
@@ -123,7 +126,7 @@ export class Board {
    */
   hasMovedFrom(kept: ChannelSecret): boolean {
     const { ledger, device } = this.#reader;
-    const announcement = this.#noticeInForce(kept);
+    const announcement = this.#announcementInForce(kept);
     return (
       announcement !== undefined &&
       !announcesKey(announcement, kept) &&
@@ -132,24 +135,24 @@ export class Board {
   }
 
   /**
-   * Returns the voters that have announced a rotation for a removal that this device has not
-   * adopted.
+   * Returns the ids of the voters that have announced a key for a removal that this device's ledger
+   * does not show yet.
    */
   aheadOfDevice(): readonly string[] {
     const removedCount = this.#reader.ledger.state.constitution.former.length;
-    const later = this.#notices.filter(
+    const later = this.#announcements.filter(
       (announcement) => announcement.left > removedCount && this.#isByVoter(announcement),
     );
     return [...new Set(later.map(({ from }) => from))];
   }
 
   /**
-   * Returns the latest announcement for a removal that this device has not adopted. Its author is
-   * not verified.
+   * Returns the latest announcement for a removal that this device's ledger does not show yet. Its
+   * author is not verified.
    */
   laterNotice(): ChannelNotice | undefined {
     const removedCount = this.#reader.ledger.state.constitution.former.length;
-    return this.#notices
+    return this.#announcements
       .filter(({ left }) => left > removedCount)
       .toSorted((a, b) => b.left - a.left || b.serial - a.serial)[0];
   }
@@ -164,7 +167,7 @@ export class Board {
     const key = await openNotice(
       announcement,
       this.#reader,
-      this.#requested.get(announcement.left),
+      this.#ownRequests.get(announcement.left),
     );
     if (key === undefined) await this.#request(announcement.left);
     return key;
@@ -172,7 +175,7 @@ export class Board {
 
   /** Returns true if this device has asked for the current channel key, and still lacks it. */
   awaitsKey(kept: ChannelSecret): boolean {
-    return this.#requested.size > 0 && this.hasMovedFrom(kept);
+    return this.#ownRequests.size > 0 && this.hasMovedFrom(kept);
   }
 
   /**
@@ -181,8 +184,8 @@ export class Board {
    */
   hasReplacedKey(kept: ChannelSecret): boolean {
     return (
-      this.#noticeInForce(kept)?.from === this.#reader.device.id &&
-      this.#notices.some(
+      this.#announcementInForce(kept)?.from === this.#reader.device.id &&
+      this.#announcements.some(
         (announcement) =>
           announcement.left === kept.left &&
           !announcesKey(announcement, kept) &&
@@ -198,35 +201,38 @@ export class Board {
     const left = ledger.state.constitution.former.length;
     // A recovery's new device also posts its latest sealing key here, since a guardian that has
     // left the old channel may lack it.
-    if (!this.#requested.has(left) && isNewcomer(ledger, device.id))
-      this.#post(this.#lastOffer(device.id));
+    if (!this.#ownRequests.has(left) && isNewcomer(ledger, device.id))
+      this.#post(this.#lastSealingKeyEvent(device.id));
     await this.#request(left);
   }
 
   async #request(left: number): Promise<void> {
-    if (this.#requested.has(left)) return;
+    if (this.#ownRequests.has(left)) return;
     const secret = this.#reader.device.random(32);
     const key = await sealingKeyOf(secret);
-    this.#requested.set(left, { secret, name: nameOfKey(key) });
+    this.#ownRequests.set(left, { secret, name: nameOfKey(key) });
     this.#log.append(
       this.relayChannel.seal(makeKeyRequest(this.#reader, this.#requests.length, key, left)),
     );
   }
 
   /**
-   * Returns true if no announcement is needed: no removed member knows the channel key, and it is
-   * sealed to every member that has posted a sealing key or a request.
+   * Returns true if no announcement is needed. That is so if no member was ever removed. Otherwise
+   * `kept` must be the announced key for the latest removal, and be sealed to every member that has
+   * posted a sealing key or a request on the board.
    */
   isSettled(kept: ChannelSecret): boolean {
     const { ledger } = this.#reader;
     const { members, former } = ledger.state.constitution;
     if (former.length === 0) return true;
-    const announcement = this.#noticeInForce(kept);
+    const announcement = this.#announcementInForce(kept);
     if (announcement?.left !== former.length || !announcesKey(announcement, kept)) return false;
     return (
       this.#answersAllRequests(announcement) &&
       members
-        .filter(({ id }) => this.#lastOffer(id).some(({ hash }) => this.#posted.has(hash)))
+        .filter(({ id }) =>
+          this.#lastSealingKeyEvent(id).some(({ hash }) => this.#posted.has(hash)),
+        )
         .every(({ id }) =>
           announcement.boxes.some(({ key }) => key === offeredBy(ledger, id)[0]?.name),
         )
@@ -240,15 +246,15 @@ export class Board {
    */
   async write(kept: ChannelSecret): Promise<void> {
     const { ledger, device } = this.#reader;
-    this.#post(this.#lastOffer(device.id));
+    this.#post(this.#lastSealingKeyEvent(device.id));
     this.postMembership();
     const { voters, former } = ledger.state.constitution;
     if (ledger.state.member(device.id)?.kind === "guardian") await this.#forward(kept);
-    if (!voters.some(({ id }) => id === device.id)) return this.#repeatNotice(kept);
+    if (!voters.some(({ id }) => id === device.id)) return this.#repeatAnnouncement(kept);
     const key = kept.left === former.length ? kept.roomKey : device.random(CHANNEL_KEY_BYTES);
     const notice = await makeNotice(
       this.#reader,
-      this.#notices.length,
+      this.#announcements.length,
       key,
       requesters(this.#reader, this.#requests),
     );
@@ -269,7 +275,7 @@ export class Board {
    */
   lacksNotice(kept: ChannelSecret): boolean {
     const { former } = this.#reader.ledger.state.constitution;
-    return kept.left === former.length && this.#noticeInForce(kept) === undefined;
+    return kept.left === former.length && this.#announcementInForce(kept) === undefined;
   }
 
   /**
@@ -278,7 +284,7 @@ export class Board {
    */
   owesKey(kept: ChannelSecret): boolean {
     const { former } = this.#reader.ledger.state.constitution;
-    const announcement = this.#noticeInForce(kept);
+    const announcement = this.#announcementInForce(kept);
     return (
       announcement?.left === former.length &&
       announcesKey(announcement, kept) &&
@@ -288,11 +294,11 @@ export class Board {
 
   /**
    * As a guardian, forwards the channel key once to each new device of a recovery that requests it.
-   * Any other requester may be a device that the announcer has removed.
+   * Other requesters get nothing, since the announcement's author may have removed them.
    */
   async #forward(kept: ChannelSecret): Promise<void> {
     const { ledger, device } = this.#reader;
-    const announcement = this.#noticeInForce(kept);
+    const announcement = this.#announcementInForce(kept);
     if (announcement === undefined || !this.owesKey(kept)) return;
     const sent = this.#forwardsOf(announcement).flatMap(({ from, boxes }) =>
       from === device.id ? boxes : [],
@@ -321,26 +327,26 @@ export class Board {
   }
 
   #save(announcement: ChannelNotice): void {
-    if (announcement === this.#saved) return;
+    if (announcement === this.#savedAnnouncement) return;
     const encoded = encode(announcement);
     if (!equalBytes(encoded, this.#lastNotice?.load()?.encoded ?? new Uint8Array()))
       this.#lastNotice?.save({ encoded });
-    this.#saved = announcement;
+    this.#savedAnnouncement = announcement;
   }
 
   /**
    * Posts the stored announcement again if the relay has lost it. This is for members without a
    * vote, which cannot sign a new one.
    */
-  #repeatNotice(kept: ChannelSecret): void {
+  #repeatAnnouncement(kept: ChannelSecret): void {
     const encoded = this.#lastNotice?.load()?.encoded;
     const announcement = encoded && readNotice(encoded);
     if (encoded === undefined || announcement === undefined || announcement.serial > MAX_REPEATS)
       return;
-    if (!announcesKey(announcement, kept) || this.#noticeInForce(kept) !== undefined) return;
+    if (!announcesKey(announcement, kept) || this.#announcementInForce(kept) !== undefined) return;
     // Post several copies, since an announcement is valid only if the board has more announcements
     // than its serial.
-    for (let count = this.#notices.length; count <= announcement.serial; count += 1)
+    for (let count = this.#announcements.length; count <= announcement.serial; count += 1)
       this.#log.append(this.relayChannel.seal(encoded));
   }
 
@@ -349,7 +355,7 @@ export class Board {
       if (!this.#posted.has(hash)) this.#log.append(this.relayChannel.seal(bytes));
   }
 
-  #lastOffer(id: string): readonly SignedEvent[] {
+  #lastSealingKeyEvent(id: string): readonly SignedEvent[] {
     const { ledger } = this.#reader;
     return recentEvents(ledger, {
       session: ledger.account,
@@ -359,12 +365,13 @@ export class Board {
   }
 
   /**
-   * Returns the valid announcement in force, which is the latest for the latest removal that this
-   * device knows of. All members choose the same one.
+   * Returns the announcement that members follow. Of those signed by a voter, it is the one with
+   * the highest `left`, and then the highest `serial`. Announcements for removals that this
+   * device's ledger does not show are ignored.
    */
-  #noticeInForce(from: ChannelSecret): ChannelNotice | undefined {
+  #announcementInForce(from: ChannelSecret): ChannelNotice | undefined {
     const removedCount = this.#reader.ledger.state.constitution.former.length;
-    return this.#notices
+    return this.#announcements
       .filter(({ left }) => left === removedCount || (from.left < left && left < removedCount))
       .toSorted(
         (a, b) => b.left - a.left || b.serial - a.serial || (a.commitment < b.commitment ? -1 : 1),
@@ -384,7 +391,7 @@ export class Board {
     const author = authors.find(({ id }) => id === announcement.from);
     // Reject a serial beyond the number of announcements. Otherwise one with the maximum serial
     // could never be superseded.
-    if (author === undefined || announcement.serial >= this.#notices.length) return false;
+    if (author === undefined || announcement.serial >= this.#announcements.length) return false;
     return getOrMake(this.#isSigned, announcement, () =>
       isSignedWith(author.signingKey, announcement, this.#reader),
     );

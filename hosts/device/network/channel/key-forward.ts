@@ -21,8 +21,9 @@ export function isNewcomer({ state }: Ledger, id: string): boolean {
 }
 
 /**
- * Builds a message that forwards the channel key to a requester. It is also sealed to the
- * requester's last offered key, since a request's temporary key does not survive a restart.
+ * Builds a message that forwards the channel key to a requester. The key is sealed both to the
+ * request's temporary key, which does not survive a restart, and to the last sealing key that the
+ * requester has published on the ledger.
  */
 export async function makeForward(
   reader: NoticeReader,

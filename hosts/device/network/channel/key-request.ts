@@ -18,6 +18,7 @@ export interface KeyRequest {
   readonly left: number;
   /** Orders one device's requests. Only the one with the highest serial counts. */
   readonly serial: number;
+  /** A temporary public key, to which the channel key is to be sealed. */
   readonly key: Uint8Array;
   readonly signature: Uint8Array;
 }

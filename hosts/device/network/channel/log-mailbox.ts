@@ -27,6 +27,10 @@ export interface LogMailboxOptions {
   /** This device's id. */
   readonly device: string;
   readonly time: TimeSource;
+  /**
+   * Stores the read cursor and the events still to be posted, so that a restart continues from
+   * there.
+   */
   readonly positions?: PositionStore;
   /**
    * Returns true while a restored device is catching up. It then only reads, since a mailbox
@@ -40,13 +44,13 @@ export interface LogMailboxOptions {
   readonly onError: (error: unknown) => void;
 }
 
-/**
- * Epochs before posting another device's event, which its author usually posts first. The constants
- * below are also in epochs.
- */
+/** Epochs before posting another device's event, which its author usually posts first. */
 const OTHERS_AFTER = 5;
+/** Epochs before posting events again that the relay may have lost. */
 const REFILL_AFTER = 3;
+/** The least number of epochs between two periodic saves of the read position. */
 const SAVE_EVERY = 10;
+/** The least number of epochs between two refill requests. */
 const REQUEST_EVERY = 30;
 
 /**
@@ -98,7 +102,7 @@ export class LogMailbox {
   readonly #logs: LogClient;
   readonly #options: LogMailboxOptions;
   readonly #channel: string;
-  readonly #request: Uint8Array;
+  readonly #refillRequest: Uint8Array;
   readonly #outbox: MailboxOutbox;
   readonly #reportNewer: (bytes: Uint8Array | undefined) => void;
   readonly #unsubscribe: () => void;
@@ -106,14 +110,17 @@ export class LogMailbox {
    * Hashes of mailbox events that the ledger cannot admit yet and holds only in memory. The saved
    * cursor stays before them.
    */
-  readonly #waiting = new Set<string>();
+  readonly #notYetAdmitted = new Set<string>();
   #cursor: string;
   /** The cursor to save: the latest one up to which the ledger has stored every event. */
   #safeCursor: string;
+  /**
+   * True if this device reads the log from its start, and has not come across a refill request yet.
+   */
   #needsRefill = false;
-  #isCurrent = false;
-  #isChecking = false;
-  #isDirty = false;
+  #hasReadToEnd = false;
+  #awaitsCheckAnswer = false;
+  #hasUnsavedPosition = false;
   #savedAt = -Infinity;
   #requestedAt = -Infinity;
   #stopReading: (() => void) | undefined;
@@ -125,7 +132,7 @@ export class LogMailbox {
     this.#logs = logs;
     this.#options = options;
     this.#channel = relayChannel.document("events");
-    this.#request = refillRequest(relayChannel);
+    this.#refillRequest = refillRequest(relayChannel);
     this.#reportNewer = newerReporter("a message stored at the relay", onError);
     this.#outbox = new MailboxOutbox({
       ...options,
@@ -138,7 +145,7 @@ export class LogMailbox {
     for (const hash of unposted ?? [])
       this.#queueForPosting(hash, ledger.find(hash)?.author === device);
     this.#unsubscribe = ledger.subscribe(({ hash, author, step }) => {
-      if (!this.#waiting.delete(hash)) this.#queueForPosting(hash, author === device);
+      if (!this.#notYetAdmitted.delete(hash)) this.#queueForPosting(hash, author === device);
       if (author === device && recordStep(step)?.kind === "aborted")
         void Promise.resolve().then(() => this.#sendAbort());
       this.#changed();
@@ -151,13 +158,13 @@ export class LogMailbox {
    * expired, and a refill is needed.
    */
   get state(): "loading" | "incomplete" | "loaded" {
-    if (!this.#isCurrent) return "loading";
+    if (!this.#hasReadToEnd) return "loading";
     return this.#needsRefill ? "incomplete" : "loaded";
   }
 
   /** True if the relay may hold messages that have not been applied. */
   get isBehind(): boolean {
-    return this.#isChecking || !this.#isCurrent;
+    return this.#awaitsCheckAnswer || !this.#hasReadToEnd;
   }
 
   /** Reads again from the cursor. The relay answers a new read even if it has nothing new. */
@@ -165,7 +172,7 @@ export class LogMailbox {
     if (this.#isClosed) return;
     this.#stopReading?.();
     this.#stopReading = undefined;
-    this.#isChecking = true;
+    this.#awaitsCheckAnswer = true;
     this.#read();
   }
 
@@ -176,7 +183,7 @@ export class LogMailbox {
   flush(): void {
     if (this.#isClosed || this.#options.isRestoring?.() === true) return;
     this.#outbox.flush(this.fresh);
-    if (this.#isCurrent) this.#outbox.flush(new Set(this.#outbox.due.keys()));
+    if (this.#hasReadToEnd) this.#outbox.flush(new Set(this.#outbox.due.keys()));
     this.#save();
   }
 
@@ -203,8 +210,9 @@ export class LogMailbox {
   }
 
   /**
-   * Schedules the acknowledged events that have not been read back for sending again. The delay
-   * lets a later page deliver them, since this page may predate their commit.
+   * Queues events again that the relay has acknowledged, but that are missing from the log although
+   * it has been read to its end. They are sent after a delay, since the last page may have been
+   * read just before they were committed.
    */
   #requeueUnread(): void {
     const epoch = this.#options.time.epoch() + REFILL_AFTER;
@@ -212,6 +220,10 @@ export class LogMailbox {
     this.#outbox.unread.clear();
   }
 
+  /**
+   * Treats the log as possibly incomplete: a refill is needed, and all of the ledger's events are
+   * queued for posting.
+   */
   #startOver(): void {
     this.#needsRefill = true;
     this.#requestedAt = -Infinity;
@@ -243,12 +255,12 @@ export class LogMailbox {
         // The disk may be full. Stop reading, so that the next tick reads this page again.
         this.#stopReading?.();
         this.#stopReading = undefined;
-        this.#isCurrent = false;
+        this.#hasReadToEnd = false;
         this.#wake();
         if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
         this.#options.ledger.refuse("NotStored", error.message);
       } finally {
-        if (this.#isCurrent || this.#stopReading === undefined) this.#options.onLoaded();
+        if (this.#hasReadToEnd || this.#stopReading === undefined) this.#options.onLoaded();
       }
     });
   }
@@ -260,7 +272,7 @@ export class LogMailbox {
   #receive({ messages, cursor, isGap, isCurrent }: LogPage): void {
     const { ledger } = this.#options;
     if (isGap) this.#startOver();
-    const events = messages.flatMap((message) => this.#open(message));
+    const events = messages.flatMap((message) => this.#decodeMessage(message));
     // Mark the events as known to all members, who read the mailbox themselves, so that they are
     // not forwarded.
     if (events.length > 0)
@@ -273,22 +285,27 @@ export class LogMailbox {
       this.#outbox.due.delete(hash);
       this.#outbox.unread.delete(hash);
       this.fresh.delete(hash);
-      this.#waiting.add(hash);
+      this.#notYetAdmitted.add(hash);
     }
-    for (const hash of this.#waiting) if (!waiting.has(hash)) this.#waiting.delete(hash);
+    for (const hash of this.#notYetAdmitted)
+      if (!waiting.has(hash)) this.#notYetAdmitted.delete(hash);
     if (isCurrent) this.#requeueUnread();
     this.#cursor = cursor;
-    this.#isCurrent = isCurrent;
-    this.#isChecking = false;
+    this.#hasReadToEnd = isCurrent;
+    this.#awaitsCheckAnswer = false;
     if (!isCurrent && messages.length > 0) this.#options.onPiece?.();
-    if (this.#waiting.size === 0 && events.length > 0) this.#safeCursor = cursor;
-    this.#isDirty ||= messages.length > 0;
+    if (this.#notYetAdmitted.size === 0 && events.length > 0) this.#safeCursor = cursor;
+    this.#hasUnsavedPosition ||= messages.length > 0;
     this.#requestRefill();
     this.#wake();
   }
 
-  #open(message: Uint8Array): readonly Uint8Array[] {
-    if (equalBytes(message, this.#request)) {
+  /**
+   * Returns the events in a message. A refill request has none, and queues all of the ledger's
+   * events for posting.
+   */
+  #decodeMessage(message: Uint8Array): readonly Uint8Array[] {
+    if (equalBytes(message, this.#refillRequest)) {
       this.#needsRefill = false;
       this.#queueAllEvents();
       return [];
@@ -309,12 +326,12 @@ export class LogMailbox {
       return;
     this.#requestedAt = time.epoch();
     this.#logs
-      .append(this.#channel, this.#request)
+      .append(this.#channel, this.#refillRequest)
       .catch((error: unknown) => this.#outbox.refused(error));
   }
 
   #changed(): void {
-    this.#isDirty = true;
+    this.#hasUnsavedPosition = true;
     this.#wake();
   }
 
@@ -329,19 +346,22 @@ export class LogMailbox {
     this.#read();
     // Without a connection, stop ticking. The first page of the next connection wakes the mailbox
     // again.
-    if (!this.#logs.isConnected()) this.#isCurrent = false;
+    if (!this.#logs.isConnected()) this.#hasReadToEnd = false;
     if (isRestoring?.() === true) return this.#wake();
     this.#requestRefill();
     if (this.state === "loaded") this.#outbox.send();
-    if (this.#isDirty && time.epoch() >= this.#savedAt + SAVE_EVERY) this.#save();
-    if (this.#isDirty || (this.#isCurrent && (this.#needsRefill || this.#outbox.due.size > 0)))
+    if (this.#hasUnsavedPosition && time.epoch() >= this.#savedAt + SAVE_EVERY) this.#save();
+    if (
+      this.#hasUnsavedPosition ||
+      (this.#hasReadToEnd && (this.#needsRefill || this.#outbox.due.size > 0))
+    )
       this.#wake();
   }
 
   #save(): void {
     const { ledger, time, positions } = this.#options;
     const unposted = [...this.#outbox.due.keys(), ...this.#outbox.unread];
-    this.#isDirty = false;
+    this.#hasUnsavedPosition = false;
     this.#savedAt = time.epoch();
     if (this.#safeCursor !== "" && !this.#needsRefill && unposted.length <= MAX_UNPOSTED)
       positions?.save(positionOf(ledger, this.#safeCursor, unposted));

@@ -29,8 +29,9 @@ export class MailboxOutbox {
   /** Maps the hash of each queued event to the epoch from which it is to be sent. */
   readonly due: Map<string, number> = new Map();
   /**
-   * Hashes of the events that were acknowledged but not yet read back. They lie beyond the cursor,
-   * so no gap would show that the relay has lost them.
+   * Hashes of the events that the relay has acknowledged, but that this device has not yet seen in
+   * the log. The relay reports a loss only at the read cursor, and these events lie beyond it, so
+   * the mailbox must check that they arrive.
    */
   readonly unread: Set<string> = new Set();
   readonly #options: OutboxOptions;

@@ -26,7 +26,10 @@ export interface MailboxOptions {
   readonly time: TimeSource;
   /** Called for the first message in a newer format. */
   readonly onError?: (error: unknown) => void;
-  /** Called for each older message, until the mailbox has caught up. */
+  /**
+   * Called for each message with events from before this connection, until the mailbox has caught
+   * up.
+   */
   readonly onPiece?: () => void;
 }
 
@@ -43,10 +46,11 @@ const MAX_MESSAGES_PER_DOCUMENT = 128;
 const OWN_AFTER = 1;
 const OTHERS_AFTER = 5;
 /**
- * Automerge does not signal when a document is complete. This many epochs without older messages
- * are taken to mean that, or `QUIET_IF_EMPTY` if none has arrived.
+ * Automerge does not signal when a document has fully arrived. It counts as complete after this
+ * many epochs without events from before this connection, or after `QUIET_IF_EMPTY` if nothing has
+ * arrived.
  */
-const QUIET = 2;
+const QUIET_EPOCHS = 2;
 const QUIET_IF_EMPTY = 5;
 
 export class Mailbox {
@@ -70,19 +74,19 @@ export class Mailbox {
   readonly #unstored: (readonly Uint8Array[])[] = [];
   readonly #unsubscribe: () => void;
   /** The last epoch in which a message brought new events, or the relay was disconnected. */
-  #readAt = -1;
+  #lastActivityAt = -1;
   /** Sends the last posted message again, directly and without waiting for Automerge's sync. */
   #sendLast: () => void = () => undefined;
   #cancelTimer: () => void = () => undefined;
-  /** True once the last document has delivered a message. */
+  /** True once the last document has delivered a message besides its initial one. */
   isLoaded = false;
   /**
-   * The epoch of the connection or of the last old message. It is cleared once the mailbox has
-   * caught up.
+   * The epoch of the connection, or of the last message with events from before it. It is cleared
+   * once the mailbox has caught up.
    */
   #quietSince: number | undefined;
   #connectedAt = 0;
-  #isAwake = false;
+  #hasTickScheduled = false;
   #isClosed = false;
 
   /** @param fresh hashes of this device's events that the relay cannot have yet */
@@ -101,7 +105,7 @@ export class Mailbox {
   /** Returns true if messages that were stored before this connection may still be arriving. */
   isBehind(): boolean {
     if (this.#quietSince === undefined) return false;
-    if (this.#epochAfter(0) < this.#quietSince + (this.isLoaded ? QUIET : QUIET_IF_EMPTY))
+    if (this.#epochAfter(0) < this.#quietSince + (this.isLoaded ? QUIET_EPOCHS : QUIET_IF_EMPTY))
       return true;
     this.#quietSince = undefined;
     return false;
@@ -138,10 +142,11 @@ export class Mailbox {
 
   /** Schedules a tick for the next epoch, if there is something to post or to store. */
   #wake(): void {
-    if (this.#isAwake || this.#isClosed || this.#due.size + this.#unstored.length === 0) return;
-    this.#isAwake = true;
+    if (this.#hasTickScheduled || this.#isClosed || this.#due.size + this.#unstored.length === 0)
+      return;
+    this.#hasTickScheduled = true;
     this.#cancelTimer = this.#options.time.at(this.#epochAfter(1), () => {
-      this.#isAwake = false;
+      this.#hasTickScheduled = false;
       this.#store();
       this.#post(this.#dueNow());
       this.#wake();
@@ -169,7 +174,7 @@ export class Mailbox {
     const events = readBatch(opened);
     if (events === undefined) return this.#reportNewer(opened);
     const hashes = events.map(eventHash);
-    if (hashes.some((hash) => !this.#posted.has(hash))) this.#readAt = this.#epochAfter(0);
+    if (hashes.some((hash) => !this.#posted.has(hash))) this.#lastActivityAt = this.#epochAfter(0);
     for (const hash of hashes) this.#markPosted(hash);
     this.#unstored.push(events);
     this.#store();
@@ -212,9 +217,9 @@ export class Mailbox {
    */
   *#dueNow(): Iterable<string> {
     const now = this.#epochAfter(0);
-    if (!this.#options.relay.isConnected()) this.#readAt = now;
+    if (!this.#options.relay.isConnected()) this.#lastActivityAt = now;
     yield* this.#fresh;
-    if (now - this.#readAt < OTHERS_AFTER) return;
+    if (now - this.#lastActivityAt < OTHERS_AFTER) return;
     for (const [hash, epoch] of this.#due) if (epoch <= now) yield hash;
   }
 

@@ -43,6 +43,10 @@ export class Mailboxes {
     else this.#log = new LogMailbox(logs, options);
   }
 
+  /**
+   * The progress of reading. It is the log mailbox's state, unless that has loaded and Automerge is
+   * in use too. `empty` means that the Automerge mailbox has sent nothing yet.
+   */
   get state(): LogMailbox["state"] | "empty" {
     const state = this.#log?.state;
     if (state !== undefined && (state === "loading" || this.#automerge === undefined)) return state;

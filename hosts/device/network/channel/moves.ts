@@ -21,6 +21,7 @@ interface Move {
   readonly serial: number;
   /** A hash of the old relay's URL. */
   readonly from: string;
+  /** The new relay's URL. */
   readonly to: string;
   readonly signature: Uint8Array;
 }
@@ -74,8 +75,8 @@ export class Moves {
       moves.some(
         ({ kind, serial, to }) => kind === wanted && serial === last.serial && to === last.to,
       );
-    // If this relay has both the departure and the arrival, the two URLs lead to the same relay. A
-    // device that uses a third URL keeps it.
+    // A device normally follows a departure. If this relay has the arrival too, the old and new
+    // URLs lead to the same relay. Then only a device at a URL that was moved away from switches.
     const applies = !has("arrival") || moves.some(({ from }) => from === hashUrl(url));
     return has("departure") && applies ? last.to : undefined;
   }

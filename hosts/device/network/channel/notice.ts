@@ -1,7 +1,7 @@
 /**
  * The announcement (notice) of a new relay channel key, after a member that knew the old key has
- * been removed. The new key is sealed to each member's last offered sealing key, whose secret a
- * device keeps however long it is offline.
+ * been removed. Each member publishes (*offers*) sealing keys on the ledger. The new key is sealed
+ * to each member's latest one, whose secret a device keeps however long it is offline.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
@@ -16,6 +16,7 @@ import { bytes, fits, integer, list, record, text } from "../../../../runtime/sc
 import { offeredBy } from "../../../../runtime/session/sealing/offers.ts";
 import { CHANNEL_KEY_BYTES } from "../../transport/place.ts";
 
+/** The new channel key, encrypted to one recipient. */
 interface Box {
   /**
    * The recipient's device id. `key` is the name of the sealing key that this box is encrypted to.
@@ -50,7 +51,7 @@ const MAX_BOXES = 64;
  * The name of the sealing key that derives from a device's identity, so that every backup of the
  * device has it.
  */
-const OWN = "identity";
+const IDENTITY_KEY_NAME = "identity";
 const LIMITS = { maxBytes: 1 << 17, maxDepth: 4 };
 const notice = record<ChannelNotice>({
   from: text({ max: 64 }),
@@ -98,7 +99,13 @@ export async function makeNotice(
   // restore from an older backup.
   const own =
     voters.length === 1
-      ? [{ to: device.id, key: await sealingKeyOf(ownSecret(device)), name: OWN }]
+      ? [
+          {
+            to: device.id,
+            key: await sealingKeyOf(identitySealingSecret(device)),
+            name: IDENTITY_KEY_NAME,
+          },
+        ]
       : [];
   return sealNotice(reader, { left: former.length, serial }, plaintext, [
     ...offers,
@@ -107,6 +114,9 @@ export async function makeNotice(
   ]);
 }
 
+/**
+ * Returns the member's latest sealing key as a recipient, or an empty list if it has offered none.
+ */
 export function lastOfferOf(ledger: Ledger, to: string): readonly Recipient[] {
   return offeredBy(ledger, to)
     .slice(0, 1)
@@ -158,7 +168,10 @@ export async function openNotice(
   requested?: { readonly name: string; readonly secret: Uint8Array },
 ): Promise<Uint8Array | undefined> {
   const boxes = body.boxes.filter(({ to }) => to === device.id);
-  const known = [requested ?? [], { name: OWN, secret: ownSecret(device) }]
+  const known = [
+    requested ?? [],
+    { name: IDENTITY_KEY_NAME, secret: identitySealingSecret(device) },
+  ]
     .flat()
     .find(({ name }) => boxes.some(({ key }) => key === name));
   const box = boxes.find(({ key }) => key === known?.name) ?? boxes[0];
@@ -166,11 +179,12 @@ export async function openNotice(
   if (box === undefined || secret === undefined) return undefined;
   const aad = aadOf(logId, body, device.id);
   const opened = await open(secret, { info: INFO, aad, sealed: box.sealed }).catch(ignoreInvalid);
-  const isRight = opened?.length === CHANNEL_KEY_BYTES && commitmentTo(opened) === body.commitment;
-  return isRight ? opened : undefined;
+  const matchesCommitment =
+    opened?.length === CHANNEL_KEY_BYTES && commitmentTo(opened) === body.commitment;
+  return matchesCommitment ? opened : undefined;
 }
 
-function ownSecret({ signing, id }: Device): Uint8Array {
+function identitySealingSecret({ signing, id }: Device): Uint8Array {
   return hkdf(signing.secretKey, "aura/notice-key/v1", id, 32);
 }
 

@@ -37,12 +37,12 @@ const ROUND_EPOCHS = 5;
  * A peer that stays silent for this many rounds is dropped. Counting rounds instead of time ignores
  * this device's own suspension.
  */
-const GONE_AFTER = 6;
+const GONE_AFTER_ROUNDS = 6;
 /**
  * Epochs after which a peer that is reported silent counts as absent. Its channel stays open, as it
  * may only be delayed.
  */
-const GRACE = 4;
+const GRACE_EPOCHS = 4;
 /**
  * The most peers tracked, so that an attacker with the channel key cannot exhaust this device's
  * memory.
@@ -53,7 +53,7 @@ const MAX_PEERS = 128;
  * otherwise echo forever.
  */
 const MAX_ATTEMPTS = 2;
-const NAME_BYTES = 16;
+const ADDRESS_BYTES = 16;
 
 /**
  * A message on the topic: a greeting to all peers or to one, a payload for one peer, or the closing
@@ -65,8 +65,9 @@ interface TopicMessage {
   readonly to?: Uint8Array | undefined;
   readonly message?: Uint8Array | undefined;
   /**
-   * True closes the channel. False says that the relay watches the sender; this field is reused
-   * because version 0.2 and earlier drop messages with unknown fields.
+   * A field with two uses. `true` closes the channel between sender and recipient. `false` says
+   * that the relay watches the sender's connection. The second use has no field of its own, because
+   * version 0.2 and earlier drop messages with unknown fields.
    */
   readonly isOver?: boolean | undefined;
   /**
@@ -77,8 +78,8 @@ interface TopicMessage {
 }
 
 const topicMessage = record<TopicMessage>({
-  from: bytes(NAME_BYTES),
-  to: optional(bytes(NAME_BYTES)),
+  from: bytes(ADDRESS_BYTES),
+  to: optional(bytes(ADDRESS_BYTES)),
   message: optional(bytes({ max: 2 * MAX_FRAME_BYTES })),
   isOver: optional(boolean()),
   lost: optional(text()),
@@ -110,22 +111,26 @@ export class PeerDiscovery {
   readonly #ownAddress: Uint8Array;
   readonly #topic: RelayTopic;
   readonly #peers = new Map<string, Peer>();
+  /** The number of channels opened to each peer in the current round. */
   readonly #attempts = new Map<string, number>();
   #greetedAt = 0;
+  /** True if the next round must greet all peers, even if the relay watches this device. */
   #owesGreeting = true;
   #cancelTimer: () => void = () => undefined;
 
   constructor(options: PeerDiscoveryOptions) {
     this.#options = options;
-    this.#ownAddress = options.random(NAME_BYTES);
+    this.#ownAddress = options.random(ADDRESS_BYTES);
     this.#topic = options.relay.topic(options.relayChannel.document("meeting"), {
       address: toHex(this.#ownAddress),
       onMessage: this.#receive,
       onConnect: this.#onConnect,
       notices: this.#notices(),
       onSilence: (ms) => {
-        const left = GONE_AFTER * ROUND_EPOCHS - Math.ceil(ms / (options.time.epochMs ?? 1000));
-        for (const peer of this.#peers.values()) this.#suspect(peer, Math.max(0, left) + GRACE);
+        const left =
+          GONE_AFTER_ROUNDS * ROUND_EPOCHS - Math.ceil(ms / (options.time.epochMs ?? 1000));
+        for (const peer of this.#peers.values())
+          this.#suspect(peer, Math.max(0, left) + GRACE_EPOCHS);
         // Greet now, so that the peers' answers arrive as soon as the stalled connection recovers.
         this.#greet();
       },
@@ -175,8 +180,8 @@ export class PeerDiscovery {
    */
   #recheckPeers(): void {
     for (const peer of this.#peers.values()) {
-      // Start the count at two rounds, since a relay takes one to notice that one of its processes
-      // has died.
+      // Count two silent rounds already, so that the next round greets again unless the peer has
+      // answered. A relay takes a round to notice that one of its processes has died.
       if (peer.isWatched) peer.unheard = 2;
       peer.isWatched = false;
     }
@@ -191,7 +196,7 @@ export class PeerDiscovery {
     this.#attempts.clear();
     for (const peer of this.#peers.values()) {
       if (peer.isWatched && isWatched) peer.unheard = 1;
-      else if (!isCongested && (peer.unheard += 1) > GONE_AFTER) peer.inbox.close();
+      else if (!isCongested && (peer.unheard += 1) > GONE_AFTER_ROUNDS) peer.inbox.close();
       this.#owesGreeting ||= peer.unheard > 2;
     }
     if (this.#owesGreeting || this.#mustGreet()) this.#greet();
@@ -230,11 +235,11 @@ export class PeerDiscovery {
     if (toHex(from) === own || (to !== undefined && toHex(to) !== own)) return;
     const known = this.#peers.get(toHex(from));
     if (lost !== undefined)
-      return known && this.#suspect(known, lost === "silent" ? GRACE : undefined);
+      return known && this.#suspect(known, lost === "silent" ? GRACE_EPOCHS : undefined);
     // Greet from here if the timer is late. A hidden tab's timers fire only once a minute, but its
     // messages arrive on time.
-    const isLate = this.#options.time.epoch() >= this.#greetedAt + 2 * ROUND_EPOCHS;
-    if (isLate && this.#mustGreet()) this.#greet();
+    const isGreetingOverdue = this.#options.time.epoch() >= this.#greetedAt + 2 * ROUND_EPOCHS;
+    if (isGreetingOverdue && this.#mustGreet()) this.#greet();
     else if (this.#isWatched() && to === undefined && known !== undefined)
       this.#publish({ to: from });
     if (isOver === true) return known?.inbox.close();

@@ -7,11 +7,13 @@ import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
 import { votedConstitutions } from "../../../../runtime/membership/voted.ts";
 
-const PROTOCOLS = new Set(["recovery", "resharing", "protected-resharing"]);
+const PROOF_PROTOCOLS = new Set(["recovery", "resharing", "protected-resharing"]);
 
 /**
- * Returns the proof of the removals after the first `left`, or no events if all of those were voted
- * for. Retention never deletes these events.
+ * Returns the events that prove the removals without votes, oldest first. The ledger's retention
+ * never deletes these events.
+ * @param left the number of removals that the reader already knows. The result is empty if every
+ * later removal was voted for
  */
 export function removalProof(ledger: MemoryLedger, left: number): readonly SignedEvent[] {
   const { state } = ledger;
@@ -22,7 +24,7 @@ export function removalProof(ledger: MemoryLedger, left: number): readonly Signe
   const isNeeded = ({ type, session }: SignedEvent): boolean => {
     if (session === ledger.account) return type === "AdoptConstitution";
     const isNote = !EVENT_HASH.test(session);
-    return isNote || PROTOCOLS.has(state.session(session)?.protocol ?? "");
+    return isNote || PROOF_PROTOCOLS.has(state.session(session)?.protocol ?? "");
   };
   return ledger
     .shared()

@@ -27,15 +27,16 @@ export interface SetPosition {
   readonly held: readonly string[];
 }
 
-const NAME_LENGTH = 24;
-const MAX_SAVED = 32_768;
+const SHORT_HASH_LENGTH = 24;
+const MAX_SAVED_HASHES = 32_768;
 
 export const setPosition: Schema<SetPosition> = record<SetPosition>({
   channel: text({ max: 64 }),
   cursor: text({ max: 64 }),
-  held: list(text({ max: NAME_LENGTH }), { max: MAX_SAVED }),
+  held: list(text({ max: SHORT_HASH_LENGTH }), { max: MAX_SAVED_HASHES }),
 });
 
+/** Defines one stored set: which of the ledger's events belong to it, and how its log is kept. */
 export interface SetContents {
   /** The name from which the log's id is derived. */
   readonly name: string;
@@ -44,6 +45,7 @@ export interface SetContents {
    * the key.
    */
   readonly isPermanent: boolean;
+  /** Returns the ledger's events that currently belong to the set. */
   readonly events: () => readonly SignedEvent[];
   /**
    * Returns the epochs within which to check the set again after this event, or `undefined` if the
@@ -77,7 +79,7 @@ export interface StoredSetOptions {
 const OTHERS_AFTER = 15;
 /** The longest backoff, in epochs, at a relay that refuses appends. */
 const MAX_PAUSE = 600;
-/** The log is compacted when it holds this many events more than twice the set. */
+/** The log is compacted when its number of events exceeds twice the set's by more than this. */
 const SLACK = 32;
 
 export class StoredSet {
@@ -97,7 +99,7 @@ export class StoredSet {
    * Hashes of events from the log that the ledger cannot admit yet and holds only in memory. The
    * position is not saved while there are any.
    */
-  readonly #waiting = new Set<string>();
+  readonly #notYetAdmitted = new Set<string>();
   #cursor: string;
   /** The epochs of the first and the last refusal since the last successful append. */
   #refused: { readonly first: number; readonly last: number } | undefined;
@@ -107,7 +109,7 @@ export class StoredSet {
    * True if the relay has lost messages since the last tick. Missing events are then posted at
    * once, since their authors may be offline.
    */
-  #hasLost = false;
+  #relayLostMessages = false;
   #isClosed = false;
 
   constructor(logs: LogClient, contents: SetContents, options: StoredSetOptions) {
@@ -192,18 +194,18 @@ export class StoredSet {
   #receive({ messages, cursor, isGap, isCurrent }: LogPage): void {
     const { ledger, relayChannel, onProgress } = this.#options;
     const members = ledger.state.constitution.members.map(({ id }) => id);
-    if (isGap) this.#forget();
-    this.#hasLost ||= isGap;
+    if (isGap) this.#forgetLogContents();
+    this.#relayLostMessages ||= isGap;
     for (const opened of messages.map((message) => relayChannel.open(message))) {
       const events = readBatch(opened);
       if (events === undefined) this.#reportNewer(opened);
       // An empty batch marks the start of a compaction: the whole set follows, and earlier messages
       // will be deleted.
-      else if (events.length === 0 && !this.#contents.isPermanent) this.#forget();
+      else if (events.length === 0 && !this.#contents.isPermanent) this.#forgetLogContents();
       else ledger.receive(events, members);
       for (const hash of (events ?? []).map(eventHash)) {
         this.#hashesAtRelay.add(shortHash(hash));
-        this.#waiting.add(hash);
+        this.#notYetAdmitted.add(hash);
       }
     }
     this.#cursor = cursor;
@@ -211,9 +213,9 @@ export class StoredSet {
     if (isCurrent) onProgress();
   }
 
-  #forget(): void {
+  #forgetLogContents(): void {
     this.#hashesAtRelay.clear();
-    this.#waiting.clear();
+    this.#notYetAdmitted.clear();
   }
 
   #wake(epochs: number | undefined): void {
@@ -224,6 +226,10 @@ export class StoredSet {
     this.#timer = { epoch, cancel: time.at(epoch, () => this.#tick()) };
   }
 
+  /**
+   * Returns true if this device may append: it is a member, is not restoring, and has read the log
+   * to its end. A set that is not permanent also needs the current channel key.
+   */
   #mayPost(): boolean {
     const { ledger, device, isRestoring, isSuperseded } = this.#options;
     if (!this.isCurrent || this.#isClosed || isRestoring?.() === true) return false;
@@ -255,7 +261,9 @@ export class StoredSet {
     const pause = this.#retryAt(missing) - now;
     if (pause > 0) return this.#wake(pause);
     const dueAt = ({ hash, author }: SignedEvent): number =>
-      this.#hasLost || author === device ? now : (this.#due.get(hash) ?? now + OTHERS_AFTER);
+      this.#relayLostMessages || author === device
+        ? now
+        : (this.#due.get(hash) ?? now + OTHERS_AFTER);
     this.#due = new Map(missing.map((event) => [event.hash, dueAt(event)]));
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device);
     const isBloated =
@@ -263,7 +271,7 @@ export class StoredSet {
     if (isVoter && isBloated && this.#inFlight.size === 0)
       this.#track(events, this.#compactLog(events));
     else this.#post(missing.filter((event) => dueAt(event) <= now));
-    this.#hasLost = false;
+    this.#relayLostMessages = false;
     if (this.#missing(missing).length > 0) this.#wake(OTHERS_AFTER);
     this.#save();
   }
@@ -333,8 +341,13 @@ export class StoredSet {
 
   #save(): void {
     const waiting = new Set(this.#options.ledger.waiting().map(({ hash }) => hash));
-    for (const hash of this.#waiting) if (!waiting.has(hash)) this.#waiting.delete(hash);
-    if (this.#waiting.size > 0 || this.#hashesAtRelay.size > MAX_SAVED || this.#cursor === "")
+    for (const hash of this.#notYetAdmitted)
+      if (!waiting.has(hash)) this.#notYetAdmitted.delete(hash);
+    if (
+      this.#notYetAdmitted.size > 0 ||
+      this.#hashesAtRelay.size > MAX_SAVED_HASHES ||
+      this.#cursor === ""
+    )
       return;
     const position = {
       channel: this.#channel,
@@ -346,5 +359,5 @@ export class StoredSet {
 }
 
 function shortHash(hash: string): string {
-  return hash.slice(0, NAME_LENGTH);
+  return hash.slice(0, SHORT_HASH_LENGTH);
 }

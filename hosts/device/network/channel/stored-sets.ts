@@ -37,14 +37,20 @@ export class StoredSets {
     this.#stopWatching = options.relay.onFallback?.(() => this.close());
   }
 
+  /** True if both logs have been read to their end. */
   get isCurrent(): boolean {
     return this.#all.every(({ isCurrent }) => isCurrent);
   }
 
+  /** True if the relay has every event of both sets. */
   get isComplete(): boolean {
     return this.#all.every(({ isComplete }) => isComplete);
   }
 
+  /**
+   * True if the relay lacks events of a set and has refused the last append, as when the quota is
+   * full.
+   */
   get isRefused(): boolean {
     return this.#all.some(({ isRefused }) => isRefused);
   }
