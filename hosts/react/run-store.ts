@@ -91,10 +91,12 @@ const stores = new WeakMap<Run<unknown>, RunStore>();
 
 /** Returns the run's store, which all components share. */
 export function storeOf(run: Run<unknown> | null | undefined): RunStore {
-  return run === undefined || run === null ? NO_RUN : getOrMake(stores, run, () => follow(run));
+  return run === undefined || run === null
+    ? NO_RUN
+    : getOrMake(stores, run, () => createStore(run));
 }
 
-function follow({ result, "~progress": progress }: Run<unknown>): RunStore {
+function createStore({ result, "~progress": progress }: Run<unknown>): RunStore {
   const changes = new Notifier();
   let state: Snapshot | undefined;
   let ended: Snapshot | undefined;
@@ -112,12 +114,18 @@ function follow({ result, "~progress": progress }: Run<unknown>): RunStore {
   );
   return {
     subscribe: changes.watch,
-    snapshot: () => ended ?? (state ??= stateOf(progress)),
+    snapshot: () => ended ?? (state ??= snapshotInProgress(progress)),
     initial: () => CONNECTING,
   };
 }
 
-function stateOf({ participants, waits, values, open, connection }: RunProgress): Snapshot {
+function snapshotInProgress({
+  participants,
+  waits,
+  values,
+  open,
+  connection,
+}: RunProgress): Snapshot {
   const base = { ...IDLE, ...connection };
   if (participants === undefined) return { ...base, status: "connecting" };
   const [prompt] = open;

@@ -1,6 +1,7 @@
 /**
- * One connection's access to the logs and topics of its credential, shared by the log protocol and
- * Automerge's.
+ * One connection's access to the channels of its credential, shared by the log protocol and
+ * Automerge's. A channel can be used as a *log*, whose messages are stored, or as a *topic*, whose
+ * messages are only forwarded.
  */
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { CLOSE } from "../wire/log-frames.ts";
@@ -19,6 +20,7 @@ export interface Services {
   readonly time: TimeSource;
 }
 
+/** A subscription to a log, which delivers its messages page by page. */
 export interface Reading {
   /** Requests the next page, after a page that did not reach the end of the channel. */
   readonly more: () => void;
@@ -53,6 +55,7 @@ export class Channels {
     );
   }
 
+  /** Deletes messages from a log. `extent` is a range, or the cursor up to which to delete. */
   truncate(
     channel: string,
     extent: string | LogRange,

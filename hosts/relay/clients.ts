@@ -42,6 +42,10 @@ export class Clients {
     this.#inboxes = new Inboxes(options);
   }
 
+  /**
+   * Accepts or refuses a WebSocket upgrade. The URL's path is either a token, or the address of an
+   * *inbox*: a channel to which clients without a token may append.
+   */
   async upgrade(request: IncomingMessage, head: Buffer): Promise<void> {
     const { database, metrics, report, watch, maxConnections } = this.#options;
     const { socket: stream, url = "" } = request;

@@ -8,7 +8,7 @@ import { CLOSE } from "../wire/log-frames.ts";
 /** The handler of one protocol on a connection. */
 export interface Session {
   readonly receive: (bytes: Uint8Array) => void;
-  /** Sends some message, to show a client that is uploading that the relay is alive. */
+  /** Sends any message, to show a client that is uploading that the relay is alive. */
   readonly heartbeat: () => void;
   /** Called every few seconds during a long upload from the client. */
   readonly onBusy?: () => void;
@@ -27,10 +27,13 @@ const BYTES_PER_SECOND = 4 * MIB;
  * processing time too.
  */
 const MIN_COST = 1024;
+/**
+ * The size of a client's requests in progress above which the relay stops reading from its socket.
+ */
 const MAX_UNFINISHED_BYTES = 2 * MIB;
 /**
- * Thresholds of a client's send buffer. As it grows, first pages are delayed, then topic messages
- * are dropped, and then the client is disconnected.
+ * Thresholds of a client's send buffer. Above this one, reads of stored messages wait. From
+ * `LOSSY_BYTES`, topic messages are dropped. Above `MAX_BACKLOG_BYTES`, the client is disconnected.
  */
 const CONGESTED_BYTES = MIB / 8;
 const LOSSY_BYTES = 4 * MIB;
@@ -59,7 +62,7 @@ export class Connection {
   #tasks: Promise<void> = Promise.resolve();
   #onDrain: (() => void) | undefined;
   #unfinishedBytes = 0;
-  #allowance = BURST_BYTES;
+  #bucketBytes = BURST_BYTES;
   #refilledAt: number;
   #cancelRefill: (() => void) | undefined;
   #heardAt: number;
@@ -126,7 +129,10 @@ export class Connection {
     if (!this.isLossy) this.send(bytes);
   }
 
-  /** Runs the connection's reads one at a time, each once the client has taken most of its backlog. */
+  /**
+   * Queues a task, such as a read. The connection's tasks run one at a time, each once the send
+   * buffer is not congested, and not at all after it has closed.
+   */
   whenWritable(task: () => Promise<void>): void {
     const run = async (): Promise<void> => {
       if (this.isCongested) await new Promise<void>((resolve) => (this.#onDrain = resolve));
@@ -174,18 +180,18 @@ export class Connection {
    */
   #watchForSilence(since: number): void {
     const time = this.#time;
-    const ask = (): void => {
+    const pingIfSilent = (): void => {
       if (this.#heardAt > since) return this.#watchForSilence(this.#heardAt);
       const askedAt = time.epoch();
-      const judge = (): void => {
+      const checkAnswer = (): void => {
         // Silence proves nothing while the relay itself has paused reading from the socket.
         if (this.#heardAt < askedAt && !this.#socket.isPaused) this.#session?.onSilent?.();
         this.#watchForSilence(askedAt);
       };
       this.#socket.ping();
-      this.#cancelWatch = time.at(askedAt + ANSWER_WITHIN, judge, "deadline");
+      this.#cancelWatch = time.at(askedAt + ANSWER_WITHIN, checkAnswer, "deadline");
     };
-    this.#cancelWatch = time.at(since + PING_AFTER, ask);
+    this.#cancelWatch = time.at(since + PING_AFTER, pingIfSilent);
   }
 
   #receive(bytes: Uint8Array): void {
@@ -205,13 +211,14 @@ export class Connection {
     if (!this.isOpen) return;
     if (this.#socket.bufferedAmount > MAX_BACKLOG_BYTES) return this.#socket.terminate();
     const now = this.#time.epoch();
-    this.#allowance =
-      Math.min(BURST_BYTES, this.#allowance + (now - this.#refilledAt) * BYTES_PER_SECOND) - bytes;
+    this.#bucketBytes =
+      Math.min(BURST_BYTES, this.#bucketBytes + (now - this.#refilledAt) * BYTES_PER_SECOND) -
+      bytes;
     this.#refilledAt = now;
     this.#cancelRefill?.();
     this.#cancelRefill =
-      this.#allowance < 0 ? this.#time.at(now + 1, () => this.#charge(0)) : undefined;
-    if (this.#allowance < 0 || this.#unfinishedBytes > MAX_UNFINISHED_BYTES) this.#socket.pause();
+      this.#bucketBytes < 0 ? this.#time.at(now + 1, () => this.#charge(0)) : undefined;
+    if (this.#bucketBytes < 0 || this.#unfinishedBytes > MAX_UNFINISHED_BYTES) this.#socket.pause();
     else if (this.#socket.isPaused) this.#socket.resume();
   }
 

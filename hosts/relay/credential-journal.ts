@@ -26,6 +26,10 @@ const VERSION = 1;
  */
 const SPARE_LINES = 1000;
 const sequence = v.pipe(v.number(), v.safeInteger());
+/**
+ * One line of the file: an account's credential, the id of its `database`, and the sequence number
+ * below which its messages were `purged`.
+ */
 const line = v.object({
   version: v.literal(VERSION),
   database: v.string(),
@@ -45,10 +49,11 @@ const TOKEN_FILE = "/token";
 export class CredentialJournal {
   readonly #database: Database;
   readonly #folder: string;
+  /** `serve` in the running relay, and `manage` in a command such as `aura relay revoke`. */
   readonly #use: "serve" | "manage";
   readonly #onError: (error: Error) => void;
-  #id = "";
-  #tokenFile: CredentialRow | undefined;
+  #databaseId = "";
+  #tokenFileLine: CredentialRow | undefined;
   #isBehind = false;
 
   /**
@@ -82,16 +87,16 @@ export class CredentialJournal {
    * @throws ProtocolError `Storage` if the database fails, `Outdated` if a newer release wrote the file
    */
   async reconcile(): Promise<void> {
-    this.#id = (await databaseId(this.#database)) ?? "";
+    this.#databaseId = (await databaseId(this.#database)) ?? "";
     const known = this.#read();
     if (known === undefined) return;
     const stored = await readCredentials(this.#database);
     const tokenLines = await this.#reconcileToken(known, stored);
     const purges = this.#use === "serve" ? known.purges : new Map<string, number>();
     const repeated = await repeatChanges(this.#database, { ...known, purges }, stored);
-    if (repeated > 0) this.#onError(olderThan(this.#path, repeated));
+    if (repeated > 0) this.#onError(restoredDatabaseError(this.#path, repeated));
     const missing = [...stored.accounts.values()]
-      .map((row) => this.#lineOf(row, stored.purges.get(row.name)))
+      .map((row) => this.#toLine(row, stored.purges.get(row.name)))
       .filter((each) => isUnrecorded(each, known));
     if (this.#append([...missing, ...tokenLines])) this.#isBehind = false;
   }
@@ -101,29 +106,42 @@ export class CredentialJournal {
    * messages are to be deleted.
    */
   record(row: CredentialRow, purged?: number): void {
-    this.#append([this.#lineOf(row, purged)]);
+    this.#append([this.#toLine(row, purged)]);
   }
 
   /**
-   * Restores the record of the applied default token if the database is older than the file.
-   * Returns a line to append if the relay has applied a different token since.
+   * Reconciles the hash of the default token that the relay last took from the file `token`. If the
+   * database is older than the journal, the journal's hash is written to the database. Returns a
+   * line to append if the two hashes then differ.
    */
   async #reconcileToken(known: Credentials, stored: Credentials): Promise<readonly Line[]> {
-    const { token_hash: recorded, last_seq = 0 } = this.#tokenFile ?? {};
-    const [later = 0, copy = 0] = [known, stored].map(
+    const { token_hash: recorded, last_seq = 0 } = this.#tokenFileLine ?? {};
+    const [journalSeq = 0, databaseSeq = 0] = [known, stored].map(
       ({ accounts }) => accounts.get(DEFAULT_ACCOUNT)?.last_seq,
     );
-    if (typeof recorded === "string" && copy < later)
+    if (typeof recorded === "string" && databaseSeq < journalSeq)
       await restoreAppliedToken(this.#database, recorded);
     const token_hash = await appliedToken(this.#database);
     if (token_hash === recorded) return [];
-    return [this.#lineOf({ name: TOKEN_FILE, token_hash, quota: null, last_seq: last_seq + 1 })];
+    return [this.#toLine({ name: TOKEN_FILE, token_hash, quota: null, last_seq: last_seq + 1 })];
   }
 
-  #lineOf({ name, token_hash, quota, last_seq }: CredentialRow, purged = 0): Line {
-    return { version: VERSION, database: this.#id, name, token_hash, quota, last_seq, purged };
+  #toLine({ name, token_hash, quota, last_seq }: CredentialRow, purged = 0): Line {
+    return {
+      version: VERSION,
+      database: this.#databaseId,
+      name,
+      token_hash,
+      quota,
+      last_seq,
+      purged,
+    };
   }
 
+  /**
+   * Returns this database's credentials as the journal records them, or `undefined` if the file
+   * cannot be read. The serving relay also compacts a bloated file.
+   */
   #read(): Credentials | undefined {
     const texts = this.#attempt("read", () =>
       existsSync(this.#path) ? readFileSync(this.#path, "utf8").split("\n") : [],
@@ -134,11 +152,11 @@ export class CredentialJournal {
     // the database.
     if (this.#use === "serve" && texts.length > 2 * latest.length + SPARE_LINES)
       this.#attempt("written", () =>
-        writeWhole(nodeFiles, this.#folder, FILE, utf8ToBytes(textOf(latest))),
+        writeWhole(nodeFiles, this.#folder, FILE, utf8ToBytes(serializeLines(latest))),
       );
-    const own = latest.filter(({ database }) => database === this.#id);
+    const own = latest.filter(({ database }) => database === this.#databaseId);
     const accounts = new Map(own.map((each) => [each.name, each]));
-    this.#tokenFile = accounts.get(TOKEN_FILE);
+    this.#tokenFileLine = accounts.get(TOKEN_FILE);
     accounts.delete(TOKEN_FILE);
     return { accounts, purges: new Map(own.map(({ name, purged }) => [name, purged])) };
   }
@@ -151,7 +169,7 @@ export class CredentialJournal {
     const append = (): true => {
       const file = openSync(this.#path, "a", 0o600);
       try {
-        writeFileSync(file, textOf(lines));
+        writeFileSync(file, serializeLines(lines));
         fsyncSync(file);
         nodeFiles.syncFolder(this.#folder);
         return true;
@@ -178,7 +196,7 @@ export class CredentialJournal {
  * Serializes lines. Each begins with a line break, so that a line torn by a crash does not run into
  * the next.
  */
-function textOf(lines: readonly Line[]): string {
+function serializeLines(lines: readonly Line[]): string {
   return lines.map((each) => `\n${JSON.stringify(each)}`).join("");
 }
 
@@ -222,7 +240,7 @@ function isUnrecorded(stored: Line, { accounts, purges }: Credentials): boolean 
   );
 }
 
-function olderThan(path: string, accounts: number): ProtocolError {
+function restoredDatabaseError(path: string, accounts: number): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
     what: `the database was older than ${path}, so the later changes of ${accounts} of its credentials were repeated, including any purge`,

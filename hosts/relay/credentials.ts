@@ -63,10 +63,15 @@ const ISSUE = `
     ${recordChange("$5")}
   WHERE aura_accounts.token_hash IS NULL RETURNING *`;
 
+/**
+ * Callbacks around a credential change, with which the relay can redo the change if a restore from
+ * a backup undoes it.
+ */
 interface ChangeListener {
   /**
-   * Lets the listener repair an unnoticed restore first. Changing a restored row would make it look
-   * current, and hide the changes that it lacks.
+   * Called before each change, so that the listener can first repair a restore from a backup that
+   * it has not noticed. Changing a restored row would make it look current, and hide the changes
+   * that it lacks.
    */
   readonly beforeChange?: () => Promise<unknown>;
   readonly onChange: (row: AccountRow) => unknown;
@@ -108,7 +113,7 @@ export function credentialsIn(
       return token;
     },
     revoke: async (name, options = {}) => {
-      const row = await update(store, name, "token_hash", null);
+      const row = await updateCredential(store, name, "token_hash", null);
       if (options.purge !== true) return;
       // Purge only below this number. If the name is issued again meanwhile, its new messages have
       // higher numbers.
@@ -122,7 +127,7 @@ export function credentialsIn(
       }
     },
     setQuota: async (name, quotaBytes) =>
-      void (await update(store, name, "quota", storedQuota(quotaBytes))),
+      void (await updateCredential(store, name, "quota", storedQuota(quotaBytes))),
     list: async () =>
       (await allAccounts(database)).map((row) => ({
         name: row.name,
@@ -133,7 +138,11 @@ export function credentialsIn(
   };
 }
 
-async function update(
+/**
+ * Sets a credential's quota or token hash, and returns the changed row. If the database is restored
+ * meanwhile, it retries until the row has been repaired or the deadline passes.
+ */
+async function updateCredential(
   { database, clock, listener }: CredentialStore,
   name: string,
   column: "quota" | "token_hash",

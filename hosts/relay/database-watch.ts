@@ -16,6 +16,7 @@ import type { Database } from "./store/database.ts";
 import { databaseId, initSetting, readSetting, writeSetting } from "./store/settings.ts";
 
 export interface WatchListener {
+  /** Called after the credentials have changed, or the database was restored. */
   readonly onChange: () => Promise<void>;
   readonly onRestore: () => void;
   /** Reports a database failure. */
@@ -40,9 +41,13 @@ export class DatabaseWatch {
   readonly #database: Database;
   readonly #journal: CredentialJournal | undefined;
   readonly #listener: WatchListener;
-  #seen: Snapshot | undefined;
+  #lastSnapshot: Snapshot | undefined;
   /** This process's credential changes by account name, kept until a snapshot includes them. */
-  readonly #noted = new Map<string, AccountRow>();
+  readonly #ownChanges = new Map<string, AccountRow>();
+  /**
+   * The purges (deletions of a revoked account's messages) still to run: by account name, the
+   * sequence number below which to delete.
+   */
   readonly #purgesDue = new Map<string, number>();
   #isPurging = false;
   #running: Promise<unknown> = Promise.resolve();
@@ -56,12 +61,16 @@ export class DatabaseWatch {
 
   async start(): Promise<void> {
     await this.#journal?.reconcile();
-    this.#seen = await this.#readSnapshot();
-    this.#resumePurges(this.#seen);
+    this.#lastSnapshot = await this.#readSnapshot();
+    this.#resumePurges(this.#lastSnapshot);
   }
 
+  /**
+   * Remembers a credential change made by this process, so that it can be reapplied after a
+   * restore.
+   */
   note(row: AccountRow): void {
-    this.#noted.set(row.name, row);
+    this.#ownChanges.set(row.name, row);
     this.#journal?.record(row);
   }
 
@@ -71,7 +80,9 @@ export class DatabaseWatch {
    */
   async checkForRestore(): Promise<boolean> {
     const incarnation = await this.#database.incarnation().catch(this.#listener.report);
-    return incarnation !== undefined && (incarnation === this.#seen?.incarnation || this.check());
+    return (
+      incarnation !== undefined && (incarnation === this.#lastSnapshot?.incarnation || this.check())
+    );
   }
 
   /**
@@ -88,14 +99,15 @@ export class DatabaseWatch {
   }
 
   async #check(): Promise<void> {
-    if (this.#seen === undefined) return this.start();
-    const seen = this.#seen;
-    const noted = [...this.#noted];
+    if (this.#lastSnapshot === undefined) return this.start();
+    const seen = this.#lastSnapshot;
+    const noted = [...this.#ownChanges];
     const summary = await this.#summary();
     const incarnation = await this.#database.incarnation();
     if (summary !== seen.summary || incarnation !== seen.incarnation) {
       await this.#compare({ ...seen, accounts: new Map([...seen.accounts, ...noted]) });
-      for (const [name, row] of noted) if (this.#noted.get(name) === row) this.#noted.delete(name);
+      for (const [name, row] of noted)
+        if (this.#ownChanges.get(name) === row) this.#ownChanges.delete(name);
     } else if (this.#journal?.isBehind === true) await this.#journal.reconcile();
     // Run purges in the background, since they may take long and nothing depends on them.
     if (!this.#isPurging) void this.#purge();
@@ -110,13 +122,13 @@ export class DatabaseWatch {
     const isRestored =
       now.incarnation !== before.incarnation ||
       [...now.accounts].some(([name, row]) => isEarlier(row, before.accounts.get(name)));
-    const isAnother = (now.id ?? before.id) !== before.id;
-    if (isRestored && !isAnother) await this.#reapply(before, now);
+    const isDifferentDatabase = (now.id ?? before.id) !== before.id;
+    if (isRestored && !isDifferentDatabase) await this.#reapply(before, now);
     await this.#journal?.reconcile();
-    this.#seen = isRestored
+    this.#lastSnapshot = isRestored
       ? { ...(await this.#readSnapshot()), incarnation: now.incarnation }
       : now;
-    if (isRestored) this.#resumePurges(this.#seen);
+    if (isRestored) this.#resumePurges(this.#lastSnapshot);
     await this.#listener.onChange();
     if (isRestored) this.#listener.onRestore();
   }

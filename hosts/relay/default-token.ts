@@ -71,6 +71,10 @@ export async function appliedToken(database: Database): Promise<string> {
   );
 }
 
+/**
+ * Sets the hash that `appliedToken` returns, after a restore. `defaultToken` changes the
+ * credential's token only if the file's token has another hash.
+ */
 export function restoreAppliedToken(database: Database, hash: string): Promise<void> {
   return writeSetting(database, "applied", hash);
 }

@@ -15,9 +15,9 @@ import { newMessage } from "./store/messages.ts";
 const MAX_INBOX_BYTES = 32 * 1024 * 1024;
 const MAX_INBOX_MESSAGES = 10_000;
 /**
- * The query for `spaceFor`. Inboxes may fill only half of the quota, and are summed only once the
- * account has used that much. The range on `channel` lets the primary key find them in any
- * collation.
+ * The query for `checkInboxSpace`. It answers `inbox` if this inbox is full, `quota` if the account is,
+ * and `half` if the account's inboxes together would exceed half of its quota. The range on
+ * `channel` lets the primary key find the inboxes in any collation.
  */
 const VERDICT = `
   SELECT CASE
@@ -38,7 +38,7 @@ const verdicts = v.array(v.object({ verdict: v.picklist(["fits", ...INBOX_LIMITS
  * Returns the limit that the message would exceed, `fits` if there is none, or `revoked` if the
  * token is not valid any more.
  */
-export async function spaceFor(
+export async function checkInboxSpace(
   database: Database,
   { account, channel, body, digest }: NewMessage,
   tokenHash: string,
@@ -56,8 +56,8 @@ export async function noteRefusal(
   { account, channel }: NewMessage,
   limit: InboxLimit,
 ): Promise<void> {
-  // Store the notice as permanent, since only those may use a full account's reserve, and then let
-  // it expire.
+  // Store the notice as permanent, since only permanent messages may use the reserve beyond a full
+  // quota. Then mark it to expire like any other message.
   const notice = newMessage(account, refusalChannel(channel), utf8ToBytes(limit), "permanent");
   if ((await database.query(FIND_NOTICE, [notice.digest])).length > 0) return;
   await logs.append(notice);

@@ -9,7 +9,7 @@ import { CLOSE, LOG_VERSION, encodeFrame, readClientFrame } from "../wire/log-fr
 import type { Outcome } from "../wire/log-frames.ts";
 import { INBOX_PATH, inboxChannel, inboxPath } from "../wire/inbox-address.ts";
 import type { Connection, Session } from "./connection.ts";
-import { noteRefusal, spaceFor } from "./inbox-space.ts";
+import { noteRefusal, checkInboxSpace } from "./inbox-space.ts";
 import type { Logs, RelayContext } from "./logs.ts";
 import { newMessage } from "./store/messages.ts";
 
@@ -20,8 +20,9 @@ export interface Inbox {
 }
 
 /**
- * A guest that has sent nothing for this many seconds is only watching for a restore, and may be
- * disconnected to make space.
+ * Seconds after its last answered message from which a guest counts as idle, and may be
+ * disconnected to make space. Such a guest stays connected only to learn whether the relay's
+ * database is restored.
  */
 const IDLE_SECONDS = 10;
 const OWNERS = "SELECT name, token_hash FROM aura_accounts WHERE substr(token_hash, 1, 16) = $1";
@@ -66,6 +67,10 @@ export class Inboxes {
     return idle !== undefined;
   }
 
+  /**
+   * Returns the protocol handler for a guest. It answers greetings, pings and appends to this
+   * inbox, and closes the connection on anything else.
+   */
   session(inbox: Inbox, connection: Connection): Session {
     const heartbeat = (): void => connection.send(encodeFrame({ type: "pong", isUnasked: true }));
     const receive = (bytes: Uint8Array): void => {
@@ -95,7 +100,7 @@ export class Inboxes {
     const message = newMessage(account, channel, body, "until-truncated");
     const append = async (): Promise<Outcome> => {
       if (!connection.isOpen) return "unavailable";
-      const space = await spaceFor(database, message, tokenHash).catch(report);
+      const space = await checkInboxSpace(database, message, tokenHash).catch(report);
       if (space === "revoked") connection.close(CLOSE.revoked, "its token was revoked");
       if (space === undefined || space === "revoked") return "unavailable";
       const outcome = space === "fits" ? await logs.append(message) : "quota";

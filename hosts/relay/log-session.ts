@@ -19,7 +19,9 @@ export class LogSession implements Session {
   readonly #channels: Channels;
   readonly #subscriptions = new Map<number, Partial<Reading & RelayTopic>>();
   /**
-   * The presence notices to publish on the client's behalf, by the id of its topic subscription.
+   * The presence notices by the id of the client's topic subscription. The client supplies these
+   * messages, and the relay publishes one on its behalf when the client is `busy`, `silent` or
+   * `closed`.
    */
   readonly #notices = new Map<number, Notices>();
   /**
@@ -27,6 +29,7 @@ export class LogSession implements Session {
    * one.
    */
   readonly #gaps = new Set<number>();
+  /** True if the client can reassemble a frame that is sent in pieces. */
   readonly #takesPieces: boolean;
 
   constructor(channels: Channels, { takesPieces = false }: Extract<ClientFrame, { type: "join" }>) {
@@ -47,18 +50,18 @@ export class LogSession implements Session {
   }
 
   onBusy(): void {
-    this.#publish("busy");
+    this.#publishNotice("busy");
   }
 
   onSilent(): void {
-    this.#publish("silent");
+    this.#publishNotice("silent");
     // Send the `silent` notice to the client too. If it was only suspended, it learns that its
     // peers consider it gone.
     for (const [id, { silent }] of this.#notices) this.#forward(id, silent);
   }
 
   close(): void {
-    this.#publish("closed");
+    this.#publishNotice("closed");
     for (const id of this.#subscriptions.keys()) this.#stop(id);
   }
 
@@ -106,7 +109,7 @@ export class LogSession implements Session {
     this.#notices.delete(id);
   }
 
-  #publish(kind: keyof Notices): void {
+  #publishNotice(kind: keyof Notices): void {
     for (const [id, notices] of this.#notices)
       this.#subscriptions.get(id)?.publish?.(notices[kind]);
   }

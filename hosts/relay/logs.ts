@@ -1,4 +1,7 @@
-/** Commits appends in groups, and wakes the readers of their channels. */
+/**
+ * The relay's stored channels (logs). Commits appends in groups, reads and truncates channels, and
+ * wakes their readers.
+ */
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { soon } from "../../runtime/time/wall-clock.ts";
 import type { Outcome } from "../wire/log-frames.ts";
@@ -123,19 +126,19 @@ export class Logs {
     this.#isRetrying = false;
     this.#failedAt = results === undefined ? time.epoch() : -Infinity;
     for (const [at, { message, resolve }] of group.entries())
-      resolve(this.#announce(message, results?.[at]));
+      resolve(this.#finishAppend(message, results?.[at]));
     // After a failure, fail the whole queue. Otherwise each waiting group would take a full
     // deadline to fail.
     if (results === undefined)
       for (const { message, resolve } of this.#queue.splice(0))
-        resolve(this.#announce(message, undefined));
+        resolve(this.#finishAppend(message, undefined));
   }
 
   /**
    * Notifies the channel's readers of an append's result, updates the metrics, and returns the
    * outcome for the client.
    */
-  #announce(message: NewMessage, result: Appended | undefined): Outcome {
+  #finishAppend(message: NewMessage, result: Appended | undefined): Outcome {
     const { metrics } = this.#context;
     metrics.appends.inc({ status: result?.status ?? "failed" });
     if (result?.status === "quota") return "quota";

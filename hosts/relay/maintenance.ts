@@ -26,8 +26,8 @@ export function maintain(
     while (!clients.isStopping) {
       const checksBefore = checks;
       const count = await expireSome(database, time.epoch() - retentionSeconds);
-      // Loop again if a check fell due during the query. It has a later cutoff, and starts no loop
-      // of its own.
+      // Stop once nothing is left to delete, unless a periodic check ran during the query. That
+      // check has a later cutoff, and started no loop because this one was running.
       if (count === 0 && checks === checksBefore) return;
       metrics.expired.inc(count);
     }

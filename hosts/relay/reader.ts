@@ -23,7 +23,12 @@ export class ChannelReader {
    * client has yet to ask for more.
    */
   #state: "current" | "loading" | "paused" | "closed" = "paused";
+  /** The number of calls of `wake`, which shows whether one came during a read. */
   #wakes = 0;
+  /**
+   * True if the next page must be delivered even if it is empty, because the client waits to learn
+   * that it has reached the end.
+   */
   #owesPage = true;
   #cancelRetry: (() => void) | undefined;
 
@@ -43,14 +48,17 @@ export class ChannelReader {
   }
 
   /**
-   * Takes the polled sequence number of the channel's last message, and reads if it differs from
-   * the cursor's.
+   * Receives the sequence number of the channel's last message, as polled from the database, and
+   * reads if it differs from the cursor's.
    */
   hear(seq: number): void {
     if (seq !== seqOf(this.#cursor)) this.wake();
   }
 
-  /** Delivers a message that was just committed without reading it back, if it is the next one. */
+  /**
+   * Delivers a message that was just committed, without reading it back. If it is not the next
+   * message for this client, or the client is congested, it is read from the database instead.
+   */
   offer({ body, digest }: NewMessage, { seq, previous }: Appended): void {
     const { connection, deliver } = this.#options;
     if (this.#state !== "current" || previous !== seqOf(this.#cursor) || connection.isCongested)
@@ -82,11 +90,11 @@ export class ChannelReader {
       this.#cancelRetry = time.at(time.epoch() + 1, () => this.#schedule());
       return;
     }
-    const isNews = this.#owesPage || page.isGap || page.messages.length > 0;
+    const mustDeliver = this.#owesPage || page.isGap || page.messages.length > 0;
     this.#cursor = page.cursor;
     this.#state = page.isCurrent ? "current" : "paused";
     this.#owesPage = !page.isCurrent;
-    if (isNews) deliver(page);
+    if (mustDeliver) deliver(page);
     if (wakes !== this.#wakes) this.wake();
   }
 }

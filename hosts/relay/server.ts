@@ -81,9 +81,9 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
     });
     const clients = new Clients({ ...context, logs, topics, watch, maxConnections, onError });
     await watch.start();
-    const answers = databaseProbe(context, clock);
+    const databaseAnswers = databaseProbe(context, clock);
     const isHealthy = async (): Promise<boolean> =>
-      !clients.isStopping && !logs.isFailing && (await answers());
+      !clients.isStopping && !logs.isFailing && (await databaseAnswers());
     http.on(
       "request",
       (request, response) =>
@@ -98,8 +98,8 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
       http.close();
       stopMaintenance();
       const cancel = clock.at(clock.epoch() + DEADLINE_MS, () => void closeDatabase());
-      // Check for a restore once more, since this process may be the only one that knows the
-      // credential changes that it undid.
+      // Check for a restore once more. A restore undoes credential changes, and this process may be
+      // the only one that still knows them.
       await Promise.all([clients.close(), watch.checkForRestore()]);
       cancel();
       http.closeAllConnections();
@@ -117,6 +117,10 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
   }
 }
 
+/**
+ * Returns the credential operations, wired so that `watch` can redo each change after a restore,
+ * and a revocation disconnects its clients at once.
+ */
 function watchedCredentials(
   database: Database,
   clock: TimeSource,

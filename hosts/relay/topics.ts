@@ -70,8 +70,9 @@ export class Topics {
   }
 
   /**
-   * Delivers a message to the matching local listeners. Returns true if it has reached its only
-   * recipient, so that it need not be broadcast.
+   * Delivers a message to the local listeners at the address `to`, or to all if `to` is empty. If
+   * none has that address, the listeners without an address get it. Returns true if it has reached
+   * its only recipient, so that it need not be broadcast.
    */
   #deliver(listeners: readonly Listener[], message: Uint8Array, to: string): boolean {
     const named = listeners.filter(({ address }) => to === "" || address === to);

@@ -1,6 +1,7 @@
 /**
- * Presents a channel to one client as an Automerge document. Each message is a change without dependencies, so a
- * document's heads list all its messages, and synchronising is comparing two sets.
+ * Presents a channel (a stored log of messages) to one client as an Automerge document. Each
+ * message is a change without dependencies, so a document's heads list all its messages, and
+ * synchronising is comparing two sets.
  */
 import { createHash } from "node:crypto";
 import * as Automerge from "@automerge/automerge/slim";
@@ -54,6 +55,10 @@ export class ChannelDocument {
     this.hasRefused ||= outcome !== "done";
   };
 
+  /**
+   * Handles a sync message from the client, and appends the messages in its new changes to the
+   * channel.
+   */
   receive(data: Uint8Array): void {
     const { heads, changes } = Automerge.decodeSyncMessage(data);
     this.#clientHeads = new Set(heads);
@@ -65,7 +70,8 @@ export class ChannelDocument {
     // the messages of this one.
     for (const message of messages)
       this.#channels.append(this.#id, message, "permanent", this.#onOutcome);
-    if (messages.length === 0 && this.#missing().join() !== this.#requested) this.#sync([]);
+    if (messages.length === 0 && this.#missing().join() !== this.#requested)
+      this.#sendSyncMessage([]);
   }
 
   close(): void {
@@ -82,17 +88,21 @@ export class ChannelDocument {
         return !this.#clientHeads.has(hash);
       });
     this.#isLoaded ||= isCurrent;
-    this.#sync(changes);
+    this.#sendSyncMessage(changes);
     this.#reading.more();
   }
 
+  /**
+   * Returns the hashes of the client's changes that the channel lacks. Returns none until the
+   * channel has been read to its end.
+   */
   #missing(): string[] {
     return this.#isLoaded
       ? [...this.#clientHeads].filter((hash) => !this.#stored.has(hash)).toSorted()
       : [];
   }
 
-  #sync(changes: Uint8Array[]): void {
+  #sendSyncMessage(changes: Uint8Array[]): void {
     const heads = [...this.#stored].toSorted();
     const need = this.#missing();
     // With an empty Bloom filter, the client sends each later change without being asked.

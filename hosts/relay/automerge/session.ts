@@ -21,8 +21,8 @@ export class AutomergeSession implements Session {
   readonly #id = `relay-${toHex(systemEntropy(8))}`;
   readonly #documents = new Map<string, ChannelDocument>();
   readonly #topics = new Map<string, RelayTopic>();
-  #client: string | undefined;
-  #count = 0;
+  #clientId: string | undefined;
+  #ephemeralCount = 0;
   /**
    * True if the client has been uploading since the last `check`. `#hasSent` is true if the relay
    * has sent anything since then.
@@ -37,17 +37,18 @@ export class AutomergeSession implements Session {
   receive(bytes: Uint8Array): void {
     const message = readRelayMessage(bytes);
     if (message?.type === "join") {
-      // The stock adapter repeats its greeting if the answer is slow.
-      if ((this.#client ??= message.senderId) === message.senderId) this.#greet();
+      // automerge-repo's WebSocket adapter repeats its greeting if the answer is slow.
+      if ((this.#clientId ??= message.senderId) === message.senderId) this.#greet();
       else this.#channels.connection.close();
-    } else if (message === undefined || message.type === "peer" || this.#client === undefined)
+    } else if (message === undefined || message.type === "peer" || this.#clientId === undefined)
       this.#channels.connection.close();
-    else if (message.senderId === this.#client) this.#answer(message);
+    else if (message.senderId === this.#clientId) this.#answer(message);
   }
 
   /**
-   * Defers the heartbeat to `check`. The only message that can serve as one is the greeting, which
-   * the stock adapter takes for a new connection.
+   * Notes that the client is uploading, so that `check` sends a heartbeat if nothing else is sent.
+   * In this protocol only the greeting can serve as a heartbeat, and it is sent sparingly because
+   * automerge-repo's adapter takes it for a new connection.
    */
   heartbeat(): void {
     this.#isUploading = true;
@@ -88,12 +89,12 @@ export class AutomergeSession implements Session {
 
   #listen(documentId: string): RelayTopic {
     return this.#channels.listen(documentId, "", (content) => {
-      this.#count += 1;
+      this.#ephemeralCount += 1;
       const message = {
         type: "ephemeral",
         documentId,
         sessionId: this.#id,
-        count: this.#count,
+        count: this.#ephemeralCount,
         data: cbor.encode(content),
       };
       this.#channels.connection.sendOrDrop(this.#encode(message));
@@ -110,6 +111,6 @@ export class AutomergeSession implements Session {
 
   #encode(message: object): Uint8Array {
     this.#hasSent = true;
-    return cbor.encode({ ...message, senderId: this.#id, targetId: this.#client });
+    return cbor.encode({ ...message, senderId: this.#id, targetId: this.#clientId });
   }
 }

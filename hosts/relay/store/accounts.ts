@@ -16,6 +16,10 @@ import { writeSetting } from "./settings.ts";
  * that an account can store between two checks of the credentials.
  */
 export const CHANGE_STEP = 1_000_000;
+/**
+ * The sequence numbers per millisecond, by which the time of a credential change is converted to a
+ * sequence number.
+ */
 const STAMPS_PER_MS = 100;
 /** The highest timestamp, since a cursor has space for a sequence number of 15 digits. */
 const MAX_STAMP = 9e14;
@@ -39,12 +43,15 @@ const REAPPLY_ROW = `
 
 export interface CredentialRow {
   readonly name: string;
+  /** The SHA-256 hash of the token, or `null` if the credential is revoked. */
   readonly token_hash: string | null;
+  /** The storage limit in bytes, or `null` if there is none. */
   readonly quota: number | null;
   readonly last_seq: number;
 }
 
 export interface AccountRow extends CredentialRow {
+  /** The bytes that the account's stored messages take. */
   readonly used: number;
 }
 
@@ -111,8 +118,9 @@ export function endsWithPurge(row: CredentialRow | undefined, below: number): bo
 }
 
 /**
- * Runs a purge again, sparing messages stored after its time. Version 0.2 issues a name again
- * without raising its sequence number, so the number alone is not enough.
+ * Runs a purge again after a restore. It deletes the messages numbered under `below`, but spares
+ * those stored after the time that `below` encodes. That second test is needed because version 0.2
+ * issues a revoked name again without raising its sequence number.
  */
 export function repeatPurge(database: Database, name: string, below: number): Promise<void> {
   return purge(database, name, below, Math.ceil(below / STAMPS_PER_MS / 1000));

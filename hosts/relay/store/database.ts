@@ -9,15 +9,19 @@ import type { Lifetime } from "../../wire/log-client.ts";
 
 export const SCHEMA_VERSION = 2;
 /**
- * An account may use up to twice its quota (its *headroom*) for rewrites and permanent messages.
- * Permanent messages may exceed even that by this many bytes, so that a full account can still
- * rotate its key or move.
+ * The bytes by which permanent messages may exceed an account's limit, so that a full account can
+ * still rotate its key or move. For permanent messages and rewrites of a log, that limit is twice
+ * the quota (the *headroom*).
  */
 export const RESERVE_BYTES = 1_000_000;
 
 export interface NewMessage {
   readonly account: string;
   readonly channel: string;
+  /**
+   * A hash of the account, channel and body. A message whose digest is already stored is a
+   * duplicate.
+   */
   readonly digest: string;
   readonly body: Uint8Array;
   readonly lifetime: Lifetime;

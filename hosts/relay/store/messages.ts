@@ -81,8 +81,8 @@ export function newMessage(
     .update(body)
     .digest("base64url")
     .slice(0, 22);
-  // Permanent messages may always use the headroom, since a recovery needs them even if the lost
-  // device has left it in use.
+  // Permanent messages may always use the headroom, which is twice the quota. A recovery needs them
+  // even if the lost device has left the account over its quota.
   const quotas = budget === "headroom" || lifetime === "permanent" ? 2 : 1;
   return { account, channel, digest, body, lifetime, quotas };
 }
@@ -97,10 +97,15 @@ export function cursorOf({
   return `${seq}:${digest}`;
 }
 
+/** Returns a cursor's sequence number, which is 0 for the empty cursor at a channel's start. */
 export function seqOf(cursor: string): number {
   return Number(cursor.split(":")[0]);
 }
 
+/**
+ * Reads the page of messages after a cursor. If the cursor's message is gone, it returns the
+ * channel's first page with `isGap` set.
+ */
 export async function readPage(
   database: Database,
   account: string,

@@ -79,10 +79,10 @@ export async function appendMessages(
   await append([...distinct.values()]);
   // Retry the quota refusals of raced accounts. If the other process has just stored the same
   // message, the statement did not see it as a duplicate, and so counted its size twice.
-  const doubtful = [...distinct.values()].filter(
+  const racedRefusals = [...distinct.values()].filter(
     ({ digest }) => results.get(digest)?.status === "quota" && results.get(digest)?.previous === -1,
   );
-  if (doubtful.length > 0) await append(doubtful);
+  if (racedRefusals.length > 0) await append(racedRefusals);
   return messages.map(({ digest }) => {
     const result = results.get(digest) ?? REVOKED;
     if (result.status === "stored") results.set(digest, { ...result, status: "duplicate" });

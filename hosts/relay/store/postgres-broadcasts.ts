@@ -1,7 +1,8 @@
 /**
- * Messages between relay processes, by `NOTIFY`. A process that cannot listen registers as a poller, and the others also
- * leave it their messages as rows, which it deletes as it reads them. These rows are in `aura_settings`, which every
- * database has and every relay may write.
+ * Messages between relay processes, sent with PostgreSQL's `NOTIFY`. A process that cannot use
+ * `LISTEN` registers as a *poller*. Senders also insert each message as a row for each poller,
+ * which deletes the rows as it reads them. These rows are in `aura_settings`, which every database
+ * has and every relay may write.
  */
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
@@ -16,7 +17,7 @@ import { NOT_DURABLE } from "../../database/postgres-settings.ts";
  * The most characters in one piece of a broadcast, since a `NOTIFY` payload must be shorter than
  * 8,000 bytes.
  */
-const PIECE = 7900;
+const PIECE_LENGTH = 7900;
 const MAX_QUEUED_PIECES = 4096;
 /**
  * The most pieces sent, and (below) rows taken, in one statement, which keeps it well within its
@@ -32,33 +33,33 @@ const EXPIRY = `(${NOW} + 10)::text`;
  * Builds the SQL condition for rows whose name has this prefix. Rows are named `pollerID` and
  * `postIDxNUMBER`, and a digit follows each prefix, so the range holds in any collation.
  */
-const under = (prefix: string): string => `name > ${prefix} AND name < ${prefix} || 'z'`;
+const hasPrefixSql = (prefix: string): string => `name > ${prefix} AND name < ${prefix} || 'z'`;
 const POLLERS = `
-  SELECT substr(name, 7) AS id FROM aura_settings WHERE ${under("'poller'")} AND value > ${NOW}::text`;
+  SELECT substr(name, 7) AS id FROM aura_settings WHERE ${hasPrefixSql("'poller'")} AND value > ${NOW}::text`;
 /**
  * Wraps a write statement so that it returns one row, whose `rows` lists the rows that it changed.
  */
-const changing = (statement: string, returned = "name"): string => `
+const returningRowsSql = (statement: string, returned = "name"): string => `
   WITH changed AS (${statement} RETURNING name, value)
   SELECT ${NOT_DURABLE}, coalesce(json_agg(${returned} ORDER BY name), '[]') AS rows FROM changed`;
-const deleting = (selection: string): string => `
+const deleteUnlockedSql = (selection: string): string => `
   DELETE FROM aura_settings WHERE name = ANY (ARRAY(
     SELECT name FROM aura_settings WHERE ${selection} FOR UPDATE SKIP LOCKED))`;
-const REGISTER = changing(
+const REGISTER = returningRowsSql(
   `INSERT INTO aura_settings (name, value) VALUES ('poller' || $1, ${EXPIRY})`,
 );
-const RENEW = changing(
+const RENEW = returningRowsSql(
   `UPDATE aura_settings SET value = ${EXPIRY} WHERE name = 'poller' || $1 AND value > ${NOW}::text`,
 );
-const SEND = `${changing(`
+const SEND = `${returningRowsSql(`
   INSERT INTO aura_settings (name, value) SELECT 'post' || id || 'x' || $3, to_json($2::text[])
   FROM (${POLLERS}) pollers WHERE id <> $4`)} HAVING (SELECT count FROM (${NOTIFY}) sent) > 0`;
-const TAKE = changing(
-  deleting(`${under("'post' || $1 || 'x'")} ORDER BY name LIMIT ${TAKEN_ROWS}`),
+const TAKE = returningRowsSql(
+  deleteUnlockedSql(`${hasPrefixSql("'post' || $1 || 'x'")} ORDER BY name LIMIT ${TAKEN_ROWS}`),
   "value::json",
 );
-const DELETE_ABANDONED = changing(
-  deleting(`(${under("'poller'")} OR ${under("'post'")})
+const DELETE_ABANDONED = returningRowsSql(
+  deleteUnlockedSql(`(${hasPrefixSql("'poller'")} OR ${hasPrefixSql("'post'")})
     AND substring(name FROM '0[0-9a-f]{12}') NOT IN (${POLLERS})`),
 );
 
@@ -73,11 +74,12 @@ export class Broadcasts implements SideChannel {
    */
   readonly #queue: (readonly string[])[] = [];
   #queuedPieces = 0;
-  #numbered = 0;
+  #counter = 0;
+  /** The pieces received so far of an incomplete broadcast, joined. */
   #partial = "";
   #isConnected = false;
   /** This connection's id as a poller, or empty if it uses `LISTEN`. */
-  #poller = "";
+  #pollerId = "";
   #activeAt = 0;
   #pollAt = Infinity;
   #renewAt = Infinity;
@@ -94,14 +96,18 @@ export class Broadcasts implements SideChannel {
     this.#onBroadcast = onBroadcast;
   }
 
+  /**
+   * Queues a broadcast. Returns false if it is dropped, because there is no connection or the queue
+   * is full.
+   */
   send(text: string): boolean {
     if (!this.#isConnected || this.#queuedPieces > MAX_QUEUED_PIECES) return false;
     const { process } = this.#notifications;
     const pieces: string[] = [];
-    for (let at = 0; at < text.length; at += PIECE) {
-      const end = at + PIECE < text.length ? "more" : "last";
+    for (let at = 0; at < text.length; at += PIECE_LENGTH) {
+      const end = at + PIECE_LENGTH < text.length ? "more" : "last";
       // Number each piece, since PostgreSQL merges equal payloads within a transaction.
-      pieces.push(`${process} ${end}${(this.#numbered += 1)} ${text.slice(at, at + PIECE)}`);
+      pieces.push(`${process} ${end}${(this.#counter += 1)} ${text.slice(at, at + PIECE_LENGTH)}`);
     }
     this.#queue.push(pieces);
     this.#queuedPieces += pieces.length;
@@ -117,17 +123,19 @@ export class Broadcasts implements SideChannel {
   }
 
   async connect(session: PostgresSession, isListening: boolean): Promise<void> {
-    this.#poller = isListening ? "" : `0${toHex(systemEntropy(6))}`;
-    if (!isListening) await session.query(REGISTER, [this.#poller]);
+    this.#pollerId = isListening ? "" : `0${toHex(systemEntropy(6))}`;
+    if (!isListening) await session.query(REGISTER, [this.#pollerId]);
     this.#pollAt = isListening ? Infinity : 0;
     this.#renewAt = this.#clock.epoch() + RENEW_MS;
     this.#isConnected = true;
   }
 
+  /** Returns the time, in milliseconds, at which `exchange` next has work to do. */
   dueAt(): number {
     return this.#queue.length > 0 ? 0 : Math.min(this.#pollAt, this.#renewAt);
   }
 
+  /** Does the work that is due: renews the registration, sends queued broadcasts, and polls. */
   async exchange(session: PostgresSession): Promise<void> {
     const now = this.#clock.epoch();
     if (now >= this.#renewAt) await this.#renew(session);
@@ -146,14 +154,14 @@ export class Broadcasts implements SideChannel {
     while (batch.length < SENT_PIECES && this.#queue.length > 0)
       batch.push(...(this.#queue.shift() ?? []));
     this.#queuedPieces -= batch.length;
-    const number = `${String((this.#numbered += 1)).padStart(16, "0")}x${this.#notifications.process}`;
-    await session.query(SEND, [this.channel, batch, number, this.#poller]);
+    const number = `${String((this.#counter += 1)).padStart(16, "0")}x${this.#notifications.process}`;
+    await session.query(SEND, [this.channel, batch, number, this.#pollerId]);
     this.#activeAt = this.#clock.epoch();
-    if (this.#poller !== "") this.#pollAt = Math.min(this.#pollAt, this.#activeAt + pollDelay(0));
+    if (this.#pollerId !== "") this.#pollAt = Math.min(this.#pollAt, this.#activeAt + pollDelay(0));
   }
 
   async #poll(session: PostgresSession): Promise<void> {
-    const rows = await this.#ownRows<string[]>(session, TAKE);
+    const rows = await this.#queryAsPoller<string[]>(session, TAKE);
     const now = this.#clock.epoch();
     if (rows.length > 0) this.#activeAt = now;
     this.#pollAt = rows.length === TAKEN_ROWS ? now : now + pollDelay(now - this.#activeAt);
@@ -161,17 +169,18 @@ export class Broadcasts implements SideChannel {
   }
 
   /**
-   * Renews the poller's registration, and deletes abandoned rows. If it has lapsed, messages may be
-   * missing, so this throws to end the connection, and the next one reports the gap.
+   * Renews the poller's registration, and deletes the rows of pollers that are gone. If the
+   * registration has lapsed, messages may be missing. This method then throws to end the
+   * connection, and the next connection reports the gap.
    */
   async #renew(session: PostgresSession): Promise<void> {
-    if (this.#poller !== "" && (await this.#ownRows(session, RENEW)).length === 0)
+    if (this.#pollerId !== "" && (await this.#queryAsPoller(session, RENEW)).length === 0)
       throw new Error("the poller's registration has expired");
     await session.query(DELETE_ABANDONED, []);
     this.#renewAt = this.#clock.epoch() + RENEW_MS;
   }
 
-  async #ownRows<Row>(session: PostgresSession, statement: string): Promise<readonly Row[]> {
-    return (await session.query<{ rows: Row[] }>(statement, [this.#poller]))[0]?.rows ?? [];
+  async #queryAsPoller<Row>(session: PostgresSession, statement: string): Promise<readonly Row[]> {
+    return (await session.query<{ rows: Row[] }>(statement, [this.#pollerId]))[0]?.rows ?? [];
   }
 }

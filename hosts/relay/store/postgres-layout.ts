@@ -36,9 +36,15 @@ const OLD_APPEND = `(
     PERFORM pg_notify('aura_append', _process || ' ' || _account || ' ' || _channel);
     status := 'stored';
   END $$`;
+/** Recomputes each account's used bytes from its messages. */
 const RECOUNT = `LOCK aura_messages IN SHARE MODE;
   UPDATE aura_accounts SET used = (SELECT coalesce(sum(size), 0) FROM aura_messages WHERE account = name)`;
 
+/**
+ * The relay's schema, as `setUpStore` creates and checks it. The trigger gives the bytes of deleted
+ * messages back to their accounts. Each of the `losses` is an SQL condition that detects a dropped
+ * or emptied table, with the text to report.
+ */
 export const RELAY_LAYOUT: StoreLayout = {
   settings: SETTINGS,
   tables: tables("BYTEA"),

@@ -75,7 +75,7 @@ export async function openSqlite(
       throw error;
     })
     .catch((error: unknown) => Promise.reject(sqliteError(RELAY, path, error)));
-  if (use === "manage") return databaseOf(file, undefined);
+  if (use === "manage") return asDatabase(file, undefined);
   const unlock = await lockForServing(path, clock, RELAY).catch((error: unknown) => {
     file.close();
     throw error;
@@ -84,7 +84,7 @@ export async function openSqlite(
   // Vacuum an earlier release's file at startup, while no device is waiting. The relay also works
   // if that fails.
   await file.convert().catch(() => undefined);
-  return databaseOf(file, unlock);
+  return asDatabase(file, unlock);
 }
 
 /**
@@ -114,7 +114,7 @@ async function openFile(path: string, clock: TimeSource, access: Access): Promis
   }
 }
 
-function databaseOf(file: SqliteFile, unlock: (() => void) | undefined): Database {
+function asDatabase(file: SqliteFile, unlock: (() => void) | undefined): Database {
   return {
     isShared: false,
     query: (sql, parameters) => file.query(sql, parameters),

@@ -1,7 +1,8 @@
 /**
  * Validates and authenticates a new client's greeting (its `hello` frame), and builds its seat: the
- * stored record of the client's roles, keys and user. Until it is authenticated, a client triggers
- * no public-key operation and learns nothing about the protocol.
+ * stored record of the client's roles, keys and user. A client either plays all the roles that the
+ * server does not, or joins a *room*, a named session of several clients. Until it is
+ * authenticated, a client triggers no public-key operation and learns nothing about the protocol.
  */
 import type { IncomingMessage } from "node:http";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -44,10 +45,12 @@ export async function authenticate(
   request: IncomingMessage,
   hello: Frame<"hello">,
 ): Promise<Admitted | Refusal> {
-  const { served, roles: own } = context;
+  const { served, roles: serverRoles } = context;
   const { room } = hello;
   const protocol = versionsOf(served).find(({ digest }) => digest === hello.digest);
-  const clientRoles = Object.keys((protocol ?? served).roles).filter((role) => !own.includes(role));
+  const clientRoles = Object.keys((protocol ?? served).roles).filter(
+    (role) => !serverRoles.includes(role),
+  );
   const roles = clientRoles.filter((role) => room === undefined || hello.roles.includes(role));
   if (room !== undefined && (room === "" || room.length > MAX_ROOM_NAME))
     return refusals.INVALID_GREETING;
@@ -58,7 +61,7 @@ export async function authenticate(
   const fault =
     room === undefined
       ? soleClientRefusal(hello, context, clientRoles)
-      : roomClientRefusal(hello, protocol, own, roles);
+      : roomClientRefusal(hello, protocol, serverRoles, roles);
   if (fault !== undefined) return fault;
   if (!isPublicKey(hello.key)) return refusals.INVALID_GREETING;
   const { id, owner } = login;
@@ -80,17 +83,17 @@ export async function authenticate(
     key,
     isDurable,
     credential: credentialHash(hello),
-    ...present({ sealingKey, hasParams, owner, passedUndos: passedUndosOf(hello, protocol) }),
+    ...present({ sealingKey, hasParams, owner, passedUndos: knownUndoLabels(hello, protocol) }),
     ...identity,
   };
   return { protocol, room, clientRoles, user, seat, digest: protocol.digest, params };
 }
 
 /**
- * Keeps only the client's `undo` labels that exist in the protocol, so that a greeting cannot
- * inflate the manifest.
+ * Returns the labels of the steps for which the client says that it has an `undo`. Labels that the
+ * protocol lacks are dropped, so that a greeting cannot inflate the session's stored state.
  */
-function passedUndosOf(
+function knownUndoLabels(
   { passedUndos }: Frame<"hello">,
   { scripts }: AnyProtocol,
 ): readonly string[] | undefined {
@@ -105,13 +108,13 @@ function passedUndosOf(
  */
 function soleClientRefusal(
   { roles }: Frame<"hello">,
-  { roles: own, settings }: ServiceContext,
+  { roles: serverRoles, settings }: ServiceContext,
   rest: readonly string[],
 ): Refusal | undefined {
   // Require a room if the server is set up for rooms. Otherwise one client could play all the roles
   // that are meant for several.
   if (
-    own.length === 0 ||
+    serverRoles.length === 0 ||
     settings.invitedOnly === true ||
     (settings.families ?? settings.roomTimeout) !== undefined
   )
@@ -126,10 +129,10 @@ function soleClientRefusal(
 function roomClientRefusal(
   hello: Frame<"hello">,
   protocol: AnyProtocol,
-  own: readonly string[],
+  serverRoles: readonly string[],
   roles: readonly string[],
 ): Refusal | undefined {
-  const taken = own.find((role) => hello.roles.includes(role));
+  const taken = serverRoles.find((role) => hello.roles.includes(role));
   if (taken !== undefined) return refusals.roleTaken(taken);
   const lacksKey = hello.sealingKey === undefined && isSealed(Object.values(protocol.scripts));
   if (lacksKey || roles.length === 0 || roles.length !== hello.roles.length)

@@ -16,7 +16,9 @@ import { MAX_FRAME_BYTES, readFrame } from "../../wire/web-frames.ts";
 import type { Frame } from "../../wire/web-frames.ts";
 
 interface HandshakesOptions {
+  /** The most handshakes that may be pending at once. */
   readonly limit: number;
+  /** The time that a handshake may take. */
   readonly seconds: number;
   readonly time: TimeSource;
   /**
@@ -111,9 +113,9 @@ export class Handshakes {
     const cancelTimer = time.at(secondAfter(time, seconds), () => this.#expire(socket));
     this.#pending.add(socket);
     socket.on("ping", (data) => socket.bufferedAmount === 0 && socket.pong(data));
-    for (let isExpected: unknown = true; isExpected === true;) {
+    for (let expectsGreeting: unknown = true; expectsGreeting === true;) {
       const greeting = new Promise<Buffer>((resolve) => socket.once("message", resolve));
-      isExpected = await Promise.race([
+      expectsGreeting = await Promise.race([
         closed,
         greeting.then((bytes) => this.#readGreeting(socket, request, bytes)),
       ]);
@@ -158,6 +160,10 @@ export class Handshakes {
     );
   }
 
+  /**
+   * Ends a handshake that has timed out. A client that waits for the application's code gets a
+   * refusal, and any other is disconnected.
+   */
   #expire(socket: WebSocket): void {
     const { seconds, isAuthenticating, onError } = this.#options;
     if (!isAuthenticating(socket) || socket.readyState !== socket.OPEN) return socket.terminate();

@@ -29,7 +29,7 @@ import type { Ownership } from "../state/owner.ts";
 
 type Greeting = Frame<"hello" | "resume">;
 
-/** The seat that a client asks for. */
+/** The protocol, room and roles of the seat that a client asks for. */
 export interface Place {
   readonly protocol: AnyProtocol;
   readonly room: string | undefined;
@@ -38,10 +38,14 @@ export interface Place {
 
 /** The seat that a returning client claims to have had. */
 export interface SeatClaim extends Place, Pick<Seat, "token" | "credential"> {
-  /** The `ownerTag` of the seat's owner. */
+  /**
+   * A tag computed from the seat's token and its owner by `ownerTag`. The client stores it too, so
+   * that its user can be checked after the server has forgotten the session.
+   */
   readonly tag: string;
 }
 
+/** The result of `authenticate`: the user, and the hash by which users are compared. */
 export interface Login extends Ownership {
   /**
    * The party id for a new seat. A random id gives the session a new ledger id, so that no earlier
@@ -73,7 +77,10 @@ export class Logins {
     this.#reportSeldom = reportSeldom;
   }
 
-  /** Authenticates the user of a new seat. */
+  /**
+   * Authenticates the user of a new seat. A user without an id causes a warning where users must be
+   * told apart. With `reauthenticate`, a user that cannot be compared at all is refused.
+   */
   async first(
     request: IncomingMessage,
     hello: Frame<"hello">,
@@ -89,22 +96,25 @@ export class Logins {
     }
     if (limits.sessionsPerUser === Infinity && place.room === undefined) return login;
     this.#warnOfMissingId(login);
-    // With a store, such a user is refused later with a more specific error.
+    // Report a user that cannot be compared only if there is no store. With one, that user is
+    // refused later with a more specific error.
     if (login.owner === undefined && settings.store === undefined && !isPlainData(login.user))
       this.#reportIncomparable(login);
     return login;
   }
 
   /**
-   * Returns true if a returning client must be authenticated again, because its session token is
-   * not enough.
+   * Returns true if a returning client must be authenticated again. Its session token is normally
+   * enough. It is not if the `reauthenticate` option is set, or the client comes with another
+   * credential than its seat has recorded. If either credential is missing, the client's own
+   * statement decides.
    */
   isNeeded(frame: Greeting, { credential }: SeatClaim): boolean {
     if (this.#context.settings.reauthenticate === true) return true;
     if (frame.type === "resume" && frame.login === undefined) return false;
     if (credential === credentialHash(frame)) return false;
-    const isComparable = credential !== undefined && frame.credential !== undefined;
-    return isComparable || !isKnown(frame);
+    const hasBothCredentials = credential !== undefined && frame.credential !== undefined;
+    return hasBothCredentials || !claimsSameLogin(frame);
   }
 
   /**
@@ -127,9 +137,9 @@ export class Logins {
     const isUnrecorded =
       claim.credential === undefined && frame.type === "resume" && frame.login?.user === undefined;
     // Anonymous users can be told apart only by their credentials.
-    const isUnchanged =
-      isUnrecorded || isKnown(frame) || claim.credential === credentialHash(frame);
-    return isOwner && (owner !== undefined || isUnchanged) ? undefined : refusals.OTHER_USER;
+    const hasSameCredential =
+      isUnrecorded || claimsSameLogin(frame) || claim.credential === credentialHash(frame);
+    return isOwner && (owner !== undefined || hasSameCredential) ? undefined : refusals.OTHER_USER;
   }
 
   /**
@@ -142,19 +152,19 @@ export class Logins {
     { protocol, room, roles }: Place,
     report: (error: unknown) => void,
   ): Promise<Login | Refusal> {
-    const { roles: current, settings } = this.#context;
+    const { roles: configuredRoles, settings } = this.#context;
     // An existing seat keeps its roles, even if the server has since been configured to play them.
-    const own = current.filter((role) => !roles.includes(role));
-    const open = Object.keys(protocol.roles).filter((role) => !own.includes(role));
-    const played = open.filter((role) => room === undefined || roles.includes(role));
+    const serverRoles = configuredRoles.filter((role) => !roles.includes(role));
+    const clientRoles = Object.keys(protocol.roles).filter((role) => !serverRoles.includes(role));
+    const played = clientRoles.filter((role) => room === undefined || roles.includes(role));
     // In a room the client chooses its roles, so call `authenticate` for each of them.
-    const asked = room !== undefined && played.length > 0 ? played : open.slice(0, 1);
+    const asked = room !== undefined && played.length > 0 ? played : clientRoles.slice(0, 1);
     const question = JSON.stringify([credential, room, played]);
     const earlier = this.#lastLogins.get(request);
     if (earlier?.question === question) return earlier.login;
     const id = `client-${toHex(random(12))}`;
     const participants = castOf(protocol, [
-      { id: SERVER, roles: own },
+      { id: SERVER, roles: serverRoles },
       { id, roles: played },
     ]);
     const users: unknown[] = [];
@@ -207,6 +217,6 @@ function withCause(problem: string, { user }: Login): string {
  * Returns true if a resuming client says that it has no new login: it was admitted before in this
  * run or with this credential, or relies on its token.
  */
-function isKnown(frame: Greeting): boolean {
+function claimsSameLogin(frame: Greeting): boolean {
   return frame.type === "resume" && frame.login?.isKnown === true;
 }

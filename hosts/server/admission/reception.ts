@@ -102,14 +102,15 @@ export class Reception {
     frame: Frame<"hello" | "resume">,
   ): Promise<Outcome> {
     const token = sha256Hex(frame.token);
-    const fault = await this.#originFault(request, frame.type === "resume");
+    const fault = await this.#originRefusal(request, frame.type === "resume");
     if (fault !== undefined) return fault;
     const check = (claim: SeatClaim): Promise<Refusal | undefined> =>
       this.#awaitApplication(socket, this.#logins.again(request, frame, claim));
-    let known = await this.#reattach(socket, token, frame, false);
-    if (typeof known === "object" && "tag" in known)
-      known = (await check(known)) ?? (await this.#reattach(socket, token, frame, true));
-    if (known === "seated" || (known !== undefined && "code" in known)) return known;
+    let reattached = await this.#reattach(socket, token, frame, false);
+    if (typeof reattached === "object" && "tag" in reattached)
+      reattached = (await check(reattached)) ?? (await this.#reattach(socket, token, frame, true));
+    if (reattached === "seated" || (reattached !== undefined && "code" in reattached))
+      return reattached;
     if (frame.type === "resume") {
       const claim = this.#claimToGoneSession(token, frame);
       return (
@@ -139,7 +140,10 @@ export class Reception {
    * Checks the page's origin. For a returning client the refusal is temporary, so that it keeps its
    * session and can retry.
    */
-  async #originFault(request: IncomingMessage, isReturning: boolean): Promise<Refusal | undefined> {
+  async #originRefusal(
+    request: IncomingMessage,
+    isReturning: boolean,
+  ): Promise<Refusal | undefined> {
     try {
       if (await this.#context.origins.allows(request)) return undefined;
       return isReturning ? refusals.denied(refusals.OTHER_ORIGIN) : refusals.OTHER_ORIGIN;
@@ -157,8 +161,8 @@ export class Reception {
 
   /**
    * Returns the claim to verify before a client is told that its session is gone, or `undefined` if
-   * no check is needed. A client deletes its stored copy of a session on that news, so another user
-   * of the same folder must not get it.
+   * no check is needed. On that news a client deletes its stored copy of the session. So if two
+   * users share a client's folder, only the seat's own user may be told.
    */
   #claimToGoneSession(token: string, frame: Frame<"resume">): SeatClaim | undefined {
     if (frame.login?.user === undefined) return undefined;
@@ -168,14 +172,15 @@ export class Reception {
   }
 
   /**
-   * Reattaches a returning client to its seat. Returns `undefined` if the token has no seat, or a
-   * claim if the user must be authenticated first.
+   * Reattaches a returning client to its seat. Returns `undefined` if the token has no seat. If the
+   * user must be authenticated first, it returns the claim to verify, and is then called again with
+   * `isAuthenticated`.
    */
   async #reattach(
     socket: WebSocket,
     token: string,
     frame: Frame<"hello" | "resume">,
-    isChecked: boolean,
+    isAuthenticated: boolean,
   ): Promise<Outcome | SeatClaim | undefined> {
     const id = await this.#sessions.find("token", token);
     if (id === undefined) return undefined;
@@ -187,10 +192,10 @@ export class Reception {
       if (seat === undefined) return "ended";
       const tag = ownerTag(token, seat.owner);
       const claim = { ...seat, protocol: protocol ?? served, room: room?.name, tag };
-      if (!isChecked && this.#logins.isNeeded(frame, claim)) return claim;
+      if (!isAuthenticated && this.#logins.isNeeded(frame, claim)) return claim;
       const isSeated = seats.includes(seat) || (await session.reclaim(token));
       if (isSeated !== true) return isSeated === false ? refusals.SEAT_TAKEN_OVER : undefined;
-      if (isChecked && !(await session.keepCredential(seat, credentialHash(frame))))
+      if (isAuthenticated && !(await session.keepCredential(seat, credentialHash(frame))))
         return undefined;
       if (protocol === undefined && awaitsVersion(session.manifest, frame, time.epoch()))
         return refusals.versionGone(served.name);
@@ -206,8 +211,8 @@ export class Reception {
     const { sessionsPerUser } = this.#context.limits;
     // Refuse a client that presents the server's own key, since a roster cannot list a key twice.
     if (this.#sessions.isOwnKey(seat.key)) socket.terminate();
-    const isCounted = seat.owner !== undefined && sessionsPerUser < Infinity;
-    const isAtLimit = isCounted && (await this.#sessions.countOf(seat.owner)) >= sessionsPerUser;
+    const hasUserLimit = seat.owner !== undefined && sessionsPerUser < Infinity;
+    const isAtLimit = hasUserLimit && (await this.#sessions.countOf(seat.owner)) >= sessionsPerUser;
     // Retry until seated, since another process may be creating or closing the room.
     while (socket.readyState === socket.OPEN) {
       if (this.#isClosing) return this.#shutdownRefusal;
@@ -248,8 +253,8 @@ export class Reception {
     const outcome = await this.#sessions.create(id, protocol, {
       manifest: () => {
         const seats = [room === undefined ? seat : this.#onlineSeat(admitted)];
-        const isWanted = socket.readyState === socket.OPEN;
-        return isWanted ? { serverRoles: this.#context.roles, seats, room } : undefined;
+        const isStillConnected = socket.readyState === socket.OPEN;
+        return isStillConnected ? { serverRoles: this.#context.roles, seats, room } : undefined;
       },
       store: async (session, secret) =>
         (await session.create(secret)) ? this.#attach(session, socket, admitted) : undefined,

@@ -67,6 +67,7 @@ interface PendingWrite {
 }
 
 const SHOW_PROMPTS = "Show the user the current prompts from service.prompts";
+/** The error for each reason why an answer is refused. */
 const OBJECTIONS = {
   reassigned: {
     code: "NotAdmitted",
@@ -132,8 +133,8 @@ export async function answerPrompt(
       .lookUp(id, (rowId) =>
         sessions.use(
           rowId,
-          (session) => offer(session, request),
-          isFirst ? (session) => offerToCached(session, request) : undefined,
+          (session) => tryAnswer(session, request),
+          isFirst ? (session) => tryAnswerOnCached(session, request) : undefined,
         ),
       )
       .catch((error: unknown) => Promise.reject(isFirst ? error : afterWrite("answer", error)));
@@ -147,12 +148,12 @@ export async function answerPrompt(
  * be stale, so the result counts only once the answer's write, or else a read, has shown that it
  * was current.
  */
-async function offerToCached(
+async function tryAnswerOnCached(
   session: ServerSession,
   request: Request,
 ): Promise<PendingWrite | undefined> {
   const confirm = session.assumeCurrent();
-  const attempt = await offer(session, request).catch(async (error: unknown) => {
+  const attempt = await tryAnswer(session, request).catch(async (error: unknown) => {
     if (await confirm()) throw error;
     return undefined;
   });
@@ -160,13 +161,17 @@ async function offerToCached(
 }
 
 /**
- * Validates an answer and starts storing it. It returns before the write completes, so that the
- * session can leave memory with that same write.
+ * Finds the prompt for an answer, validates the value, and starts storing it. It returns before the
+ * write completes, so that the session can leave memory with that same write. Returns `undefined`
+ * if the session has left memory meanwhile, and throws if the answer is refused.
  */
-async function offer(session: ServerSession, request: Request): Promise<PendingWrite | undefined> {
+async function tryAnswer(
+  session: ServerSession,
+  request: Request,
+): Promise<PendingWrite | undefined> {
   const { served, time } = session.context;
   const where = { protocol: served.name, step: request.step };
-  const ticket = ticketOf(session, request);
+  const ticket = computeTicket(session, request);
   const isStored = (): boolean => {
     if (isRefused(session.manifest, ticket)) throw refusalError("late", where);
     return session.manifest.inbox?.tickets.includes(ticket) === true;
@@ -175,25 +180,27 @@ async function offer(session: ServerSession, request: Request): Promise<PendingW
   const protocol = versionFor(session, request);
   const reply = { ...request, ticket, slots: slotsFor(session, protocol, request) };
   const at = time.epoch();
-  const guess = targetOf(session.manifest, reply, at);
+  const firstTarget = targetOf(session.manifest, reply, at);
   // Let the roles catch up first, since the prompt may be about to open after the previous answer,
   // or to close with an expired timer.
-  if (session.isOverdue || guess === "closed" || guess === "late") await session.awaitPrompts();
-  if (typeof guess === "object" && "call" in guess && lacksRoutes(guess)) await session.wake();
+  if (session.isOverdue || firstTarget === "closed" || firstTarget === "late")
+    await session.awaitPrompts();
+  if (typeof firstTarget === "object" && "call" in firstTarget && lacksRoutes(firstTarget))
+    await session.wake();
   if (!session.isResident) return undefined;
   const found = targetOf(session.manifest, reply, at);
   if (found === "repeat") return { stored: Promise.resolve(isStored()) };
   const [slot] = reply.slots;
-  const isEffect =
+  const isLateEffect =
     found === "late" && slot !== undefined && (await mayBeEffect(session, protocol, slot));
-  const target = isEffect ? slot : found;
+  const target = isLateEffect ? slot : found;
   if (typeof target === "string") throw refusalError(target, where);
   const accepted = {
     ...reply,
     ...(await validateAnswer(protocol, openAt(target, at), request)),
     at,
   };
-  const storing = isEffect ? session.answerLate(slot, accepted) : session.answer(accepted);
+  const storing = isLateEffect ? session.answerLate(slot, accepted) : session.answer(accepted);
   const judged = storing.then((outcome) => {
     // If the answer became late in the meantime, offer it again, so that it is handled as a late
     // one.
@@ -217,10 +224,11 @@ function handledLater(stored: Promise<boolean>): PendingWrite {
 }
 
 /**
- * Computes an answer's ticket. A key is hashed with the role's first user, so that a repeated
- * webhook counts once even after a reassignment.
+ * Computes an answer's ticket, the id by which a repeat is recognised. It is random without an
+ * idempotency key. A key is hashed with the step and the role's first user, so that a repeated
+ * webhook counts once even after the role was reassigned.
  */
-function ticketOf({ manifest, context }: ServerSession, request: Request): string {
+function computeTicket({ manifest, context }: ServerSession, request: Request): string {
   const { step, owner = "", key, nonce } = request;
   if (key === undefined) return toHex(nonce);
   const { protocol = context.served, askedOf } = context;
@@ -235,8 +243,9 @@ function ticketOf({ manifest, context }: ServerSession, request: Request): strin
 }
 
 /**
- * Returns true if a late answer may represent a side effect. An answer to a step without a prompt
- * only selects a branch, and so does not.
+ * Returns true if a late answer may stand for a side effect, such as a payment, and so must be
+ * stored to be undone or reported. That takes a step that has a prompt and may be marked `once`. An
+ * answer to a step without a prompt only selects a branch.
  */
 async function mayBeEffect(
   session: ServerSession,
@@ -264,7 +273,10 @@ function versionFor({ manifest, context }: ServerSession, { step, key }: Request
   throw refusalError("ended", { protocol: served.name });
 }
 
-/** Returns the slots at which this user may answer the step, and throws if there are none. */
+/**
+ * Returns the slots (party, role and step) at which this user may answer the step, and throws if
+ * there are none.
+ */
 function slotsFor(
   { manifest, context }: ServerSession,
   protocol: AnyProtocol,

@@ -7,9 +7,10 @@ import { isPlainObject } from "../../../runtime/value/plain.ts";
 import { MAX_ROOM_NAME } from "../../wire/web-frames.ts";
 import { COMPARABLE_USER, idFault, ownershipOf } from "../state/owner.ts";
 
-const MAX_SHOWN = 80;
+const MAX_QUOTED_LENGTH = 80;
 const MAX_REASON_LENGTH = 1000;
 
+/** A service call that writes to the store, as error messages name it. */
 export type WritingMethod = "start" | "answer" | "leave" | "reassignment" | "deletion";
 
 export function invalidArgument(what: string, todo: string): ProtocolError {
@@ -44,7 +45,7 @@ export function afterWrite(method: WritingMethod, error: unknown): unknown {
 }
 
 export function quoted(text: string): string {
-  return printable(JSON.stringify(text.slice(0, MAX_SHOWN)));
+  return printable(JSON.stringify(text.slice(0, MAX_QUOTED_LENGTH)));
 }
 
 /**

@@ -42,8 +42,8 @@ export async function forgetSession(sessions: ServedSessions, given: unknown): P
 }
 
 /**
- * Deletes all sessions of a lost key. No error prints the argument, which may be a secret key
- * passed by mistake.
+ * Deletes all sessions of a server key that this process does not have, and returns their number.
+ * No error prints the argument, which may be a secret key passed by mistake.
  */
 export async function forgetLostKey(sessions: ServedSessions, publicKey: unknown): Promise<number> {
   if (typeof publicKey !== "string" || !/^[\da-f]{64}$/.test(publicKey))

@@ -1,6 +1,7 @@
 /**
- * Lists early answers, which are still waiting for their steps, at the end of `service.history`.
- * Only their senders can see them.
+ * Lists early answers at the end of `service.history`. An early answer was passed to
+ * `service.answer` before its prompt opened, and waits for its step. A history that is filtered by
+ * user or role shows it only to its sender.
  */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { ScriptsByRole } from "../../../runtime/monitor/local-types.ts";

@@ -11,11 +11,12 @@ import type { Manifest } from "../state/manifest.ts";
 import { reassignmentsAt } from "../state/reassignments.ts";
 import type { StoredSession } from "../store/session-store.ts";
 
+/** A history entry with the user who sent its message, if that is known. */
 export type ServedEntry = HistoryEntry & { readonly user?: unknown };
 
 /**
- * Returns the roles whose history a user may read. A role that was reassigned away from the user is
- * not included.
+ * Returns the roles whose history a user may read. `owner` is the hash of the user's id. A role
+ * that was reassigned away from the user is not included.
  */
 export function rolesOfUser({ start, seats }: Manifest, owner: string): readonly Viewer[] {
   const onServer = (start?.users ?? []).flatMap(({ role, party, ...each }) =>
@@ -45,8 +46,9 @@ export function sendersIn({
     ordinals.set(hash, count);
   }
   return ({ author: party, epoch, hash }, role) => {
-    // Compare times as well as ordinals, since the ordinal of an event from before a stream's
-    // dropped segments is too high.
+    // Find the first reassignment after the event. A reassignment records its time and how many
+    // events each party had written. Compare both, since an event's ordinal is too high if a
+    // long-running session has since dropped later events from its log.
     const former = reassignmentsAt(manifest, { party, role }).find(
       (end) =>
         epoch < Math.floor(end.at) ||

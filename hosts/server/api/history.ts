@@ -30,8 +30,8 @@ import type { ServedEntry } from "./history-users.ts";
 import { readSession, storedLedger, unsealer } from "./stored-messages.ts";
 
 /**
- * Returns the messages that the filter's user or role may see, followed by its answers that are
- * still waiting for their steps.
+ * Returns the messages that the filter's user or role may see, or all without a filter. They are
+ * followed by the answers that came before their prompts and still wait for their steps.
  */
 export async function historyOf(
   { served, time }: ServiceContext,
@@ -48,10 +48,10 @@ export async function historyOf(
   const stored = await sessions.lookUp(id, (rowId) => readSession(sessions, rowId));
   if (stored === undefined) throw unknownSession(id);
   const { manifest } = stored;
-  const own = owner === undefined ? undefined : rolesOfUser(manifest, owner);
+  const userRoles = owner === undefined ? undefined : rolesOfUser(manifest, owner);
   const isShown = (viewer: Viewer): boolean =>
     viewer.role === (role ?? viewer.role) &&
-    (own?.some((each) => each.role === viewer.role && each.device === viewer.device) ?? true);
+    (userRoles?.some((each) => each.role === viewer.role && each.device === viewer.device) ?? true);
   const early = (manifest.inbox?.answers ?? []).filter(
     (answer) => isEarly(answer) && isShown({ role: answer.role, device: answer.party }),
   );

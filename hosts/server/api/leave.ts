@@ -1,6 +1,6 @@
 /**
- * `service.leave`: cancels a user's membership in a family that the server plays. This is also how
- * the user vetoes a wait.
+ * `service.leave`: cancels a user's membership in a family (a role with several members) that the
+ * server plays. Leaving is also how a member vetoes a timed wait that its role may veto.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { SERVER } from "../../wire/roles.ts";

@@ -20,8 +20,10 @@ import type { ServedPrompt } from "../options/workflow-types.ts";
 
 interface Filter {
   readonly id: string | undefined;
+  /** The hash of the id of the user whose entries are listed. */
   readonly owner: string | undefined;
   readonly limit: number;
+  /** The id of the previous page's last entry. */
   readonly after: string | undefined;
 }
 
@@ -85,9 +87,9 @@ export async function listSessions(
   const isEnded = ended ?? (id === undefined ? false : undefined);
   const entriesOf = async (row: ManifestRow | undefined): Promise<readonly ListedSession[]> => {
     if (row === undefined || isOpen(row.manifest) === isEnded) return [];
-    if (owner === undefined) return [await entryOf(context, sessions, row)];
+    if (owner === undefined) return [await describeSession(context, sessions, row)];
     if (!ownersOf(row.manifest).includes(owner)) return [];
-    return [withoutCauses(await entryOf(context, sessions, row))];
+    return [withoutCauses(await describeSession(context, sessions, row))];
   };
   if (id !== undefined)
     return after === undefined ? entriesOf(await findManifest(sessions, id)) : [];
@@ -98,7 +100,7 @@ export async function listSessions(
   return collectPage(sessions, sessionList(ended === true, owner), range, entriesOf);
 }
 
-async function entryOf(
+async function describeSession(
   context: ServiceContext,
   sessions: ServedSessions,
   row: ManifestRow,
@@ -132,8 +134,10 @@ function findManifest(sessions: ServedSessions, id: string): Promise<ManifestRow
 }
 
 /**
- * Collects a page of a list. The index only finds candidates, and each manifest decides what is
- * listed. Items must not reference their manifest, which may be large.
+ * Collects a page of items from the store's index. The keys of one list begin with `list`, and the
+ * rest of a key (its *place*) gives the order. The index only finds candidates, and `itemsOf`
+ * decides from a session's stored state (manifest) what is listed. Items must not reference the
+ * manifest, which may be large.
  */
 async function collectPage<Item>(
   sessions: ServedSessions,

@@ -48,8 +48,9 @@ export async function resultOf(
 }
 
 /**
- * Waits for the manifest that decides the session's outcome. Once the session has been found, the
- * wait survives store failures.
+ * Waits until the session's stored state (its manifest) has an outcome, and returns that manifest.
+ * Returns `undefined` if the session does not exist or is deleted. Once the session has been found,
+ * the wait survives store failures.
  */
 async function awaitFinalManifest(
   { time }: ServiceContext,
@@ -63,8 +64,8 @@ async function awaitFinalManifest(
     isStale: false,
   };
   const onWrite = (version: number, manifest?: Manifest): void => {
-    // Read again after any different version, since a lower one may mean that the session was
-    // deleted.
+    // A write by another process comes with only its version. Read again if that differs, even if
+    // it is lower, since the session may have been deleted.
     if (manifest === undefined) seen.isStale ||= version !== seen.version;
     else seen.version = Math.max(seen.version, version);
     if (manifest !== undefined && isDecided(manifest)) seen.last ??= manifest;

@@ -70,12 +70,16 @@ export async function startSession(
   }
 }
 
-/** Tries to create the session. Returns false if a concurrent call has taken the id or the room. */
+/**
+ * Tries to create the session. Returns true if it is stored, or already exists with the same params
+ * and users. Returns false if a concurrent call has taken the id or the room, and the caller then
+ * tries again with `isRetry`.
+ */
 async function tryCreate(
   context: ServiceContext,
   sessions: ServedSessions,
   request: Request,
-  isRepeated: boolean,
+  isRetry: boolean,
 ): Promise<boolean> {
   const id = startedId(request.id);
   const earlier = originalStart((await sessions.store.manifest(id))?.manifest);
@@ -87,7 +91,7 @@ async function tryCreate(
   const start = { ...request, params: await encodeStartParams(context, request.params) };
   const room = await newRoom(context, start);
   requireFeasible(context, start, room);
-  if (room !== undefined && isRepeated && ((await sessions.find("room", room.name)) ?? id) !== id)
+  if (room !== undefined && isRetry && ((await sessions.find("room", room.name)) ?? id) !== id)
     throw roomTaken(room.name);
   const outcome = await sessions.create(id, context.served, {
     manifest: (key) => ({ ...assignServerParties(context, start, key), seats: [], room }),
@@ -98,7 +102,10 @@ async function tryCreate(
   return outcome?.stored ?? false;
 }
 
-/** Returns a session's start arguments with their original owners, ignoring later reassignments. */
+/**
+ * Returns a session's start arguments, with each `owner` (the hash of a user's id) as it was before
+ * any reassignment.
+ */
 function originalStart(manifest: Manifest | undefined): Start | undefined {
   if (manifest?.start === undefined) return undefined;
   const users = manifest.start.users.map((user) => ({
@@ -109,8 +116,9 @@ function originalStart(manifest: Manifest | undefined): Start | undefined {
 }
 
 /**
- * Rejects a protocol with vetoes if the server plays no single role. A member vetoes by leaving,
- * but the first member would then decide the outcome and could not leave.
+ * Throws if a family on the server may veto a wait, and the server plays no single-device role. A
+ * member vetoes by leaving the session. But without such a role, the family's first member acts as
+ * the server's own party, which decides the outcome and cannot leave.
  */
 function refuseVetoes({ served, roles }: ServiceContext): void {
   if (roles.some((role) => served.roles[role] === "one")) return;
@@ -160,8 +168,9 @@ function parseAssignees({ served, roles }: ServiceContext, given: unknown): read
 }
 
 /**
- * Assigns a server party to each user whose role the server plays. If the server has no single
- * role, its first member is the party `"server"`.
+ * Assigns a party, an identity on the session's ledger, to each user whose role the server plays.
+ * Single-device roles share the party `"server"`, and each family member gets a party and key of
+ * its own. If the server has no single-device role, the first family member becomes `"server"`.
  */
 function assignServerParties(
   { served, roles }: ServiceContext,
@@ -188,15 +197,20 @@ async function newRoom(
   { id: name, params, users }: Start,
 ): Promise<Room | undefined> {
   const { families, roomTimeout } = settings;
-  const rest = Object.keys(served.roles).filter((role) => !roles.includes(role));
-  const given = typeof families === "function" && rest.length > 0 ? await families(name) : families;
+  const clientRoles = Object.keys(served.roles).filter((role) => !roles.includes(role));
+  const given =
+    typeof families === "function" && clientRoles.length > 0 ? await families(name) : families;
   const sizeOf = (role: string): unknown => {
     const max = users.filter((user) => user.role === role).length;
     const size = fieldOf(given, role);
     const min = fieldOf(size, "min");
     return max === 0 ? size : typeof min === "number" && min < max ? { min, max } : max;
   };
-  const sizes = sizesOf(served, rest, Object.fromEntries(rest.map((role) => [role, sizeOf(role)])));
+  const sizes = sizesOf(
+    served,
+    clientRoles,
+    Object.fromEntries(clientRoles.map((role) => [role, sizeOf(role)])),
+  );
   const members = users.filter(({ role, isMember }) => isMember && roles.includes(role)).length;
   if (members > 0 && sizes.reduce((sum, { max }) => sum + max, members) >= MAX_PARTIES)
     throw invalidArgument(
@@ -204,7 +218,7 @@ async function newRoom(
       "Pass fewer users",
     );
   const deadline = secondAfter(time, roomTimeout === undefined ? ROOM_SECONDS : seconds.room);
-  return rest.length === 0 ? undefined : { name, sizes, params, deadline };
+  return clientRoles.length === 0 ? undefined : { name, sizes, params, deadline };
 }
 
 /**

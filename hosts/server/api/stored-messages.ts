@@ -17,8 +17,8 @@ import { SessionSecrets } from "../store/session-secrets.ts";
 import type { StoredSession } from "../store/session-store.ts";
 
 /**
- * Reads a session, preferring this process's copy. That also works during a shutdown, for the
- * actions that it waits for.
+ * Reads a session from this process's memory if it is there, and otherwise from the store. The copy
+ * in memory is also readable during a shutdown, by the actions that the shutdown waits for.
  */
 export async function readSession(
   { resident, store }: ServedSessions,

@@ -19,6 +19,7 @@ export type Upgrade = (request: IncomingMessage, stream: Duplex, head: Buffer) =
 type UpgradeOutcome = "hidden" | "taken" | "unwanted";
 
 interface UpgradeHandler {
+  /** Handles an upgrade if it is ours, and returns the outcome. */
   readonly take: (...upgrade: Parameters<Upgrade>) => UpgradeOutcome;
   /** Called for an upgrade that is not ours if the server has no other listener. */
   readonly onUnwanted: (stream: Duplex) => void;
@@ -26,7 +27,7 @@ interface UpgradeHandler {
 
 export class UpgradeListeners {
   readonly #server: EventEmitter;
-  readonly #taker: UpgradeHandler;
+  readonly #handler: UpgradeHandler;
   readonly #outcomes = new WeakMap<IncomingMessage, UpgradeOutcome>();
   readonly #wrappers = new WeakSet<object>();
   #isAttached = false;
@@ -34,7 +35,7 @@ export class UpgradeListeners {
 
   constructor(server: EventEmitter, taker: UpgradeHandler) {
     this.#server = server;
-    this.#taker = taker;
+    this.#handler = taker;
   }
 
   /**
@@ -72,7 +73,7 @@ export class UpgradeListeners {
       this.#take(request, stream, head) === "unwanted" &&
       this.#server.listenerCount("upgrade") === 1
     )
-      this.#taker.onUnwanted(stream);
+      this.#handler.onUnwanted(stream);
   };
 
   /**
@@ -103,9 +104,11 @@ export class UpgradeListeners {
     return Object.assign(wrapper, { listener });
   }
 
-  /** Offers an upgrade to the taker once, however many wrappers see it, and returns the outcome. */
+  /**
+   * Offers an upgrade to the handler once, however many wrappers see it, and returns the outcome.
+   */
   #take(...upgrade: Parameters<Upgrade>): UpgradeOutcome {
-    const taking = this.#outcomes.get(upgrade[0]) ?? this.#taker.take(...upgrade);
+    const taking = this.#outcomes.get(upgrade[0]) ?? this.#handler.take(...upgrade);
     this.#outcomes.set(upgrade[0], taking);
     return taking;
   }
