@@ -1,4 +1,8 @@
-/** Converts a role's projected instructions to the object literals that its script holds. */
+/**
+ * Converts a role's projected instructions to the object literals that its script holds. The
+ * results are `Written` trees, which `layout.ts` prints. A "callee" is a choreography that a step
+ * calls.
+ */
 import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import { codeIn, writtenDelay } from "./delay.ts";
@@ -21,7 +25,11 @@ export function writeBody(
     items: body.map((node) => ({
       comment: describeNode(node, steps),
       value: {
-        fields: fieldsOf(node, (inner) => writeBody(inner, steps, nameOfScript), nameOfScript),
+        fields: instructionFields(
+          node,
+          (inner) => writeBody(inner, steps, nameOfScript),
+          nameOfScript,
+        ),
       },
     })),
   };
@@ -30,7 +38,11 @@ export function writeBody(
 type Fields = readonly (readonly [string, Written])[];
 type WriteBody = (body: ProjectedBody<SourceCode>) => Written;
 
-function fieldsOf(
+/**
+ * Converts one instruction to the fields of its object literal. `write` converts its nested
+ * instructions, and a callee becomes a reference to its script.
+ */
+function instructionFields(
   node: ProjectedNode<SourceCode>,
   write: WriteBody,
   nameOfScript: NameOfScript,
@@ -38,7 +50,7 @@ function fieldsOf(
   switch (node.instruction) {
     case "Branch": {
       const { branches, ...rest } = node;
-      return [...flatFields(rest), ["branches", { fields: partsOf(branches, write) }]];
+      return [...flatFields(rest), ["branches", { fields: bodiesAsFields(branches, write) }]];
     }
     case "Loop": {
       const { steps, ...rest } = node;
@@ -46,7 +58,7 @@ function fieldsOf(
     }
     case "Fork": {
       const { blocks, ...rest } = node;
-      return [...flatFields(rest), ["blocks", { fields: partsOf(blocks, write) }]];
+      return [...flatFields(rest), ["blocks", { fields: bodiesAsFields(blocks, write) }]];
     }
     case "RunSubProtocol": {
       const { instruction, label, choreography, as, roles, params, ...rest } = node;
@@ -63,7 +75,7 @@ function fieldsOf(
   }
 }
 
-function partsOf(
+function bodiesAsFields(
   parts: Readonly<Record<string, ProjectedBody<SourceCode>>>,
   write: WriteBody,
 ): Fields {
@@ -75,23 +87,27 @@ function partsOf(
  * literal.
  */
 export function flatFields(node: object): Fields {
-  return Object.entries<unknown>({ ...node }).map(([name, value]) => [name, written(value)]);
+  return Object.entries<unknown>({ ...node }).map(([name, value]) => [name, printableValue(value)]);
 }
 
-function written(value: unknown): Written {
+function printableValue(value: unknown): Written {
   return Array.isArray(value) ? { names: value.map(String) } : writtenDelay(value);
 }
 
 /** Returns the names that the instructions of `body` need to import. */
 export function namesOf(body: ProjectedBody<SourceCode>): readonly ImportedName[] {
   return allNodes(body).flatMap((node) =>
-    [...Object.values<unknown>({ ...node }).filter(isCode), ...delayedCode(node)].flatMap(
+    [...Object.values<unknown>({ ...node }).filter(isCode), ...codeInDelays(node)].flatMap(
       (code) => code.names,
     ),
   );
 }
 
-function delayedCode(node: ProjectedNode<SourceCode>): readonly SourceCode[] {
+/**
+ * Returns the author's functions inside an instruction's delays, the expressions that extend its
+ * deadline.
+ */
+function codeInDelays(node: ProjectedNode<SourceCode>): readonly SourceCode[] {
   return codeIn("delay" in node ? node.delay : "delays" in node && node.delays);
 }
 

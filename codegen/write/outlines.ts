@@ -33,16 +33,17 @@ import { firstLine, printName, versionLines } from "./script.ts";
 
 /**
  * The fields that an outline replaces by a placeholder. A device calls these functions only in its
- * own script, and reads just events, deadlines and counts from the others.
+ * own role's script. From the other roles' scripts it reads just events, deadlines and counts.
  */
 const functionFields: ReadonlySet<string> = new Set([...actionFields, "only", "toOnly", "params"]);
 
+/** Returns the text of the module that exports `outlines`, an object with one outline per role. */
 export function printOutlines(choreography: SourceChoreography, roles: readonly Role[]): string {
   const { global, exportName, languageModule, params } = choreography;
   const source = capitalized(`${exportName}Choreography`);
   const outlined = roles.map((role) => ({ ...role, body: outlineOf(role.body, choreography) }));
-  const own = outlined.flatMap((role) => importsOfUserCode(role, params));
-  const used = new Set(own.map(({ local }) => local));
+  const userImports = outlined.flatMap((role) => importsOfUserCode(role, params));
+  const used = new Set(userImports.map(({ local }) => local));
   const shared = freeName("shared", "head", used);
   const all = freeName("role", "outlines", used);
   const callees = nameCallees(choreography, outlined, [...used, shared, all]);
@@ -63,7 +64,11 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
     ...(dates.length === 0 ? [] : [typeName("ScriptOf", languageModule)]),
     ...(hasFunction || dates.length > 0 ? [typeName(exportName, "", source)] : []),
   ];
-  const copies = withCopies(own, choreography, [shared, all, ...imports.map(({ local }) => local)]);
+  const copies = withCopies(userImports, choreography, [
+    shared,
+    all,
+    ...imports.map(({ local }) => local),
+  ]);
   const typed = hasFunction ? `${value} as const satisfies AmountsOf<typeof ${source}>` : value;
   return [
     firstLine(choreography),
@@ -118,10 +123,10 @@ function outlineOf(
   const inner = (steps: ProjectedBody<SourceCode>) => outlineOf(steps, choreography);
   const each = (parts: Readonly<Record<string, ProjectedBody<SourceCode>>>) =>
     Object.fromEntries(Object.entries(parts).map(([label, steps]) => [label, inner(steps)]));
-  return body.map((whole): ProjectedNode<SourceCode> => {
-    const removed = Object.keys(whole).filter((field) => functionFields.has(field));
+  return body.map((original): ProjectedNode<SourceCode> => {
+    const removed = Object.keys(original).filter((field) => functionFields.has(field));
     const standIns = Object.fromEntries(removed.map((field) => [field, standIn]));
-    const node = { ...whole, ...standIns };
+    const node = { ...original, ...standIns };
     Reflect.deleteProperty(node, "retry");
     if (node.instruction === "Branch") return { ...node, branches: each(node.branches) };
     if (node.instruction === "Fork") return { ...node, blocks: each(node.blocks) };
@@ -137,17 +142,18 @@ function withoutComments(value: Written): Written {
 }
 
 /**
- * Chooses the imports for the callees: their outlines, or their full scripts if those hold no
- * role's code.
+ * Returns the imports that the outlines need for the choreographies that they call (`names`), and a
+ * function that gives the expression for each one's script (`nameOf`). A callee with inline actions
+ * is imported as outlines too, and any other as full scripts.
  */
 function nameCallees(caller: SourceChoreography, roles: readonly Role[], taken: readonly string[]) {
   const runs = roles.flatMap(({ body }) => calleeScriptsIn(body));
   const isOutlined = (scripts: CalleeScripts) => hasPrivateCode(calleeRoles(caller, scripts));
-  const whole = nameScripts(
+  const original = nameScripts(
     runs.filter(({ scripts }) => !isOutlined(scripts)),
     taken,
   );
-  const used = new Set([...taken, ...whole.names.map(({ local }) => local)]);
+  const used = new Set([...taken, ...original.names.map(({ local }) => local)]);
   const outlines = new Map<string, ImportedName>();
   const moduleOf = ({ folder, name, extension }: CalleeScripts): string =>
     `./${posix.join(folder, outlinesFile(name))}${extension}`;
@@ -160,7 +166,7 @@ function nameCallees(caller: SourceChoreography, roles: readonly Role[], taken: 
   }
   const nameOf: NameOfScript = (scripts, role) => {
     const name = outlines.get(moduleOf(scripts));
-    return name === undefined ? whole.nameOf(scripts, role) : `${name.local}.${role}`;
+    return name === undefined ? original.nameOf(scripts, role) : `${name.local}.${role}`;
   };
-  return { names: [...whole.names, ...outlines.values()], nameOf };
+  return { names: [...original.names, ...outlines.values()], nameOf };
 }

@@ -21,24 +21,27 @@ import { isContract, uncountedLoops } from "./uncounted.ts";
 export function printProtocol(choreography: SourceChoreography): string {
   const { file, global, exportName, languageModule, params } = choreography;
   const names = Object.keys(global.roles);
-  // The name is capitalized so that it cannot collide with a role.
+  // The local name of the choreography's type. It is capitalized so that it cannot collide with a
+  // role's name.
   const type = capitalized(`${exportName}Choreography`);
   const source = isContract(global) ? `${type}Named` : `typeof ${type}`;
-  const scriptOf = (role: string) =>
+  const scriptModule = (role: string) =>
     `./${scriptFile(global.name, role, names)}${moduleExtension(file)}`;
-  const bound = (role: string): string =>
+  const bindingFor = (role: string): string =>
     scriptBinding(
       role,
       params?.names.map(({ local }) => local),
     );
-  const renamed = (role: string, separator: string): string =>
-    bound(role) === role ? role : `${role}${separator}${bound(role)}`;
+  const withBinding = (role: string, separator: string): string =>
+    bindingFor(role) === role ? role : `${role}${separator}${bindingFor(role)}`;
   return [
     markLine(choreography),
     "",
     ...names
       .toSorted()
-      .map((role) => printImport([renamed(role, " as ")], JSON.stringify(scriptOf(role)), false)),
+      .map((role) =>
+        printImport([withBinding(role, " as ")], JSON.stringify(scriptModule(role)), false),
+      ),
     ...(params === undefined ? [] : [printSchemaNames(params, file)]),
     printImport(["ProtocolOf"], JSON.stringify(relocate(languageModule)), true),
     printImport([`${exportName} as ${type}`], JSON.stringify(sourceModule(choreography)), true),
@@ -47,11 +50,11 @@ export function printProtocol(choreography: SourceChoreography): string {
     `/** The protocol ${global.name}, with the script of each role. Pass it to a host to run it. */`,
     `export const ${exportName}: ProtocolOf<${[source, ...uncountedLoops(choreography)].join(", ")}> = {`,
     `  name: "${global.name}",`,
-    `  digest: ${bound(names[0] ?? "")}.digest,`,
+    `  digest: ${bindingFor(names[0] ?? "")}.digest,`,
     ...printRoles(global.roles),
     ...printRecord(
       "scripts",
-      names.map((role) => renamed(role, ": ")),
+      names.map((role) => withBinding(role, ": ")),
     ),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
     "};",
@@ -59,6 +62,7 @@ export function printProtocol(choreography: SourceChoreography): string {
   ].join("\n");
 }
 
+/** Prints an interface, `type` followed by `Named`, that stands for the choreography's type. */
 function printNamedType(type: string): readonly string[] {
   return [
     `type ${type}Type = typeof ${type};`,
@@ -79,16 +83,19 @@ function printSchemaNames({ names }: SourceCode, file: string): string {
   );
 }
 
+/** Prints the protocol's field `roles`, which maps each role to `"one"` or `"many"`. */
 export function printRoles(roles: Readonly<Record<string, string>>): readonly string[] {
   return printRecord(
     "roles",
-    // A key such as `constructor` gets no contextual type from an index signature.
+    // A role with the name of an `Object` member, such as `constructor`, gets no contextual type
+    // from an index signature. Its kind needs `as const`, or it would widen to `string`.
     Object.entries(roles).map(
       ([role, kind]) => `${role}: "${kind}"${role in {} ? " as const" : ""}`,
     ),
   );
 }
 
+/** Prints the field `name` as an object literal with `fields`, on one line if it fits. */
 export function printRecord(name: string, fields: readonly string[]): readonly string[] {
   const line = `  ${name}: { ${fields.join(", ")} },`;
   return fitsLine(line)

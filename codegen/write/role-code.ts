@@ -1,6 +1,6 @@
 /**
  * Finds the author's inline functions that a role runs, in its own script and in those that it
- * calls.
+ * calls. The generator uses them to keep one role's code out of another role's bundle.
  */
 import type { SourceFile, ts } from "ts-morph";
 import { allNodes } from "../../dsl/projection/script.ts";
@@ -13,6 +13,7 @@ import type { CalleeScripts, ProjectedRole } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
 import { calleeScriptsIn } from "./instructions.ts";
 
+/** A role's name and projected instructions (`body`), with its choreography. */
 export type Role = ProjectedRole<SourceChoreography>;
 
 /** The fields of an instruction that hold a role's actions and checks. */
@@ -32,20 +33,20 @@ export function sourceFileOf({ global }: SourceChoreography): SourceFile {
   return source;
 }
 
-const callees = new WeakMap<CalleeScripts, readonly Role[]>();
+const calleeRolesCache = new WeakMap<CalleeScripts, readonly Role[]>();
 
 /**
- * Returns the projected roles of a choreography that `caller` calls. A built-in one gives none,
- * since its code is public.
+ * Returns the projected roles of the choreography that `caller` calls through `scripts`. For a
+ * built-in choreography it returns an empty list, since that code is public and need not be hidden.
  */
 export function calleeRoles(caller: SourceChoreography, scripts: CalleeScripts): readonly Role[] {
   if (isBuiltIn(scripts.file)) return [];
-  const known = callees.get(scripts);
+  const known = calleeRolesCache.get(scripts);
   if (known !== undefined) return known;
   const file = sourceFileOf(caller).getProject().getSourceFileOrThrow(scripts.file);
   const callee = readChoreographies(file, []).find(({ global }) => global.name === scripts.name);
   const roles = callee === undefined ? [] : checkChoreography(callee).locals;
-  callees.set(scripts, roles);
+  calleeRolesCache.set(scripts, roles);
   return roles;
 }
 
@@ -72,7 +73,7 @@ export interface InlineAction {
   readonly owner: Role;
 }
 
-function actionsOf(role: Role): readonly InlineAction[] {
+function inlineActionsRunBy(role: Role): readonly InlineAction[] {
   return rolesWithin(role).flatMap((owner) =>
     allNodes(owner.body)
       .flatMap((node) => Object.entries<unknown>({ ...node }))
@@ -88,13 +89,14 @@ export function actionsOnlyOf(
   roles: readonly Role[],
   others: readonly Role[],
 ): readonly InlineAction[] {
-  const shared = new Set(others.flatMap(actionsOf).map(({ node }) => node));
-  return roles.flatMap(actionsOf).filter(({ node }) => !shared.has(node));
+  const shared = new Set(others.flatMap(inlineActionsRunBy).map(({ node }) => node));
+  return roles.flatMap(inlineActionsRunBy).filter(({ node }) => !shared.has(node));
 }
 
 /**
- * Returns whether any of `roles` has an inline action or check of its own. Functions that everyone
- * computes do not count.
+ * Returns whether any of `roles` has an inline action or check of its own, also in a callee. A
+ * function that every device computes (its instruction has `given`) does not count, but `accept`
+ * and `inputs` always do.
  */
 export function hasPrivateCode(roles: readonly Role[]): boolean {
   return roles

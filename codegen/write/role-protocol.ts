@@ -35,25 +35,28 @@ export function printRoleProtocol(local: Role): string {
   const { choreography, role } = local;
   const { file, global, exportName, languageModule, params } = choreography;
   const script = scriptBinding(role);
-  const beside = (name: string, imported: string, as: string): ImportedName => ({
+  const generatedImport = (name: string, imported: string, as: string): ImportedName => ({
     ...typeName(imported, `./${generatedFolder}/${name}${moduleExtension(file)}`, as),
     typeOnly: false,
   });
-  const own = inlinedScript(local) ?? {
-    names: [beside(scriptFile(global.name, role, Object.keys(global.roles)), role, script)],
+  const ownScript = inlinedScript(local) ?? {
+    names: [
+      generatedImport(scriptFile(global.name, role, Object.keys(global.roles)), role, script),
+    ],
     lines: [],
   };
-  const used = new Set([exportName, script, ...own.names.map((name) => name.local)]);
-  const outlines = own.lines.length > 0 ? "role_outlines" : freeName("role", "outlines", used);
+  const used = new Set([exportName, script, ...ownScript.names.map((name) => name.local)]);
+  const outlines =
+    ownScript.lines.length > 0 ? "role_outlines" : freeName("role", "outlines", used);
   // An inlined script refers to the choreography's type by its export name, so the protocol then
   // needs another local name.
   const [source, protocol] =
-    own.lines.length > 0
+    ownScript.lines.length > 0
       ? [exportName, "role_protocol"]
       : [capitalized(`${exportName}Choreography`), exportName];
   const names = [
-    ...own.names,
-    beside(outlinesFile(global.name), "outlines", outlines),
+    ...ownScript.names,
+    generatedImport(outlinesFile(global.name), "outlines", outlines),
     typeName("RoleProtocolOf", languageModule),
     typeName(exportName, "", source),
   ];
@@ -63,7 +66,7 @@ export function printRoleProtocol(local: Role): string {
     "",
     printRelocatedImports(names, choreography),
     "",
-    ...own.lines,
+    ...ownScript.lines,
     `/** The protocol ${global.name} for a device that plays only ${role}, without the other roles' code. */`,
     `${protocol === exportName ? "export " : ""}const ${protocol}: ${type} = {`,
     `  name: "${global.name}",`,
@@ -78,14 +81,15 @@ export function printRoleProtocol(local: Role): string {
 }
 
 /**
- * Returns an inlined copy of the role's script, with copies of the declarations that it would
- * import from a choreography's file. Returns `undefined` if there is nothing to copy, so that the
- * script's own module can be imported.
+ * Returns the role's script as text for the role's protocol module, with copies of the declarations
+ * that it uses from the choreography's file. Importing that file instead would bring the other
+ * roles' code into the bundle. Returns `undefined` if neither this script nor a callee's has
+ * declarations to copy, so that the ordinary script module can be imported.
  */
 function inlinedScript(local: Role): Copies | undefined {
   const { choreography, role, body } = local;
   const { names, lines } = scriptParts(local, 2);
-  const copied = new Map(
+  const calleeModules = new Map(
     calleeScriptsIn(body).flatMap(({ scripts, role: played }) => {
       const roles = calleeRoles(choreography, scripts);
       const callee = roles.find((each) => each.role === played);
@@ -100,10 +104,13 @@ function inlinedScript(local: Role): Copies | undefined {
   );
   const taken = [role, choreography.exportName, "RoleProtocolOf", ...typesOfScript];
   const copies = withCopies(names, choreography, taken);
-  if (copies.lines.length === 0 && copied.size === 0) return undefined;
+  if (copies.lines.length === 0 && calleeModules.size === 0) return undefined;
   return {
     names: [
-      ...copies.names.map((name) => ({ ...name, module: copied.get(name.module) ?? name.module })),
+      ...copies.names.map((name) => ({
+        ...name,
+        module: calleeModules.get(name.module) ?? name.module,
+      })),
       ...scriptTypes.map((name) => typeName(name, choreography.languageModule)),
     ],
     lines: [...copies.lines, ...lines, ""],

@@ -21,7 +21,10 @@ export function uncountedLoops({ global, instance }: SourceChoreography): readon
   return loops.size === 0 ? [] : [[...loops].map((loop) => JSON.stringify(loop)).join(" | ")];
 }
 
-/** Returns whether any role passes an action to `global`, or to a choreography that it calls. */
+/**
+ * Returns whether `global` is a contract: it, or a choreography that it calls, leaves out an action
+ * for a role to pass at run time.
+ */
 export function isContract(global: GlobalType<unknown>): boolean {
   return withCallees(global).some(({ steps }) =>
     allSteps(steps).some((step) => optionsIn(step).some(isPassed)),
@@ -32,6 +35,10 @@ function withCallees(global: GlobalType<unknown>): readonly GlobalType<unknown>[
   return [global, ...calleesIn(global.steps).map((callee) => ({ ...global, ...callee }))];
 }
 
+/**
+ * Returns `"PROTOCOL ROLE LOOP"` for each role of `global` and each loop whose iterations that role
+ * cannot count. Callees are not searched.
+ */
 function uncountedIn(
   global: GlobalType<unknown> & { readonly declaredName?: string },
 ): readonly string[] {

@@ -1,7 +1,7 @@
 /**
- * Prints the generated modules that hold the values of a fragment instance. A fragment is a
- * function that returns a choreography, and the scripts for one call of it import that call's
- * arguments and the function's constants from these modules.
+ * Prints the "value modules" of a fragment instance. A fragment is a function that returns a
+ * choreography, and an instance is one call of it. The instance's scripts cannot import that call's
+ * arguments or the function's local constants, so those are copied into generated modules.
  */
 import type { Name, Uses } from "../fragments/copier.ts";
 import { textOf } from "../fragments/origin.ts";
@@ -20,7 +20,7 @@ export function printValues(choreography: SourceChoreography): ReadonlyMap<strin
   const { instance, exportName, file } = choreography;
   if (instance === undefined) return new Map();
   const { names, files, type } = instance;
-  const common = valuesFile(instance.name, 0);
+  const firstModule = valuesFile(instance.name, 0);
   const importsOf = (uses: Uses, into: string): readonly ImportedName[] =>
     [...uses].flatMap(([{ local, from }, { typeOnly }]) => {
       if (from !== undefined) return { ...from, local, typeOnly, module: relocate(from.module) };
@@ -29,20 +29,22 @@ export function printValues(choreography: SourceChoreography): ReadonlyMap<strin
       return { local, imported: local, module, attributes: "", typeOnly };
     });
   const print = (name: string): string => {
-    const own = names.filter(({ local }) => files.get(local) === name);
-    const typed = name === common && type !== undefined ? [type] : [];
-    const imports = printNames([...own, ...typed].flatMap(({ uses }) => importsOf(uses, name)));
+    const declaredHere = names.filter(({ local }) => files.get(local) === name);
+    const typeDeclarations = name === firstModule && type !== undefined ? [type] : [];
+    const imports = printNames(
+      [...declaredHere, ...typeDeclarations].flatMap(({ uses }) => importsOf(uses, name)),
+    );
     return [
       markLine(choreography),
       uncheckedLine,
       ...(imports === "" ? [] : ["", imports]),
       "",
-      ...own.map(printDeclaration),
-      ...typed.map(({ text }) => `export declare const ${exportName}: ${text};`),
+      ...declaredHere.map(printDeclaration),
+      ...typeDeclarations.map(({ text }) => `export declare const ${exportName}: ${text};`),
       "",
     ].join("\n");
   };
-  const all = new Set([...files.values(), ...(type === undefined ? [] : [common])]);
+  const all = new Set([...files.values(), ...(type === undefined ? [] : [firstModule])]);
   return new Map([...all].map((name) => [name, print(name)]));
 }
 

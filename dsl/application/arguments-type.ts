@@ -3,8 +3,10 @@
  */
 
 /**
- * The type of a protocol argument: `P`, or a hint if the caller passed a choreography instead of
- * its generated protocol. The two are told apart by `Digest`, which is inferred from the argument.
+ * The type of a protocol argument: `P`, or an error message if the caller passed a choreography
+ * instead of its generated protocol. `Digest` is inferred from the argument's `digest`. A
+ * protocol's is a string, while a choreography's is a phantom object whose `~todo` holds the
+ * message.
  */
 export type Generated<P, Digest> = string extends Digest
   ? P & Inferring<Digest, { readonly digest?: Digest }>

@@ -8,8 +8,8 @@ import type { PassedTo } from "../model/actions-option.ts";
 import type { ActionsOfRole, StepsOfContract } from "../projection/actions-type.ts";
 
 /**
- * The state of a message in a session's history. Only `counted` means that the protocol has
- * accepted it for good.
+ * The state of a message in a session's history. A message "counts" if its receiver continues with
+ * it. Only `counted` is final acceptance.
  *
  * - `early`: `service.answer` has stored it, and its step has not been reached. Only a service
  *   lists it.
@@ -98,8 +98,8 @@ type EntriesOf<G, Role, Prefix extends string, Outer> = EntryAt<
 
 /**
  * The history entry for one occurrence of a step (`Site`), or `never` if `Role` neither sends nor
- * receives it. `Declared` maps labels to events, and `Prefix` is the path of the enclosing calls,
- * such as `"Pay."`.
+ * receives it. `Beside` is a message's option names, or a call's callee. `Declared` maps labels to
+ * events, and `Prefix` is the path of the enclosing calls, such as `"Pay."`.
  */
 type EntryAt<Site, Declared, Role, Prefix extends string, Outer> = Site extends {
   readonly step: infer Step extends { readonly label: string; readonly by: unknown };
@@ -127,8 +127,9 @@ type SendsOrReceives<Step, Role> = Step extends { readonly verb: "broadcast" | "
     : false;
 
 /**
- * The history entries of `Role` inside a call. They are untyped unless the callee is a contract,
- * since only then does the call's type keep its steps.
+ * The history entries of `Role` inside a call, where `Players` maps the callee's roles to the
+ * caller's. They are untyped unless the callee is a contract, since only then does the call's type
+ * keep its steps.
  */
 type InCall<Callee, Players, Role, Prefix extends string, Outer> = {
   [As in keyof Players]: Players[As] extends Role

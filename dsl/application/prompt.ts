@@ -1,5 +1,7 @@
 /**
- * The types of a run's prompts and known values, computed from the `actions` that its roles pass.
+ * The types of a run's prompts and known values, computed from the type of the option `actions`.
+ * That option has a table for each role, with an "entry" for each step's label: an action, or for a
+ * call a nested table. An "empty" message has no payload, so its action is optional.
  */
 import type { ProtocolFromGeneratedFolder } from "../model/hints.ts";
 import type { PassedTo } from "../model/actions-option.ts";
@@ -17,11 +19,15 @@ export interface Prompt<
   readonly step: Step;
   /** The role that must answer, by its key in `actions`. */
   readonly role: Role;
-  /** What an action would get at this step. Its `idempotencyKey` identifies the prompt, also after a restart. */
+  /**
+   * The context that an action would get at this step. Its `idempotencyKey` identifies the prompt,
+   * also after a restart.
+   */
   readonly context: Context;
   /**
-   * For a choice, the branches that are valid answers. A loop's last iteration lacks those that
-   * would exceed `atMost`, and a branch closes at its first message's date.
+   * For a choice, the branches that are valid answers. In a loop's last iteration, the branches
+   * that would repeat the loop are left out. A branch whose first message has `until` closes at
+   * that date.
    */
   readonly branches?: readonly Branch[];
   /**

@@ -31,7 +31,9 @@ export interface Protocol<
    * cannot share a session.
    */
   readonly digest: string;
+  /** Each role's kind: `"one"` for a single device, and `"many"` for a family. */
   readonly roles: Readonly<Record<string, "one" | "many">>;
+  /** Each role's generated instructions. */
   readonly scripts: Readonly<Record<string, Script>>;
   /**
    * The schema with which each device validates a session's parameters. Absent if the choreography
@@ -82,8 +84,9 @@ export interface Versions {
 export type GivenParams<Params, Input> = unknown extends Input ? Params : Input;
 
 /**
- * The type of the protocol that `aura generate` writes for choreography `G`. Pass a protocol to `start`, `handle`,
- * `serve` or `connect`.
+ * The type of the protocol that `aura generate` writes for choreography `G`. Pass a protocol to
+ * `start`, `handle`, `serve` or `connect`. `Uncounted` lists the loops whose iterations a role
+ * cannot count, so that its actions get no `turn` there.
  * @tier internal
  */
 export type ProtocolOf<G, Uncounted extends string = never> = ProtocolWith<
@@ -94,8 +97,8 @@ export type ProtocolOf<G, Uncounted extends string = never> = ProtocolWith<
 /**
  * The type of a finished choreography. Passing one where its generated protocol is expected is a
  * compile error that starts with this name. The protocol's types are still inferred from `~types`,
- * so the call's other options cause no further errors. `in out` saves the compiler from comparing
- * those types.
+ * so the call's other options cause no further errors. The type parameters are those of `Chain`;
+ * `in out` declares their variance, so that the compiler need not compute it.
  * @tier internal
  */
 export interface ChoreographyNotProtocol<

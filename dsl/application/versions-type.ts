@@ -172,8 +172,9 @@ export type DeviceOfAll<Versions, Inline> = Versions extends readonly [infer Fir
     : AddedInputs<TypesOf<Versions[number & keyof Versions]>["device"], Inline>;
 
 /**
- * The private inputs that an earlier version adds. An input that an inline current version has
- * dropped is optional, since programs for release 0.2 start sessions without it.
+ * The private inputs that an earlier version's `device` type (`Earlier`) adds to the current one
+ * (`Inline`, which is `unknown` for a contract). If the current version has only dropped inputs,
+ * those are optional, since programs for release 0.2 start sessions without them.
  */
 type AddedInputs<Earlier, Inline> =
   Fits<Earlier, Inline> extends false
@@ -224,8 +225,8 @@ type NeededIn<All> = All extends unknown
 type At<All, K> = All extends unknown ? All[K & keyof All] : never;
 
 /**
- * A copy of `T` that carries an explanation. The merged types have no short name, so errors print
- * `_Sentence` instead, as with `NoView`.
+ * A copy of the `actions` type `T` that carries an explanation. The merged types have no short
+ * name, so the compiler prints `_Sentence` in errors instead.
  * @tier internal
  */
 export type ActionsByRole<_Sentence extends string, T> = { readonly [R in keyof T]: T[R] };
@@ -287,7 +288,10 @@ type Entry<All, Given, HasInline> = [AnswerOf<All>] extends [never]
       AcceptOf<All, Given, HasInline>
     >;
 
-/** Drops the optional actions of empty messages from the union `One`. */
+/**
+ * The members of the union `One` that must return an answer. It drops the optional actions of
+ * messages without a payload, which are marked `~empty`.
+ */
 type WithAnswer<One> = One extends unknown ? ("~empty" extends keyof One ? never : One) : never;
 
 /**
@@ -323,6 +327,7 @@ type Action<Context, Answer, Accept> =
   | ((context: Context) => Awaitable<Answer>)
   | ActionParts<Context, Answer, Accept>;
 
+/** The object form of a merged action. `Accept` is the type of its check of received messages. */
 type ActionParts<Context, Answer, Accept> = {
   readonly run: (context: Context) => Awaitable<Answer>;
   readonly accept?: Accept;

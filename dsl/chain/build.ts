@@ -21,7 +21,7 @@ import { UNTIL_CANCELLED } from "../model/stream.ts";
 import type { Roles } from "../model/role.ts";
 
 /** A global type that `returns` has not ended yet. */
-type OpenType = Omit<GlobalType<unknown>, "result">;
+type UnfinishedType = Omit<GlobalType<unknown>, "result">;
 
 /** The options of any verb, untyped. */
 type StepOptions = Readonly<Record<string, unknown>>;
@@ -82,47 +82,47 @@ export function buildChain(
 }
 
 /**
- * Returns the chain whose steps so far are those of `open`. Each verb validates its options and
- * returns a new chain, so chains are immutable.
+ * Returns the chain whose steps so far are those of `unfinished`. Each verb validates its options
+ * and returns a new chain, so chains are immutable. `within` is the header's default deadline.
  */
-function extend(open: OpenType, within: unknown): UntypedChain {
+function extend(unfinished: UnfinishedType, within: unknown): UntypedChain {
   const add = (step: StepOptions): UntypedChain => {
     const frozen: unknown = Object.freeze(step);
     // An unchecked cast: the verb's options are stored as the fields of the step's node.
-    const steps = Object.freeze([...open.steps, frozen as GlobalStep<unknown>]);
-    return extend({ ...open, steps }, within);
+    const steps = Object.freeze([...unfinished.steps, frozen as GlobalStep<unknown>]);
+    return extend({ ...unfinished, steps }, within);
   };
-  const checked = (verb: string, label: string, options: StepOptions): StepOptions => {
+  const checkedStep = (verb: string, label: string, options: StepOptions): StepOptions => {
     const fault = optionFault(verb, Object.keys(options)) ?? codeFault(verb, options);
     if (fault === undefined) return { ...withDefaults(verb, label, options, within), verb, label };
     const { what, todo } = fault;
-    const where = { protocol: open.name, step: label };
+    const where = { protocol: unfinished.name, step: label };
     throw new ProtocolError({ code: "InvalidDeclaration", what, todo, where });
   };
-  const simple = (verb: string) => (label: string, options: StepOptions) =>
-    add(checked(verb, label, options));
-  const calling = (verb: string) => (label: string, options: UntypedCall) =>
-    add({ ...checked(verb, label, options), callee: calleeOf(options.choreography) });
+  const plainVerb = (verb: string) => (label: string, options: StepOptions) =>
+    add(checkedStep(verb, label, options));
+  const callVerb = (verb: string) => (label: string, options: UntypedCall) =>
+    add({ ...checkedStep(verb, label, options), callee: calleeOf(options.choreography) });
   const part = (label: string, body: UntypedPart): Branch<unknown> => {
-    const { steps } = body(extend({ ...open, steps: Object.freeze([]) }, within));
+    const { steps } = body(extend({ ...unfinished, steps: Object.freeze([]) }, within));
     return Object.freeze({ label, steps });
   };
   const parts = (bodies: Readonly<Record<string, UntypedPart>>) =>
     Object.freeze(Object.entries(bodies).map(([label, body]) => part(label, body)));
   return Object.freeze({
     broadcast: (label: string, options: StepOptions) =>
-      add({ ...checked("broadcast", label, options), ...pinOf(options) }),
-    send: simple("send"),
-    collect: simple("collect"),
-    distribute: simple("distribute"),
-    local: simple("local"),
-    wait: simple("wait"),
-    check: simple("check"),
+      add({ ...checkedStep("broadcast", label, options), ...pinFields(options) }),
+    send: plainVerb("send"),
+    collect: plainVerb("collect"),
+    distribute: plainVerb("distribute"),
+    local: plainVerb("local"),
+    wait: plainVerb("wait"),
+    check: plainVerb("check"),
     choice: (label: string, options: UntypedChoice) =>
-      add({ ...checked("choice", label, options), branches: parts(options.branches) }),
+      add({ ...checkedStep("choice", label, options), branches: parts(options.branches) }),
     rec: (label: string, options: StepOptions, body: UntypedPart) => {
       // `last` only declares a type, so the node does not keep it.
-      const { last: _, until, ...step } = checked("rec", label, options);
+      const { last: _, until, ...step } = checkedStep("rec", label, options);
       const bound = until === "cancelled" ? { atMost: UNTIL_CANCELLED } : {};
       return add({ ...step, ...bound, steps: part(label, body).steps });
     },
@@ -131,24 +131,29 @@ function extend(open: OpenType, within: unknown): UntypedChain {
       label: string,
       blocks: Readonly<Record<string, UntypedPart>>,
       options: StepOptions = {},
-    ) => add({ ...checked("parallel", label, options), blocks: parts(blocks) }),
-    call: calling("call"),
-    acquire: calling("acquire"),
-    release: calling("release"),
-    // The generator also reads an `abort` without its label, so such a file must load.
+    ) => add({ ...checkedStep("parallel", label, options), blocks: parts(blocks) }),
+    call: callVerb("call"),
+    acquire: callVerb("acquire"),
+    release: callVerb("release"),
+    // The generator accepts `abort({ … })` without a label, so a file that is written that way must
+    // also load.
     abort: (label: string | StepOptions, options: StepOptions) =>
-      typeof label === "string" ? simple("abort")(label, options) : simple("abort")("abort", label),
-    returns: (label: string) => finish(label === nothing ? open : { ...open, result: label }),
-    steps: open.steps,
+      typeof label === "string"
+        ? plainVerb("abort")(label, options)
+        : plainVerb("abort")("abort", label),
+    returns: (label: string) =>
+      finish(label === nothing ? unfinished : { ...unfinished, result: label }),
+    steps: unfinished.steps,
   });
 }
 
 const eventVerbs: ReadonlySet<string> = new Set(["broadcast", "send", "collect", "distribute"]);
 
 /**
- * Fills in defaults for the options that a step omits, such as the functions that a contract's
- * roles pass in `actions`. An implied event gets only a name here: the generator declares it in
- * full, and only generated scripts run.
+ * Fills in defaults for the options that a step omits: its deadline, and a placeholder for each
+ * function that a role passes in `actions`. A message without `event` gets a stub that has only a
+ * name. That is enough, since only generated scripts run, and the generator declares the full event
+ * in them.
  */
 function withDefaults(
   verb: string,
@@ -193,15 +198,15 @@ function codeFault(verb: string, options: StepOptions) {
     if (options["at"] === everyone) return sharedWithout("action");
     return has("result") ? undefined : lacking(verb);
   }
-  const isShared = verb === "choice" && options["by"] === everyone;
-  return isShared && !has("decide") ? sharedWithout("decide") : undefined;
+  const isByEveryone = verb === "choice" && options["by"] === everyone;
+  return isByEveryone && !has("decide") ? sharedWithout("decide") : undefined;
 }
 
 /**
  * Returns the built-in event and payload function of a broadcast with `pins`, which lists the
  * contributions to a `collect` that count.
  */
-function pinOf({ pins }: StepOptions): StepOptions {
+function pinFields({ pins }: StepOptions): StepOptions {
   return typeof pins === "string" ? { event: Pinned, payload: hashesOf(pins) } : {};
 }
 

@@ -51,9 +51,10 @@ export type MemberResults<Result> = View<
 >;
 
 /**
- * The `inputs` option of a call. `Players` are the caller's roles that take part, and `Device` is
- * the callee's private input type. `Given` is inferred as the whole option. `Fed` is inferred as
- * its keys, the roles that get inputs, which the compiler knows before it has typed the functions.
+ * The `inputs` option of a call. `Players` are the caller's roles that take part, `Device` is the
+ * callee's private input type, and `Each` the family in `each` or `never`. `Given` is inferred as
+ * the whole option. `Fed` is inferred as its keys alone, because the compiler knows the keys before
+ * it has typed the functions.
  */
 export interface InputsOption<
   H extends HeadType,

@@ -41,6 +41,7 @@ import type {
 /** The options that `call`, `acquire` and `release` all require. */
 type CalleeOption = "choreography" | "roles" | "params";
 
+/** The options that only `call` has. All are optional. */
 type CallOption = "onAbort" | "inputs" | "each" | "atLeast" | "within" | "onTimeout";
 
 type AnyChoreography = Choreography<HeadType, unknown, unknown, unknown, string>;
@@ -112,8 +113,8 @@ type PlayersInSession<M, InSession> = [Exclude<keyof InSession, keyof M>] extend
   : `the session type maps '${Exclude<keyof InSession, keyof M> & string}', which is not a role of the callee`;
 
 /**
- * The caller's role that holds the lock after the callee `G` has run: the one that plays the
- * callee's `holder`, or else its only single-device role.
+ * The caller's role that holds the lock after the callee `G` has run. It is the one that `M` maps
+ * to the callee's role `holder`, or to the callee's only single-device role.
  */
 type HolderOf<G, M> = M[HolderRole<HeaderOf<G>["ones"]> & keyof M] & string;
 
@@ -187,7 +188,8 @@ type CommitFault<G> =
 /**
  * The type of a call's label argument: the expected label, or an error message if the callee `G`
  * has a lock conflict with the caller or needs private inputs that the caller lacks.
- * `WithoutInputs` are the participating roles that the option `inputs` does not list.
+ * `WithoutInputs` are the participating roles that the option `inputs` does not list, which pass on
+ * their own `device`.
  */
 type CallLabel<
   H extends HeadType,

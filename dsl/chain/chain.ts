@@ -110,11 +110,12 @@ export type ExpectedLabel<Expected extends string, L> = Expected | (L & null);
 // The parameters are marked invariant (`in out`), because the compiler would otherwise work out
 // their variance by comparing all verbs.
 //
-// The `label` of each message verb reads as follows. `H["supplies"][Given]` is the set of
-// requirements that the written options satisfy. If it covers the step's needs, the label must be
-// the expected one. Otherwise the type is an error message: about the missing option if the label
-// is right, and about the label if it is not. That message is behind `infer Fault`, which the
-// compiler does not evaluate while it infers a call's types, so correct steps do not pay for it.
+// How to read the `label` type of a message verb: `Rest["needs"]` names the options that the step
+// requires, and `H["supplies"][Given]` those that the written options provide (`until` provides
+// `within`). If none is missing, the label must be the expected one. Otherwise the type is an error
+// message: about the missing option if the label is right, and about the label if it is not. The
+// compiler does not evaluate `infer Fault` while it infers a call's types, so correct steps do not
+// pay for that message.
 /** A choreography under construction. Each verb adds the next step of the session type. @tier internal */
 export interface Chain<
   in out H extends HeadType,

@@ -40,8 +40,8 @@ type LabelIfCommits<Steps> = Steps extends {
   : never;
 
 /**
- * The option names of the last step in `Steps`. A message keeps them in `beside`, and a call keeps
- * its markers in `given`.
+ * The option names of the last step in `Steps`, which include `"commits"` if it commits. For a
+ * message they are in the list node's field `beside`, and for a call in the step's field `given`.
  */
 type OptionsOfLast<Steps> = Steps extends { readonly beside: string }
   ? Steps["beside"]

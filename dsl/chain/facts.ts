@@ -17,7 +17,11 @@ import type { MessageVerb, OptionNames, OwnContext } from "./options.ts";
 /** The roles that compute a `local` step placed at `At`. @tier internal */
 export type PlacedAt<H extends HeadType, At extends string> = At extends Everyone ? H["all"] : At;
 
-/** The roles `Told`, plus the key `everyone` if `Told` covers all roles. @tier internal */
+/**
+ * The keys of `Facts` under which a value known to the roles `Told` is stored: those roles, plus
+ * `everyone` if they are all the roles.
+ * @tier internal
+ */
 export type Audience<H extends HeadType, Told extends string> = [H["roles"]] extends [Told]
   ? H["all"]
   : Told;
@@ -79,8 +83,9 @@ export type MemberViews<Missing extends string, Given> = "failover" extends Give
 type LacksFailover = "~failover";
 
 /**
- * `undefined` if a `send` to a family skips some members (with `toOnly`, or the sender itself), and
- * otherwise `never`.
+ * The type to add to a receiver's value after a `send` to a family. It is `undefined` if some
+ * members get no message (with `toOnly`, or if the sender is in that family), and otherwise
+ * `never`.
  * @tier internal
  */
 export type Unaddressed<By, To, Given> = "toOnly" extends Given
@@ -99,8 +104,9 @@ export type SenderFact<H extends HeadType, By, L extends string, T, Given> = "to
   : unknown;
 
 /**
- * The event of a step that pins the collect `Of`. Its payload is typed as the contributions, which
- * actions read, although only their hashes are sent.
+ * The event of a broadcast with `pins`, which fixes for everyone the contributions to the collect
+ * `Of` that count. Its payload is typed as those contributions, which actions read, although only
+ * their hashes are sent.
  * @tier internal
  */
 export interface PinnedEvent<Name extends string, Facts extends AnyFacts, Of>
@@ -185,7 +191,7 @@ type ViewRemedy =
 
 /**
  * The context of a `local` step's action. At `everyone` it holds only agreed values, plus the
- * collect named in `combines`.
+ * collect named in `combines`. With `unblinds: true` it also has the device's private fields.
  * @tier internal
  */
 export type LocalContext<
@@ -260,8 +266,9 @@ export type LabelOfValue<Expected extends string, L, T> =
       : string];
 
 /**
- * The lookup table of `LabelOfValue`. For a type parameter the key falls back to `string`, so that
- * a generic fragment can compute a value of that type.
+ * The lookup table of `LabelOfValue`: the key `nothing` gives the error message, and any other key
+ * gives `Expected`. If `T` is a type parameter, the key falls back to `string`, so a generic
+ * function that builds a choreography can compute a value of that type.
  */
 type ValueLabels<Expected extends string> = Readonly<Record<string, Expected>> & {
   readonly nothing: `'${Exclude<Expected, OuterBuilderHint>}' computes nothing: return a value, or move a side effect from everyone to a role`;
@@ -269,8 +276,8 @@ type ValueLabels<Expected extends string> = Readonly<Record<string, Expected>> &
 
 /**
  * The argument of `returns`: `L` if the session type has ended and `L` is an agreed value that
- * everyone has on every path, and otherwise an error message. The tuples stop the compiler from
- * distributing over all known labels.
+ * everyone has on every path, and otherwise an error message. `Shared` holds the values that
+ * everyone knows. The tuples stop the compiler from distributing over all known labels.
  * @tier internal
  */
 export type LabelOfResult<

@@ -1,8 +1,8 @@
 /**
- * Compile-time checks of `acquire` and `release`. Held locks are tracked as strings in the chain's
- * `Open` union, such as `"lock money"`. The locks used and their order are tracked as keys of
- * `Declared`, such as `"~locks a < b"`, where callers can see them. Most chains have no locks, so
- * the checks test for that first.
+ * Compile-time checks of `acquire` and `release`. They use two type parameters of `Chain`. `Open`
+ * is a union of strings for unfinished obligations, such as `"lock money"` for a held lock.
+ * `Declared` is a record that callers can also see, with keys for the locks used and their order,
+ * such as `"~locks a < b"`. Most chains have no locks, so the checks test for that first.
  */
 import type { DeclaredAround, HeadType, Snoc } from "../model/global-type.ts";
 import type { DeferredChoice } from "../projection/merge-type.ts";
@@ -81,6 +81,10 @@ export type BranchLocksFault<Ends> = [HeldIn<Ends[keyof Ends]>] extends [never]
       readonly [L in keyof Ends]: LackFault<Exclude<HeldIn<Ends[keyof Ends]>, Ends[L]>, L & string>;
     }[keyof Ends];
 
+/**
+ * An error message that the branch `L` ends without the locks `Lacking`, or `never` if there are
+ * none.
+ */
 type LackFault<Lacking, L extends string> = [Lacking] extends [never]
   ? never
   : `the lock ${LockNames<Lacking>} is held after another branch, but not after '${L}': release it in every branch, or once after the choice`;
@@ -203,6 +207,9 @@ type OrderFault<Declared, Orders> =
       : never
     : never;
 
+/**
+ * The keys of `Declared`, including those of the chains around the current branch, block or loop.
+ */
 type DeclaredKeys<Declared> =
   | keyof Declared
   | (Declared extends DeclaredAround<infer Around> ? DeclaredKeys<Around> : never);
@@ -224,8 +231,9 @@ export type BlockLocksFault<Parts, Declared, Label, Used> =
 type UsedNames<Used> = Used extends UsedLock<infer Lock> ? `'${Lock}'` : never;
 
 /**
- * The argument of `returns`: `L`, or an error message if a lock is still held or a role cannot
- * follow a deferred choice. A choice is deferred if its check depends on the steps after it.
+ * The argument of `returns`: `L`, or an error message if a lock is still held or a role cannot tell
+ * which branch of a choice was taken. Most choices are checked where they are written. One whose
+ * check depends on the steps after it is "deferred": it is listed in `Open`, and checked here.
  * @tier internal
  */
 export type LastLabel<Steps, H extends HeadType, Open extends string, L> = [Open] extends [never]

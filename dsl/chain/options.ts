@@ -230,8 +230,8 @@ type Receiver<
     : Exclude<Roles, By>;
 
 /**
- * The `pins` option: `Pins` if it names an M-of-N collect that everyone knows, and otherwise an
- * error message.
+ * The `pins` option: `Pins` if it names an M-of-N collect among the values that everyone knows
+ * (`Shared`), and otherwise an error message. A "pin" is a broadcast with this option.
  */
 type PinnableLabel<Shared, E, Pins> =
   E extends OfPin<unknown>
@@ -375,6 +375,7 @@ export interface HasBy {
   readonly by: {};
 }
 
+/** Requires `at` separately from the other options, for the same reason as `HasBy`. */
 export interface HasAt {
   readonly at: {};
 }
@@ -433,8 +434,9 @@ type NoSharedUndo =
   "a step at everyone has no side effect to undo: move the action to the role that owns the side effect";
 
 /**
- * The key into `OrderHints`. Writing `undo` before `action` makes the compiler infer the answer as
- * `unknown`, which selects the hint. For a type parameter the key falls back to `string`.
+ * The key into `OrderHints` for an action whose answer has the type `Result`. If `undo` is written
+ * before `action`, the compiler infers `Result` as `unknown`, and the key is `"before"`. Otherwise,
+ * and for a type parameter, it is `string`.
  */
 type OrderOf<Result> = unknown extends Result ? "before" : string;
 
@@ -495,6 +497,7 @@ export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = n
   readonly unblinds?: [Combines] extends [never] ? OnlyOfQuorum : Unblinds;
 }
 
+/** The options of `wait`, except `until`. */
 export interface WaitOptions<At, Span, By, Count> {
   /** The role or family that sleeps, or `everyone`. */
   readonly at?: At;

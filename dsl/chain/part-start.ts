@@ -28,7 +28,12 @@ type HasNestedParts<Items> =
       : HasNestedParts<Init>
     : false;
 
-/** `Rest`, with the hint beside the label of each verb that can begin a part. The label of `rec` also names its loop. */
+/**
+ * The session type state `Rest`, with `OuterBuilderHint` added to the label type of each verb that
+ * can begin a part (`told` is that of `broadcast`, `sent` that of `send`; see
+ * `session/expect-type.ts`). `rec` gets no hint, because its label type is also used as the loop's
+ * name.
+ */
 interface WithHint<in out Rest extends SessionRest> {
   readonly told: Rest["told"] | OuterBuilderHint;
   readonly sent: Rest["sent"] | OuterBuilderHint;

@@ -65,6 +65,10 @@ import type {
 } from "./parts.ts";
 import type { BlockStart, RacedLabels, RaceLabel, RaceOptions } from "./race.ts";
 
+/**
+ * The context of a choice's `decide`: the values that the role `By` knows, or only the agreed ones
+ * for `everyone`.
+ */
 type DecideContext<
   H extends HeadType,
   Facts extends AnyFacts,
@@ -86,9 +90,10 @@ type PartChain<
 > = Chain<H, Rest, Facts, Views, Nil, DeclaredAround<Declared>, Open>;
 
 /**
- * The callbacks of a choice or a parallel, by first label. Each receives a chain that expects its
- * part of the session type, from the list `P`. `By` must take each part's first step, and `Mark`
- * flags a part that opens a block of a race.
+ * The callbacks of a choice or a parallel, by first label. `P` lists the parts that the session
+ * type expects, and each callback receives a chain for its own part. `By` must take each part's
+ * first step, unless it is `string`. `Mark` is `BlockStart` if the parts open a block of a race,
+ * which allows `interrupts`.
  */
 type Parts<
   H extends HeadType,
@@ -122,6 +127,7 @@ type BodyRest<Rest extends SessionRest> = PartStart<
   Rest["by"]
 >;
 
+/** The first label of a loop's body, the only part in `P`. */
 type FirstOf<P> = PartLabels<P>;
 
 /**
@@ -199,7 +205,8 @@ type LoopContext<Last> = unknown extends Last ? TurnContext : LastTurnContext<La
 
 /**
  * The return type of a verb with parts: `NextChain`, or a chain that suppresses further errors if
- * the label or a part is invalid.
+ * the label `L` is not `Expected` or a part is invalid. `Names` are the keys of the parts that were
+ * written.
  */
 type AfterParts<Expected extends string, L, B, Names, NextChain> = L extends Expected
   ? unknown extends B

@@ -1,7 +1,8 @@
 /**
- * Types that join the chains of branches, blocks and loop bodies back into their parent: the facts,
- * steps and declarations that they add, and their errors. `Parts` is the list of parts that the
- * session type expects, and `B` maps each part's label to the chain that its callback returned.
+ * Types that join the chains of branches, blocks and loop bodies ("parts") back into their parent:
+ * the steps and declarations that they add, their errors, and their "facts", the values that each
+ * role knows. `Parts` is the list of parts that the session type expects, and `B` maps each part's
+ * label to the chain that its callback returned. See `chain.ts` for `Declared` and `Open`.
  */
 import type { Collected, TurnContext } from "../model/action.ts";
 import type { AnyEvent, PayloadOf } from "../model/event.ts";
@@ -83,22 +84,24 @@ export type ChoiceFacts<Parts, B> =
     : JoinedFacts<OptionalFacts<Parts, B>, B[ContinuingBranches<Parts, B> & keyof B]>;
 
 /**
- * Makes a label in the facts `Maybe` required again if a role knows it at the end of every chain in
- * the union `Ends`. If the chains declare no common label, `Maybe` is unchanged.
+ * The facts after a choice with several continuing branches. `Maybe` has every branch's values as
+ * optional, and `Ends` is the union of those branches' chains. A value that a role knows at the end
+ * of every branch becomes required again.
  */
 type JoinedFacts<Maybe, Ends> = keyof DeclaredIn<Ends> extends `~${string}`
   ? Maybe
   : SharedFacts<Maybe, FactsIn<Ends>, keyof DeclaredIn<Ends>>;
 
 /**
- * For each role, the facts `Maybe` with those of `Labels` that every member of the union `Each` has
- * taken from `Each`, where they are required.
+ * The facts `Maybe`, in which each of `Labels` is required for a role that knows it in every
+ * branch. `Each` is the union of the branches' facts.
  */
 type SharedFacts<Maybe, Each, Labels> = {
   readonly [R in keyof Maybe & keyof Each]: Omit<Maybe[R], Labels & keyof Each[R]> &
     Pick<Each[R], Labels & keyof Each[R]>;
 };
 
+/** `true` if the union `K` has exactly one member. */
 type IsSingle<K, All = K> = [K] extends [never]
   ? false
   : K extends unknown
@@ -300,8 +303,8 @@ type ValueOf<T> = T extends AnyEvent
 type OpenEnds<Parts, B> = { readonly [L in ContinuingBranches<Parts, B> & keyof B]: OpenIn<B[L]> };
 
 /**
- * `Open` after a choice: the locks held by the continuing branches, and the deferred choices of all
- * branches.
+ * `Open` after a choice: the locks held by the continuing branches, and any choices inside the
+ * branches whose check must wait for later steps.
  * @tier internal
  */
 export type OpenAfterChoice<Parts, B> = [OpenIn<B[keyof B]>] extends [never]
@@ -330,7 +333,10 @@ export type BlocksFault<Parts, B, L> =
       : Unended
     : never;
 
-/** An error message if two branches use the same label for different events or value types. */
+/**
+ * An error message if two branches use the same label for different events or value types.
+ * `Declared` and `Seen` accumulate the declarations and the names of the branches already visited.
+ */
 type SharedFault<Parts, B, Declared, Seen extends string> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
     ? DifferentLabel<

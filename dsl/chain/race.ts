@@ -83,7 +83,10 @@ type Openings<Steps> =
       : Openings<Init>
     : never;
 
-/** The members of the union `Opening` whose step has the option `interrupts`. */
+/**
+ * The members of the union `Opening` whose step has the option `interrupts`. Each is a one-step
+ * list, whose field `beside` holds the names of the step's options.
+ */
 type Interrupting<Opening> = Opening extends { readonly beside: infer Given }
   ? "interrupts" extends Given
     ? Opening
@@ -91,8 +94,9 @@ type Interrupting<Opening> = Opening extends { readonly beside: infer Given }
   : never;
 
 /**
- * An error message if one of a block's first steps (`All`) interrupts, and another does not or the
- * arbiter cannot see it.
+ * An error message if a block interrupts incorrectly. `All` are the block's possible first steps,
+ * one per branch if it opens with a choice. If one of them interrupts, all must, and the arbiter
+ * must see each.
  */
 type BlockFault<All, First extends string> = [Interrupting<All>] extends [never]
   ? never
@@ -156,9 +160,9 @@ type CommitInRaceFault<Steps> =
   `'${CommitLabels<Steps>}' commits in a block that can lose its race: move commits to a message before or after the race`;
 
 /**
- * The merge error `Conflict`, with an explanation added if a role is in a loop only because a race
- * inside it can abort. An abort involves every role, which would otherwise be hard to see from the
- * error.
+ * The error message `Conflict`, which says that a role cannot follow a choice, with a sentence
+ * added in one confusing case. An abort involves every role. So a role with no step in a loop still
+ * takes part in it if a race inside can abort, and the added sentence names that race.
  */
 export type WithRaceAbort<Conflict, Steps> =
   Conflict extends `'${infer Role}' ${string}it repeats 'rec ${infer Loop}'${string}`

@@ -91,6 +91,10 @@ export const branchRules = Object.freeze({
   },
 } as const);
 
+/**
+ * Checks that each choice's decider sends first, and that shared labels agree. `checkMerges` checks
+ * whether the other roles can follow.
+ */
 export function checkBranches<Code>(steps: Steps<Code>): readonly Problem<Code>[] {
   const all = allSteps(steps);
   const choices = all.filter((step) => step.verb === "choice");
@@ -131,15 +135,16 @@ function checkMemberBroadcastsFirst<Code>(
 ): readonly Problem<Code>[] {
   const { by, only } = choice;
   if (first === undefined) return [];
-  const isTold = first.verb === "broadcast" && first.by === by && first.onTimeout === undefined;
-  // Live functions cannot be compared, so they pass this test. The interpreter lets the decider
-  // send this step in any case.
-  if (isTold && amountText(first.only) === amountText(only)) return [];
+  const isRequiredBroadcast =
+    first.verb === "broadcast" && first.by === by && first.onTimeout === undefined;
+  // At run time `only` is a function without source text, so any two count as equal here. That is
+  // safe, since the interpreter lets the decider send this step in any case.
+  if (isRequiredBroadcast && amountText(first.only) === amountText(only)) return [];
   // AURA1105 reports a family's broadcast that has no `only` at all.
-  if (isTold && first.only === undefined) return [];
+  if (isRequiredBroadcast && first.only === undefined) return [];
   const fault: Fault<Code> = {
     code: "AURA1303",
-    what: isTold
+    what: isRequiredBroadcast
       ? `'${label}' and its choice have different only functions, so a member that did not decide could send it`
       : `one member of '${by}' decides, and the branch '${label}' does not begin with its broadcast`,
     todo: `Begin the branch with a required broadcast by '${by}' that has the same only as the choice`,
@@ -181,7 +186,7 @@ function checkSharedLabels<Code>(all: readonly GlobalStep<Code>[]): readonly Pro
       first.set(step.label, step);
       return [];
     }
-    const difference = differenceOf(earlier, step);
+    const difference = describeDifference(earlier, step);
     if (difference === undefined) return [];
     const fault: Fault<Code> = {
       code: "AURA1307",
@@ -193,7 +198,11 @@ function checkSharedLabels<Code>(all: readonly GlobalStep<Code>[]): readonly Pro
   });
 }
 
-function differenceOf<Code>(a: GlobalStep<Code>, b: GlobalStep<Code>): string | undefined {
+/**
+ * Returns a phrase that says how two steps with the same label differ, or `undefined` if their
+ * verb, role and event agree.
+ */
+function describeDifference<Code>(a: GlobalStep<Code>, b: GlobalStep<Code>): string | undefined {
   if (a.verb !== b.verb) return `with different verbs, ${a.verb} and ${b.verb}`;
   const ofA = ownerOf(a);
   const ofB = ownerOf(b);
@@ -202,7 +211,7 @@ function differenceOf<Code>(a: GlobalStep<Code>, b: GlobalStep<Code>): string | 
   return sameEvent(a.event, b.event) ? undefined : "with different events";
 }
 
-const codes: Readonly<Record<ConflictReason, DiagnosticCode>> = {
+const codeByReason: Readonly<Record<ConflictReason, DiagnosticCode>> = {
   payload: "AURA1308",
   senders: "AURA1306",
   mixed: "AURA1305",
@@ -227,9 +236,9 @@ export function checkMerges<Code>(
     if (projected.conflict === undefined) return [];
     const { choice, branches, reason, what, todo } = projected.conflict;
     const locals = Object.fromEntries(
-      branches.map((branch) => [branch.label, localIn(branch, role, global)]),
+      branches.map((branch) => [branch.label, branchTypeText(branch, role, global)]),
     );
-    const fault = { code: codes[reason], what, todo, role, also: branches, locals };
+    const fault = { code: codeByReason[reason], what, todo, role, also: branches, locals };
     const cause = abortThatInvolves(projected.conflict, global.steps);
     if (cause === undefined) return [problemAt(choice, fault)];
     const why = `'${role}' takes part only because the race '${cause.race.label}' has an abort, which involves every role`;
@@ -240,7 +249,11 @@ export function checkMerges<Code>(
 }
 
 /** Returns the text of `role`'s local type for one branch alone, to show in a merge error. */
-function localIn<Code>({ steps }: Branch<Code>, role: string, global: GlobalType<Code>): string {
+function branchTypeText<Code>(
+  { steps }: Branch<Code>,
+  role: string,
+  global: GlobalType<Code>,
+): string {
   const { body } = projection({ ...global, steps }, role);
   if (body === undefined) return "…";
   return localText(body.at(-1)?.instruction === "Return" ? body.slice(0, -1) : body);

@@ -1,4 +1,7 @@
-/** The rules of a call's options `each` and `inputs`. */
+/**
+ * The rules of two options of a call. `each` runs the callee once per member of a family, and
+ * `inputs` computes a role's private inputs for the callee.
+ */
 import { allSteps, calleesIn, roleKind } from "../model/global.ts";
 import type { Call, RolesOf } from "../model/global.ts";
 import type { Fault } from "./problem.ts";
@@ -24,11 +27,11 @@ export const callOptionRules = Object.freeze({
 
 export function callOptionFaults<Code>(step: Call<Code>, global: RolesOf): readonly Fault<Code>[] {
   const players = Object.values(step.roles);
-  const strays = Object.keys(step.inputs ?? {}).filter((role) => !players.includes(role));
+  const nonPlayers = Object.keys(step.inputs ?? {}).filter((role) => !players.includes(role));
   const fault = eachFault(step, global);
   return [
     ...(fault === undefined ? [] : [{ code: "AURA1520" as const, ...fault }]),
-    ...strays.map((role) => ({
+    ...nonPlayers.map((role) => ({
       code: "AURA1521" as const,
       what: `inputs lists '${role}', which takes no part in this call`,
       todo: `Name one of: ${players.join(", ")}`,
@@ -36,12 +39,13 @@ export function callOptionFaults<Code>(step: Call<Code>, global: RolesOf): reado
   ];
 }
 
+/** Returns the first misuse of `each` or of the options that depend on it, or `undefined`. */
 function eachFault<Code>(step: Call<Code>, global: RolesOf) {
   const { each, callee, roles } = step;
-  const quorum = (["atLeast", "within", "onTimeout"] as const).find((name) => name in step);
+  const eachOnlyOption = (["atLeast", "within", "onTimeout"] as const).find((name) => name in step);
   if (each === undefined) {
-    if (quorum === undefined) return undefined;
-    return { what: `${quorum} is for a call with each`, todo: "Add each, or leave it out" };
+    if (eachOnlyOption === undefined) return undefined;
+    return { what: `${eachOnlyOption} is for a call with each`, todo: "Add each, or leave it out" };
   }
   const players = Object.values(roles);
   if (roleKind(each, global) !== "many" || !players.includes(each)) {

@@ -42,7 +42,7 @@ export function checkGlobal<Code>(
   // problem.
   if (Object.keys(global.roles).length === 0) return Object.freeze(headerProblems);
   const order = checkOrder(global.steps, read.session);
-  const single = [...order.judged].flatMap((step) =>
+  const stepProblems = [...order.judged].flatMap((step) =>
     [
       ...roleFaults(step, global),
       ...countFaults(step),
@@ -50,16 +50,20 @@ export function checkGlobal<Code>(
       ...commitFaults(step, global),
     ].map((fault) => problemAt(step, fault)),
   );
-  const known = checkKnowledge(global, order.judged, order.complete);
-  const found = [...headerProblems, ...order.problems, ...single, ...known];
+  const dataFlowProblems = checkKnowledge(global, order.judged, order.complete);
+  const found = [...headerProblems, ...order.problems, ...stepProblems, ...dataFlowProblems];
   const all =
     order.problems.length > 0 ? found : [...found, ...checkWhole(global, found, projectRole)];
-  const text = textOrder(global.steps);
-  const placeOf = ({ at }: Problem<Code>) => text.get(at) ?? 0;
-  return Object.freeze(all.toSorted((a, b) => placeOf(a) - placeOf(b)));
+  const sourcePositions = textOrder(global.steps);
+  const positionOf = ({ at }: Problem<Code>) => sourcePositions.get(at) ?? 0;
+  return Object.freeze(all.toSorted((a, b) => positionOf(a) - positionOf(b)));
 }
 
-/** Runs the checks that span several steps. They assume that the steps match the session type. */
+/**
+ * Runs the checks that span several steps. They assume that the steps match the session type.
+ * Timing and projection are checked only if no problem so far, including those in `found`, makes
+ * projection meaningless.
+ */
 function checkWhole<Code>(
   global: GlobalType<Code>,
   found: readonly Problem<Code>[],
@@ -68,12 +72,12 @@ function checkWhole<Code>(
   const { steps } = global;
   const branches = [...checkBranches(steps), ...checkRaces(global)];
   const whole = [...branches, ...checkRecursion(steps), ...checkLocks(steps)];
-  const sound = [...found, ...branches].every(({ code }) => !unprojectable.test(code));
-  if (!sound) return whole;
+  const isProjectable = [...found, ...branches].every(({ code }) => !unprojectable.test(code));
+  if (!isProjectable) return whole;
   const outsiders = whole.length === 0 ? checkLockOutsiders(global) : [];
   const delays = delaysIn(global);
-  const late = [...checkLateness(global, delays), ...checkDelays(steps, delays)];
-  return [...whole, ...outsiders, ...late, ...checkMerges(global, projectRole)];
+  const timingProblems = [...checkLateness(global, delays), ...checkDelays(steps, delays)];
+  return [...whole, ...outsiders, ...timingProblems, ...checkMerges(global, projectRole)];
 }
 
 /**

@@ -13,9 +13,9 @@ export function checkDelays<Code>(
   steps: Steps<Code>,
   delays: Delays<Code>,
 ): readonly Problem<Code>[] {
-  const unknown = delays.all.filter(({ span }) => span.written() === undefined);
+  const uncomputable = delays.all.filter(({ span }) => span.written() === undefined);
   return allSteps(steps).flatMap((step) => {
-    const found = unknown.find(({ path }) => path[0] === step.label);
+    const found = uncomputable.find(({ path }) => path[0] === step.label);
     if (found === undefined || !("isHeadWithin" in step || "callee" in step)) return [];
     const { path, role, span } = found;
     const name = `'${path.at(-1)}'${path.length > 1 ? ` in '${step.label}'` : ""}`;

@@ -19,13 +19,18 @@ export function earliestEnds(steps: Steps<unknown>, starts: Times): Times | unde
   return now;
 }
 
+/**
+ * Returns each role's earliest time after `step`, or `undefined` if no path continues. A receiver
+ * cannot continue before the sender has reached the step. Optional steps, and others that a role
+ * need not wait for, leave the times unchanged.
+ */
 function timesAfterStep(step: GlobalStep<unknown>, times: Times): Times | undefined {
   const roles = [...times.keys()];
   if (isEventStep(step)) {
     if (step.onTimeout !== undefined || "toOnly" in step) return times;
     const receivers = receiversOf(step, roles);
-    const written = times.get(step.by) ?? -Infinity;
-    return mapTimes(times, (role, at) => (receivers.includes(role) ? Math.max(at, written) : at));
+    const sentAt = times.get(step.by) ?? -Infinity;
+    return mapTimes(times, (role, at) => (receivers.includes(role) ? Math.max(at, sentAt) : at));
   }
   switch (step.verb) {
     case "wait": {
@@ -48,11 +53,15 @@ function timesAfterStep(step: GlobalStep<unknown>, times: Times): Times | undefi
     }
     case "call": {
       if (step.onAbort !== undefined || step.each !== undefined) return times;
-      const cast = Object.entries(step.roles);
-      const starts = cast.map(([theirs, ours]) => [theirs, times.get(ours) ?? -Infinity] as const);
+      const roleMapping = Object.entries(step.roles);
+      const starts = roleMapping.map(
+        ([theirs, ours]) => [theirs, times.get(ours) ?? -Infinity] as const,
+      );
       const ends = earliestEnds(step.callee.steps, new Map(starts));
-      const played = new Map(cast.map(([theirs, ours]) => [ours, ends?.get(theirs)]));
-      return ends && mapTimes(times, (role, at) => played.get(role) ?? at);
+      const endByCallerRole = new Map(
+        roleMapping.map(([theirs, ours]) => [ours, ends?.get(theirs)]),
+      );
+      return ends && mapTimes(times, (role, at) => endByCallerRole.get(role) ?? at);
     }
     default:
       return times;

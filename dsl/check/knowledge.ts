@@ -88,7 +88,7 @@ export function checkKnowledge<Code>(
 ): readonly Problem<Code>[] {
   const { before, written, atEnd } = knowledgeIn(global);
   const problems = [...judged].flatMap((step) => {
-    const faults = faultsOf(step, before.get(step) ?? new Map(), written.get(step), global);
+    const faults = stepFaults(step, before.get(step) ?? new Map(), written.get(step), global);
     return faults.map((fault) => problemAt(step, fault));
   });
   if (!complete || global.result === undefined) return problems;
@@ -96,7 +96,7 @@ export function checkKnowledge<Code>(
   return [...problems, ...end.map((fault) => problemAt<Code>("end", fault))];
 }
 
-function faultsOf<Code>(
+function stepFaults<Code>(
   step: GlobalStep<Code>,
   known: KnownFacts,
   written: ReadonlySet<string> | undefined,
@@ -125,8 +125,8 @@ function pinFaults<Code>(
 ): readonly Fault<Code>[] {
   if (pins === undefined) return [];
   const fact = known.get(pins);
-  const isQuorum = fact?.collected === true && fact.view && !fact.optional;
-  if (isQuorum && Object.keys(roles).every((role) => fact.audience.includes(role))) {
+  const isPinnable = fact?.collected === true && fact.view && !fact.optional;
+  if (isPinnable && Object.keys(roles).every((role) => fact.audience.includes(role))) {
     return fact.inBranch ? differingCollectFaults(pins, steps) : [];
   }
   const what = `'${pins}' is not an M-of-N collect that everyone knows here`;
@@ -151,6 +151,10 @@ function differingCollectFaults<Code>(label: string, steps: Steps<Code>): readon
   ];
 }
 
+/**
+ * Checks a `check` step: it must name a message that can already exist (one in `written`), and that
+ * its role sends or receives.
+ */
 function checkFaults<Code>(
   step: Check,
   written: ReadonlySet<string> | undefined,
@@ -174,13 +178,19 @@ function checkFaults<Code>(
       },
     ];
   }
-  const told = source.by === step.at || receiversOf(source, Object.keys(roles)).includes(step.at);
-  if (told) return [];
+  const hasEvent =
+    source.by === step.at || receiversOf(source, Object.keys(roles)).includes(step.at);
+  if (hasEvent) return [];
   const what = `'${step.at}' checks '${step.of}', which is not addressed to it`;
   const todo = `Put the check at a receiver of '${step.of}', or broadcast it`;
   return [{ code: "AURA1205", what, todo, role: step.at, also }];
 }
 
+/**
+ * Checks a `local` step's `combines`, which lets a step at `everyone` read a collect although
+ * devices may hold different quorums of it. The collect must be required, and precede the step on
+ * every path.
+ */
 function combinesFaults<Code>(
   { at, combines, unblinds }: Local<Code>,
   known: KnownFacts,
@@ -208,6 +218,10 @@ function combinesFaults<Code>(
   return [{ code: "AURA1203", what, todo: "Remove onTimeout from the collect", also }];
 }
 
+/**
+ * Checks that the value in `returns` is the same on all devices, known to every role, and defined
+ * on every path.
+ */
 function resultFaults<Code>(
   result: string,
   known: KnownFacts,

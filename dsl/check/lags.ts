@@ -33,8 +33,8 @@ export class Lags {
 
   /**
    * Returns the lags after `roles` have waited for an optional event of `author`, each for at most
-   * `spanOf(role)`. They all see the event or all time out. A role that does not wait can gain the
-   * whole timeout on them.
+   * `spanOf(role)` epochs. Either all of them see the event, or all time out. So they can fall
+   * behind a role that does not wait by their whole timeout.
    */
   mayTimeOut(roles: readonly string[], author: string, spanOf: (role: string) => number): Lags {
     return this.#map((a, b, lag) => {
@@ -86,7 +86,10 @@ export class Lags {
     );
   }
 
-  /** Extrapolates a loop: adds the growth since `before` another `times` times. */
+  /**
+   * Skips ahead in a loop. `before` holds the lags one iteration ago, and each lag that has grown
+   * since then grows by the same amount another `times` times.
+   */
   grownSince(before: Lags, times: number): Lags {
     return this.#map((a, b, lag) => {
       const growth = lag - before.behind(a, b);

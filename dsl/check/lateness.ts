@@ -1,6 +1,8 @@
 /**
  * Finds deadlines that can expire although no device is faulty, because the sender may still be
- * sleeping or waiting (C11, AURA1602). It propagates `Lags` through loops, calls and blocks.
+ * sleeping or waiting (C11, AURA1602). For example, p sleeps for an hour and then sends to q, who
+ * waits for only a minute. The check walks the steps with `Lags`, which bounds how many epochs each
+ * role can be behind each other role.
  */
 import { numberOf } from "../model/code.ts";
 import { delaysIn } from "../delay/delays.ts";
@@ -41,8 +43,8 @@ interface WalkContext {
   /** The callee's name. Absent for the outermost choreography. */
   readonly name?: string;
   /**
-   * Returns the epochs that `player` adds to the header's `within` at the step with the label path
-   * `path`.
+   * Returns the extra epochs that the role `player` waits, beyond the header's `within`, to allow
+   * for earlier steps. `path` holds the labels of the enclosing calls and of the step.
    */
   readonly delayAt: (path: readonly string[], player: string) => number;
 }
@@ -59,10 +61,10 @@ export function checkLateness<Code>(
   const players = Object.fromEntries(roles.map((role) => [role, role]));
   const found: Found<Code> = new Map();
   const delayAt: WalkContext["delayAt"] = (path, player) => delays.at(path, player).literal();
-  const selects = [global.steps, ...calleesIn(global.steps).map(({ steps }) => steps)]
+  const hasToOnly = [global.steps, ...calleesIn(global.steps).map(({ steps }) => steps)]
     .flatMap((steps) => allSteps<unknown>(steps))
     .some((step) => "toOnly" in step);
-  for (const follows of selects ? (["selected", "all"] as const) : (["all"] as const)) {
+  for (const follows of hasToOnly ? (["selected", "all"] as const) : (["all"] as const)) {
     const context = { roles, players, agains: new Map(), delayAt };
     new TimeWalk(follows, found).sequence(global.steps, Lags.none(roles), context);
   }
@@ -71,7 +73,7 @@ export function checkLateness<Code>(
 
 /**
  * The worst problem found for each step, so that a loop body that is walked repeatedly is reported
- * once.
+ * once. `late` is the author's lag in epochs.
  */
 type Found<Code> = Map<
   GlobalStep<Code>,
@@ -79,9 +81,10 @@ type Found<Code> = Map<
 >;
 
 /**
- * The family members whose timing a walk tracks. Every `toOnly` may select the same member, which
- * then keeps pace with its senders, so only the `"selected"` walk checks those steps. The other
- * members run ahead.
+ * The members of a family whose timing a walk tracks. A send with `toOnly` makes one member wait,
+ * while the others run ahead. The `"selected"` walk assumes that every `toOnly` picks the same
+ * member, and checks the deadlines of those sends. The `"all"` walk covers the other members too,
+ * and skips those deadlines.
  */
 type Follows = "selected" | "all";
 
@@ -155,19 +158,23 @@ class TimeWalk<Code> {
    * iterations.
    */
   #afterLoop(step: Rec<Code>, lags: Lags, context: WalkContext): Lags | undefined {
-    // The caller sets a callee's bound in the params, so only its first iteration is certain.
+    // A bound that is not a literal can be any number. In a callee, though, the caller sets it
+    // through the params, so only the first iteration is certain.
     const unknown = context.name === undefined ? Infinity : 1;
-    const most = typeof step.atMost === "number" ? step.atMost : unknown;
-    const settled = context.roles.length ** 2 + 1;
+    const maxIterations = typeof step.atMost === "number" ? step.atMost : unknown;
+    const iterationsToSettle = context.roles.length ** 2 + 1;
     let start = lags;
     for (let turn = 1; ; turn += 1) {
       const end = this.sequence(step.steps, start, context);
       const again = context.agains.get(step.label);
       context.agains.delete(step.label);
-      if (again === undefined || turn >= most) return end;
+      if (again === undefined || turn >= maxIterations) return end;
       const next = start.or(again);
       if (next.isSame(start)) return end;
-      const skipped = turn % settled === 0 ? Math.max(most - turn - settled, 0) : 0;
+      const skipped =
+        turn % iterationsToSettle === 0
+          ? Math.max(maxIterations - turn - iterationsToSettle, 0)
+          : 0;
       start = next.grownSince(start, skipped);
       if (Number.isFinite(skipped)) turn += skipped;
     }
@@ -223,15 +230,15 @@ class TimeWalk<Code> {
   /** Checks that the `within` of a call with `each` allows for the shortest run of the callee. */
   #checkCalleeLength(step: Call<Code>, collector: string, lags: Lags, context: WalkContext): void {
     const role = playerOf(collector, context);
-    const cast = Object.entries(step.roles);
+    const roleMapping = Object.entries(step.roles);
     // A role that is ahead of the collector starts the callee earlier.
-    const starts = cast.map(
+    const starts = roleMapping.map(
       ([theirs, ours]) =>
         [theirs, ours === collector ? 0 : -lags.behind(role, playerOf(ours, context))] as const,
     );
     const ends = earliestEnds(step.callee.steps, new Map(starts));
     const late = Math.max(
-      ...cast.map(([theirs, ours]) => (ours === collector ? (ends?.get(theirs) ?? 0) : 0)),
+      ...roleMapping.map(([theirs, ours]) => (ours === collector ? (ends?.get(theirs) ?? 0) : 0)),
     );
     const within = numberOf(step.within);
     if (within === undefined || late <= Math.max(within, this.found.get(step)?.late ?? 0)) return;
@@ -260,7 +267,9 @@ class TimeWalk<Code> {
     if (step.onTimeout === "absent") {
       const after = lags.mayTimeOut(waiting, author, spanOf);
       if ("failover" in step) {
-        // The other roles cannot continue without the family's votes.
+        // With `failover`, the sender's family votes on whether the event counts. The other roles
+        // cannot continue without those votes, so their deadline matters although the step is
+        // optional.
         const outsiders = receivers.filter((role) => role !== step.by);
         for (const role of outsiders) this.#checkDeadline(step, role, lags, context);
         if (!("isHeadWithin" in step))
@@ -289,15 +298,15 @@ class TimeWalk<Code> {
   ): void {
     if ("isHeadWithin" in step || "until" in step || "interrupts" in step) return;
     const spans = "failover" in step ? FAILOVER_SPANS : 1;
-    const written = numberOf(step.within);
-    const within = written === undefined ? undefined : spans * written;
+    const literalWithin = numberOf(step.within);
+    const within = literalWithin === undefined ? undefined : spans * literalWithin;
     const by = playerOf(author, context);
     const role = playerOf(receiver, context);
     const late = lags.behind(by, role);
     if (within === undefined || late <= Math.max(within, this.found.get(step)?.late ?? 0)) return;
-    const whose = by === role ? `another '${by}'` : `'${by}'`;
+    const authorText = by === role ? `another '${by}'` : `'${by}'`;
     const where = context.name === undefined ? "" : ` of ${context.name}`;
-    const waits = `'${role}' waits ${within} epochs for '${step.label}'${where}, and ${whose}`;
+    const waits = `'${role}' waits ${within} epochs for '${step.label}'${where}, and ${authorText}`;
     const fault = Number.isFinite(late)
       ? {
           what: `${waits} can be ${late} epochs behind it`,

@@ -42,6 +42,7 @@ class OutsiderWalk<Code> {
   readonly #roles: readonly string[];
   /** False in a callee, whose own locks are checked where it is declared. */
   readonly #isRoot: boolean;
+  /** The outsiders at the `again` steps of each enclosing loop, by the loop's label. */
   readonly #agains = new Map<string, Outsiders>();
 
   constructor(roles: readonly string[], isRoot: boolean) {
@@ -49,10 +50,15 @@ class OutsiderWalk<Code> {
     this.#isRoot = isRoot;
   }
 
+  /** Returns the outsiders that remain after `steps`, given those before. */
   sequence(steps: Steps<Code>, outsiders: Outsiders): Outsiders {
     return steps.reduce((now, step) => this.#after(step, now), outsiders);
   }
 
+  /**
+   * Returns the outsiders after one step. The receivers of a required message stop being outsiders,
+   * since its sender either knows that the lock is held or has just been reported.
+   */
   #after(step: GlobalStep<Code>, before: Outsiders): Outsiders {
     if (isEventStep(step)) {
       const after = this.#recordIfEarly(step, step.by, before);
@@ -82,10 +88,10 @@ class OutsiderWalk<Code> {
         return distinct(ends.flat().filter((each) => !before.includes(each) || remains(each)));
       }
       case "call":
-        return this.#call(step, before);
+        return this.#afterCall(step, before);
       case "acquire":
       case "release":
-        return this.#lock(step, before);
+        return this.#afterLockStep(step, before);
       case "abort":
         return [];
       case "wait":
@@ -104,11 +110,15 @@ class OutsiderWalk<Code> {
     return outsiders.filter(({ role }) => role !== actor);
   }
 
-  #lock(step: Acquire<Code> | Release<Code>, before: Outsiders): Outsiders {
+  /**
+   * Returns the outsiders after an `acquire`, which adds the roles that take no part in it, or a
+   * `release`, which removes those of its lock.
+   */
+  #afterLockStep(step: Acquire<Code> | Release<Code>, before: Outsiders): Outsiders {
     const players = Object.values(step.roles);
     if (step.verb === "release") return before.filter(({ lock }) => lock !== step.lock);
-    // Acquiring a second lock synchronizes the roles that take part, so they all know if one of
-    // them does.
+    // Acquiring a second lock synchronizes the roles that take part. If one of them knows that an
+    // earlier lock is held, they all know it afterwards.
     const after = before.filter(
       ({ role, lock }) =>
         !players.includes(role) || players.every((each) => has(before, { role: each, lock })),
@@ -117,7 +127,11 @@ class OutsiderWalk<Code> {
     return [...after, ...others.map((role) => ({ role, lock: step.lock }))];
   }
 
-  #call(step: Call<Code>, before: Outsiders): Outsiders {
+  /**
+   * Follows the outsiders into a callee, and reports at the call if one acts there. A call that the
+   * session can continue without (`onAbort`, `each`) informs nobody.
+   */
+  #afterCall(step: Call<Code>, before: Outsiders): Outsiders {
     const inCallee = ({ role, lock }: Outsider): Outsiders =>
       Object.keys(step.roles).flatMap((name) =>
         step.roles[name] === role ? [{ role: name, lock }] : [],

@@ -108,8 +108,8 @@ type Nested<Code> = Call<Code> | Acquire<Code> | Release<Code>;
 export function checkLocks<Code>(steps: Steps<Code>): readonly Problem<Code>[] {
   const walk = new LockWalk<Code>();
   const held = walk.sequence(steps, new Map());
-  for (const [lock, taken] of held ?? []) {
-    walk.refuse(taken, {
+  for (const [lock, acquireStep] of held ?? []) {
+    walk.refuse(acquireStep, {
       code: "AURA1508",
       what: `the lock '${lock}' is still held at the end`,
       todo: "Release it on every path",
@@ -130,16 +130,19 @@ class LockWalk<Code> {
    */
   readonly #order = new Map<string, Map<string, GlobalStep<Code>>>();
   /** The locks held at the start of each enclosing loop, by the loop's label. */
-  readonly #starts = new Map<string, Held<Code>>();
+  readonly #heldAtLoopStart = new Map<string, Held<Code>>();
   /**
    * Maps an `acquire` in one branch to the steps that acquire the same lock in the other branches.
+   * A release after the choice must have the same holder as each of them.
    */
   readonly #alternatives = new Map<Acquire<Code>, readonly Acquire<Code>[]>();
 
+  /** Records a violation. The walk continues. */
   refuse(at: Part<Code>, fault: Fault<Code>): void {
     this.problems.push(problemAt(at, fault));
   }
 
+  /** Returns the locks held after `steps`, or `undefined` if no path reaches their end. */
   sequence(steps: Steps<Code>, held: Held<Code>): Held<Code> {
     let now = held;
     for (const step of steps) now = now === undefined ? undefined : this.#after(step, now);
@@ -153,7 +156,7 @@ class LockWalk<Code> {
       case "rec":
         return this.#rec(step, held);
       case "again":
-        return this.#checkJump(step, held, this.#starts.get(step.label));
+        return this.#checkJump(step, held, this.#heldAtLoopStart.get(step.label));
       case "parallel":
         return this.#parallel(step, held);
       case "call":
@@ -179,12 +182,12 @@ class LockWalk<Code> {
    * release it afterwards.
    */
   #reportLeaks(step: Call<Code>, held: NonNullable<Held<Code>>): void {
-    for (const [lock, taken] of held) {
+    for (const [lock, acquireStep] of held) {
       this.refuse(step, {
         code: "AURA1510",
         what: `${step.callee.name} can abort while the lock '${lock}' is held`,
         todo: 'Call it before the lock is taken; or write onAbort: "absent", and release the lock after it',
-        also: [taken],
+        also: [acquireStep],
       });
     }
   }
@@ -209,18 +212,18 @@ class LockWalk<Code> {
     }
     // Continue with the locks that every branch holds, so that one mistake gives one problem.
     const common = [...first.held].filter(([lock]) => others.every((end) => end.held.has(lock)));
-    for (const [lock, taken] of common) {
+    for (const [lock, acquireStep] of common) {
       const all = ends.flatMap((end) => end.held.get(lock) ?? []);
       const nested = all.flatMap((each) => this.#alternatives.get(each) ?? []);
-      this.#alternatives.set(taken, [...new Set([...all, ...nested])]);
+      this.#alternatives.set(acquireStep, [...new Set([...all, ...nested])]);
     }
     return new Map(common);
   }
 
   #rec(step: Rec<Code>, held: NonNullable<Held<Code>>): Held<Code> {
-    this.#starts.set(step.label, held);
+    this.#heldAtLoopStart.set(step.label, held);
     const after = this.sequence(step.steps, held);
-    this.#starts.delete(step.label);
+    this.#heldAtLoopStart.delete(step.label);
     return after;
   }
 
@@ -231,15 +234,15 @@ class LockWalk<Code> {
   #checkJump(step: GlobalStep<Code>, held: NonNullable<Held<Code>>, wanted: Held<Code>): undefined {
     const event = step.verb === "again" ? "the loop repeats" : "the session aborts";
     for (const lock of symmetricDifference(held, wanted ?? held)) {
-      const taken = held.get(lock);
+      const acquireStep = held.get(lock);
       this.refuse(step, {
         code: "AURA1510",
         what:
-          taken === undefined
+          acquireStep === undefined
             ? `${event} without the lock '${lock}', which was held when the iteration began`
             : `${event} while the lock '${lock}' is held`,
-        todo: `${taken === undefined ? "Acquire" : "Release"} it before ${step.verb}`,
-        also: taken === undefined ? [] : [taken],
+        todo: `${acquireStep === undefined ? "Acquire" : "Release"} it before ${step.verb}`,
+        also: acquireStep === undefined ? [] : [acquireStep],
       });
     }
     return undefined;
@@ -270,19 +273,19 @@ class LockWalk<Code> {
       const end = this.sequence(block.steps, held);
       if (end === undefined) continue;
       for (const lock of held.keys()) if (!end.has(lock)) after.delete(lock);
-      for (const [lock, taken] of end) after.set(lock, taken);
+      for (const [lock, acquireStep] of end) after.set(lock, acquireStep);
     }
     return after;
   }
 
   #acquire(step: Acquire<Code>, held: NonNullable<Held<Code>>): Held<Code> {
-    const taken = held.get(step.lock);
-    if (taken !== undefined) {
+    const acquireStep = held.get(step.lock);
+    if (acquireStep !== undefined) {
       this.refuse(step, {
         code: "AURA1506",
         what: `the lock '${step.lock}' is held already`,
         todo: "Release it first, or take it once",
-        also: [taken],
+        also: [acquireStep],
       });
       return held;
     }
@@ -301,8 +304,8 @@ class LockWalk<Code> {
       for (const lock of locks.keys()) this.#recordOrder(lower, lock, step);
     }
     for (const lock of locksIn(step.callee.steps)) {
-      const taken = held.get(lock);
-      if (taken === undefined) {
+      const acquireStep = held.get(lock);
+      if (acquireStep === undefined) {
         for (const lower of held.keys()) this.#recordOrder(lower, lock, step);
         continue;
       }
@@ -310,7 +313,7 @@ class LockWalk<Code> {
         code: "AURA1506",
         what: `${step.callee.name} takes the lock '${lock}', which is held here`,
         todo: "Release it before the call, or take it once",
-        also: [taken],
+        also: [acquireStep],
       });
     }
   }
@@ -349,8 +352,8 @@ class LockWalk<Code> {
   }
 
   #release(step: Release<Code>, held: NonNullable<Held<Code>>): Held<Code> {
-    const taken = held.get(step.lock);
-    if (taken === undefined) {
+    const acquireStep = held.get(step.lock);
+    if (acquireStep === undefined) {
       this.refuse(step, {
         code: "AURA1507",
         what: `the lock '${step.lock}' is not held here`,
@@ -358,7 +361,7 @@ class LockWalk<Code> {
       });
       return held;
     }
-    this.#checkReleasers(step, taken);
+    this.#checkReleasers(step, acquireStep);
     return new Map([...held].filter(([lock]) => lock !== step.lock));
   }
 
@@ -366,33 +369,33 @@ class LockWalk<Code> {
    * Checks that the same roles take part in the release as in the acquire, and that the holder is
    * the same.
    */
-  #checkReleasers(step: Release<Code>, taken: Acquire<Code>): void {
-    const acquirers = new Set(Object.values(taken.roles));
+  #checkReleasers(step: Release<Code>, acquireStep: Acquire<Code>): void {
+    const acquirers = new Set(Object.values(acquireStep.roles));
     const releasers = new Set(Object.values(step.roles));
-    const left = [...acquirers].find((role) => !releasers.has(role));
-    const odd = left ?? [...releasers].find((role) => !acquirers.has(role));
-    if (odd === undefined) return this.#checkSameHolder(step, taken);
+    const omittedRole = [...acquirers].find((role) => !releasers.has(role));
+    const mismatchedRole = omittedRole ?? [...releasers].find((role) => !acquirers.has(role));
+    if (mismatchedRole === undefined) return this.#checkSameHolder(step, acquireStep);
     this.refuse(step, {
       code: "AURA1513",
       what:
-        left === undefined
-          ? `'${odd}' releases the lock '${step.lock}', and took no part in taking it`
-          : `'${odd}' takes the lock '${step.lock}', and takes no part in releasing it`,
+        omittedRole === undefined
+          ? `'${mismatchedRole}' releases the lock '${step.lock}', and took no part in taking it`
+          : `'${mismatchedRole}' takes the lock '${step.lock}', and takes no part in releasing it`,
       todo: "Pass the same roles to the acquire and the release",
-      also: [taken],
+      also: [acquireStep],
     });
   }
 
-  #checkSameHolder(step: Release<Code>, taken: Acquire<Code>): void {
+  #checkSameHolder(step: Release<Code>, acquireStep: Acquire<Code>): void {
     const releaser = holderOf(step);
-    const holders = [taken, ...(this.#alternatives.get(taken) ?? [])].map(holderOf);
+    const holders = [acquireStep, ...(this.#alternatives.get(acquireStep) ?? [])].map(holderOf);
     const holder = holders.find((each) => each !== undefined && each !== releaser);
     if (releaser === undefined || holder === undefined) return;
     this.refuse(step, {
       code: "AURA1514",
       what: `'${holder}' holds the lock '${step.lock}', and '${releaser}' releases it`,
       todo: "Pass the same holder to the acquire and the release",
-      also: [taken],
+      also: [acquireStep],
     });
   }
 }

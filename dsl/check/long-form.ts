@@ -69,6 +69,7 @@ function receiverOf<Code>(step: GlobalStep<Code>): string | undefined {
   return step.verb === "send" || step.verb === "distribute" ? step.to : undefined;
 }
 
+/** Checks a call's role mapping against the one in the long form, as in `Audit{chair: clerk}`. */
 function playerFaults<Code>(step: GlobalStep<Code>, item: SessionStep): readonly Fault<Code>[] {
   const isCall = step.verb === "call" || step.verb === "acquire" || step.verb === "release";
   const roles = new Map(isCall ? Object.entries(step.roles) : []);
@@ -83,6 +84,7 @@ function playerFaults<Code>(step: GlobalStep<Code>, item: SessionStep): readonly
   );
 }
 
+/** Checks a step's `atLeast` against the long form's `all` or `any`. */
 function quorumFaults<Code>(
   step: GlobalStep<Code>,
   { quorum, label }: SessionStep,
@@ -117,20 +119,22 @@ function implicitAnyFault<Code>({ label, by }: Collect<Code> | Distribute<Code>)
 }
 
 /**
- * Returns an error if the session type gives a value (`said`) for the property `word`, and the step
- * has another (`is`).
+ * Returns an error if the session type gives a value (`inSession`) for `property`, and the step has
+ * another (`inStep`).
  */
 function mismatchFaults<Code>(
   code: DiagnosticCode,
-  word: string,
-  said: string | undefined,
-  is: string | undefined,
+  property: string,
+  inSession: string | undefined,
+  inStep: string | undefined,
   label: string,
 ): readonly Fault<Code>[] {
-  if (said === undefined || said === is) return [];
+  if (inSession === undefined || inSession === inStep) return [];
   const what =
-    is === undefined
-      ? `the session names the ${word} '${said}' for '${label}', but the step has none`
-      : `the session names the ${word} '${said}' for '${label}', but the step has '${is}'`;
-  return [{ code, what, todo: `Name the same ${word} in both, or leave it out of the session` }];
+    inStep === undefined
+      ? `the session names the ${property} '${inSession}' for '${label}', but the step has none`
+      : `the session names the ${property} '${inSession}' for '${label}', but the step has '${inStep}'`;
+  return [
+    { code, what, todo: `Name the same ${property} in both, or leave it out of the session` },
+  ];
 }

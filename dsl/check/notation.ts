@@ -77,7 +77,7 @@ export function readSession<Code>({
   } catch (error) {
     if (!(error instanceof NotationError)) throw error;
     const { rule: code, what, todo } = error;
-    const written = whereWritten(error, steps);
+    const written = findOffendingStep(error, steps);
     const also = written === undefined ? [] : [written];
     return { problem: problemAt<Code>("session", { code, what, todo, also }) };
   }
@@ -87,64 +87,67 @@ export function readSession<Code>({
  * Returns the first step or branch in `steps` that has the same mistake as the session type, if
  * there is one.
  */
-function whereWritten<Code>(
+function findOffendingStep<Code>(
   { rule }: NotationError,
   steps: Steps<Code>,
 ): GlobalStep<Code> | Branch<Code> | undefined {
   switch (rule) {
     case "AURA1018":
-      return twinBranch(steps);
+      return findDuplicateBranch(steps);
     case "AURA1402":
-      return unguarded(steps, new Set());
+      return findUnguardedAgain(steps, new Set());
     case "AURA1403":
     case "AURA1407":
-      return unreached(steps);
+      return findUnreachable(steps);
     default:
       return undefined;
   }
 }
 
 /** Finds a branch that has the same first label as an earlier branch of its choice. */
-function twinBranch<Code>(steps: Steps<Code>): Branch<Code> | undefined {
+function findDuplicateBranch<Code>(steps: Steps<Code>): Branch<Code> | undefined {
   for (const step of steps) {
     const branches = step.verb === "choice" ? step.branches : [];
     const twin = branches.find(({ label }, index) =>
       branches.slice(0, index).some((earlier) => earlier.label === label),
     );
-    const found = twin ?? first(partsOf(step), (part) => twinBranch(part.steps));
+    const found = twin ?? firstFound(partsOf(step), (part) => findDuplicateBranch(part.steps));
     if (found !== undefined) return found;
   }
   return undefined;
 }
 
-/** Finds an `again` that jumps to a loop in `open`, the loops in which no step has occurred yet. */
-function unguarded<Code>(
+/**
+ * Finds an `again` that would repeat its loop without any step in between. `emptyLoops` are the
+ * enclosing loops in which no step has occurred yet.
+ */
+function findUnguardedAgain<Code>(
   steps: Steps<Code>,
-  open: ReadonlySet<string>,
+  emptyLoops: ReadonlySet<string>,
 ): GlobalStep<Code> | undefined {
-  let still = open;
+  let stillEmpty = emptyLoops;
   for (const step of steps) {
-    if (step.verb === "again" && still.has(step.label)) return step;
-    const inside = step.verb === "rec" ? new Set([...still, step.label]) : still;
-    const found = first(partsOf(step), (part) => unguarded(part.steps, inside));
+    if (step.verb === "again" && stillEmpty.has(step.label)) return step;
+    const inside = step.verb === "rec" ? new Set([...stillEmpty, step.label]) : stillEmpty;
+    const found = firstFound(partsOf(step), (part) => findUnguardedAgain(part.steps, inside));
     if (found !== undefined) return found;
-    still = new Set();
+    stillEmpty = new Set();
   }
   return undefined;
 }
 
 /** Finds an unreachable step: one that follows a step which always jumps or aborts. */
-function unreached<Code>(steps: Steps<Code>): GlobalStep<Code> | undefined {
+function findUnreachable<Code>(steps: Steps<Code>): GlobalStep<Code> | undefined {
   for (const [index, step] of steps.entries()) {
     const before = steps[index - 1];
     if (before !== undefined && !goesOn(before)) return step;
-    const found = first(partsOf(step), (part) => unreached(part.steps));
+    const found = firstFound(partsOf(step), (part) => findUnreachable(part.steps));
     if (found !== undefined) return found;
   }
   return undefined;
 }
 
-function first<T, Found>(
+function firstFound<T, Found>(
   all: readonly T[],
   find: (one: T) => Found | undefined,
 ): Found | undefined {

@@ -75,12 +75,10 @@ export const orderRules = Object.freeze({
   },
 } as const);
 
-/**
- * The result of comparing a chain with its session type. `judged` holds the steps that matched, and
- * the other rules check only those.
- */
+/** The result of comparing a chain with its session type. */
 export interface Order<Code> {
   readonly problems: readonly Problem<Code>[];
+  /** The steps whose position and verb match the session type. The other rules check only these. */
   readonly judged: ReadonlySet<GlobalStep<Code>>;
   /** True if the top-level steps match the session type through to its end. */
   readonly complete: boolean;
@@ -98,8 +96,9 @@ class OrderWalk<Code> {
   #enclosingLoops: readonly string[] = [];
 
   /**
-   * Compares `steps` with the session type's `items`, and returns whether they match. It stops at
-   * the first mismatch, so that one mistake gives one problem.
+   * Compares `steps` with the session type's `items`, and returns whether their labels and verbs
+   * match. It stops at the first mismatch, so that one mistake gives one problem. A missing step is
+   * reported at `end`.
    */
   sequence(steps: Steps<Code>, items: SessionTree, end: Part<Code>): boolean {
     for (const [index, step] of steps.entries()) {
@@ -149,7 +148,10 @@ class OrderWalk<Code> {
     return item.kind === "step" ? verbFault(step, item) : kindFault(step, item);
   }
 
-  /** Checks the marks, long form and nested parts of a step whose position and verb are right. */
+  /**
+   * Checks the `?` mark, the long form (`Ask{app → server}`) and the nested steps of a step whose
+   * position and verb are right.
+   */
   #checkMatchedStep(step: GlobalStep<Code>, item: SessionItem): void {
     this.judged.add(step);
     if (item.kind === "step") {
@@ -186,13 +188,13 @@ class OrderWalk<Code> {
       if (wanted !== undefined) this.sequence(part.steps, wanted.items, part);
       else {
         const unused = names.filter((name) => !parts.some(({ label }) => label === name));
-        this.problems.push(problemAt(part, strayPart(part.label, step, word, unused)));
+        this.problems.push(problemAt(part, unknownPartFault(part.label, step, word, unused)));
       }
     }
-    const stray = parts.filter(({ label }) => !names.includes(label)).length;
+    const unknownCount = parts.filter(({ label }) => !names.includes(label)).length;
     const missing = names.filter((name) => !parts.some(({ label }) => label === name));
     // A misspelt branch was reported above as unknown, so do not also report it as missing.
-    for (const name of missing.slice(stray)) {
+    for (const name of missing.slice(unknownCount)) {
       this.problems.push(
         problemAt(step, {
           code: "AURA1301",
@@ -204,7 +206,7 @@ class OrderWalk<Code> {
   }
 }
 
-function strayPart<Code>(
+function unknownPartFault<Code>(
   label: string,
   step: Choice<Code> | Parallel<Code>,
   word: string,
@@ -249,27 +251,41 @@ function extraStepFault<Code>(
   };
 }
 
-const composites: ReadonlySet<string> = new Set(["choice", "rec", "again", "parallel", "abort"]);
+const controlFlowVerbs: ReadonlySet<string> = new Set([
+  "choice",
+  "rec",
+  "again",
+  "parallel",
+  "abort",
+]);
 
+/**
+ * Checks the verb of a step where the session type has a plain label. It must not be control flow,
+ * and must be sent by a whole family exactly if the label has `*`.
+ */
 function verbFault<Code>(step: GlobalStep<Code>, item: SessionStep): Fault<Code> | undefined {
-  if (composites.has(step.verb)) {
+  if (controlFlowVerbs.has(step.verb)) {
     return {
       code: "AURA1010",
       what: `'${item.label}' is a single step in the session, but ${step.verb} is control flow`,
       todo: "Write it with a verb such as broadcast, send or local, or change the session",
     };
   }
-  const ofFamily = step.verb === "collect" || step.verb === "distribute" || "each" in step;
-  if (item.star && !ofFamily) {
+  const isByWholeFamily = step.verb === "collect" || step.verb === "distribute" || "each" in step;
+  if (item.star && !isByWholeFamily) {
     const each = `Add each with the family's name, atLeast and within, for a session with each member`;
     const fault = { code: "AURA1004", ...wrongVerb("star", step.label) } as const;
     return step.verb === "call" ? { ...fault, todo: each } : fault;
   }
-  if (item.star || !ofFamily) return undefined;
+  if (item.star || !isByWholeFamily) return undefined;
   const fault = { code: "AURA1005", ...wrongVerb("step", step.label) } as const;
   return step.verb === "call" ? { ...fault, todo: `Write '${step.label}*' in the session` } : fault;
 }
 
+/**
+ * Checks the verb of a step where the session type has control flow: a choice, loop, jump, parallel
+ * or abort.
+ */
 function kindFault<Code>(
   step: GlobalStep<Code>,
   item: Exclude<SessionItem, SessionStep>,
@@ -282,10 +298,10 @@ function kindFault<Code>(
 
 /** Checks that a step is optional exactly when the session type marks it with `?`. */
 function markFault<Code>(step: GlobalStep<Code>, item: SessionStep): readonly Fault<Code>[] {
-  const absent = canBeMissing(step);
-  if (absent === item.optional) return [];
+  const isOptional = canBeMissing(step);
+  if (isOptional === item.optional) return [];
   const marked = `${item.label}${item.star ? "*" : ""}`;
-  if (absent) {
+  if (isOptional) {
     return [
       {
         code: "AURA1006",
@@ -295,12 +311,12 @@ function markFault<Code>(step: GlobalStep<Code>, item: SessionStep): readonly Fa
     ];
   }
   const option = step.verb === "call" && step.each === undefined ? "onAbort" : "onTimeout";
-  const can = step.verb === "call" || isEventStep(step);
+  const canBeOptional = step.verb === "call" || isEventStep(step);
   return [
     {
       code: "AURA1007",
-      what: `'${marked}?' is optional${can ? "" : `, but ${step.verb} always completes`}`,
-      todo: can
+      what: `'${marked}?' is optional${canBeOptional ? "" : `, but ${step.verb} always completes`}`,
+      todo: canBeOptional
         ? `Add ${option}: "absent", or write '${marked}' in the session`
         : `Write '${marked}' in the session`,
     },

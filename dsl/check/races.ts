@@ -122,9 +122,11 @@ export function checkRaces<Code>(global: GlobalType<Code>): readonly Problem<Cod
 
 function misplacedInterrupts<Code>(steps: Steps<Code>): readonly Problem<Code>[] {
   const all = allSteps(steps);
-  const firsts = new Set(all.filter(isRace).flatMap(({ blocks }) => blocks.flatMap(interruptsOf)));
+  const allowedInterrupts = new Set(
+    all.filter(isRace).flatMap(({ blocks }) => blocks.flatMap(interruptsOf)),
+  );
   return all
-    .filter((step) => "interrupts" in step && !firsts.has(step))
+    .filter((step) => "interrupts" in step && !allowedInterrupts.has(step))
     .map((step) =>
       problemAt(step, {
         code: "AURA1326",
@@ -187,6 +189,7 @@ function unseenEndings<Code>(race: Race<Code>): readonly Problem<Code>[] {
   );
 }
 
+/** Returns the steps that can come last on a path that reaches the end of `steps`. */
 function lastSteps<Code>(steps: Steps<Code>): Steps<Code> {
   const last = steps.at(-1);
   if (last === undefined || !goesOn(last)) return [];
@@ -205,10 +208,10 @@ function unstoppableSteps<Code>(race: Race<Code>): readonly Problem<Code>[] {
     const found = [step, ...called].find((each) => "lock" in each || "commits" in each);
     if (found === undefined) return [];
     const what = `'${step.label}' ${"lock" in found ? "uses a lock" : "commits"} in a block that can lose its race`;
-    const isRepeated = allSteps([race]).some(
+    const isInLoop = allSteps([race]).some(
       (loop) => loop.verb === "rec" && allSteps(loop.steps).includes(step),
     );
-    const todo = isRepeated
+    const todo = isInLoop
       ? "Put the race inside the loop, around its wait, and this step after that race"
       : `Move ${"commits" in step ? "commits to a message" : "it"} before or after the race`;
     return problemAt(step, { code: "AURA1322", what, todo });
@@ -216,18 +219,19 @@ function unstoppableSteps<Code>(race: Race<Code>): readonly Problem<Code>[] {
 }
 
 /**
- * Reports the steps outside a block that reuse one of its labels or read its events, which do not
- * count if the block loses.
+ * Reports the steps outside a block that reuse one of its labels or read its events, since those
+ * events do not count if the block loses. The same race may be written in several branches of a
+ * choice, and such copies do not count as outside.
  */
 function readOutside<Code>(race: Race<Code>, all: Steps<Code>): readonly Problem<Code>[] {
   const copies = allSteps(all)
     .filter(isRace)
-    .filter((other) => outlineOf(other) === outlineOf(race));
+    .filter((other) => structuralKey(other) === structuralKey(race));
   return race.blocks.flatMap(({ label }, at) => {
     const inside = copies.flatMap(({ blocks }) => allSteps(blocks[at]?.steps ?? []));
     const labels = new Set(inside.flatMap((step) => (step.verb === "abort" ? [] : step.label)));
     return allSteps(all).flatMap((step) => {
-      const name = [step.label, ...sourcesOf(step)].find((each) => labels.has(each));
+      const name = [step.label, ...labelsReadBy(step)].find((each) => labels.has(each));
       if (name === undefined || inside.includes(step)) return [];
       const [what, todo] =
         name === step.label
@@ -244,28 +248,34 @@ function readOutside<Code>(race: Race<Code>, all: Steps<Code>): readonly Problem
 /**
  * Returns a structural key of a race, which identifies its copies in several branches of a choice.
  */
-function outlineOf(race: Race<unknown>): string {
+function structuralKey(race: Race<unknown>): string {
   return JSON.stringify(
     [strideOf(race), race],
     ["verb", "label", "first", "by", "to", "at", "steps", "branches", "blocks"],
   );
 }
 
-function sourcesOf(step: GlobalStep<unknown>): readonly string[] {
+/**
+ * Returns the label of the step whose events `step` reads through `of`, `combines` or `pins`. An
+ * omitted option gives `""`.
+ */
+function labelsReadBy(step: GlobalStep<unknown>): readonly string[] {
   if (step.verb === "check") return [step.of];
   if (step.verb === "local") return [step.combines ?? ""];
   return step.verb === "broadcast" ? [step.pins ?? ""] : [];
 }
 
 /**
- * Returns the abort in a race that causes `conflict`, if there is one. Every role takes part in such a race, and in the
- * loops around it, even if it has no step there.
+ * Explains a `conflict`, a choice that a role cannot follow, in which the role seems to have no
+ * part. An abort involves every role, so all roles take part in a race that has one, and in the
+ * loops around it. Returns that race and its abort, or `undefined` if the conflict has another
+ * cause.
  */
 export function abortThatInvolves<Code>(
   { role, nodes }: Conflict<Code>,
   steps: Steps<Code>,
 ): { readonly race: Race<Code>; readonly abort: GlobalStep<Code> } | undefined {
-  const isOwn = (step: GlobalStep<Code>): boolean =>
+  const involvesRole = (step: GlobalStep<Code>): boolean =>
     step.verb === "choice"
       ? step.by === everyone
       : step.verb !== "abort" &&
@@ -274,7 +284,7 @@ export function abortThatInvolves<Code>(
   return allSteps(steps)
     .filter((step) => step.verb === "rec" || isRace(step))
     .filter((step) => nodes.some((node) => node?.label === step.label))
-    .filter((step) => !allSteps([step]).some(isOwn))
+    .filter((step) => !allSteps([step]).some(involvesRole))
     .flatMap((step) => allSteps([step]).filter(isRace))
     .flatMap((race) =>
       allSteps([race]).flatMap((abort) => (abort.verb === "abort" ? { race, abort } : [])),

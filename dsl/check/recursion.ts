@@ -100,24 +100,29 @@ function exitFaults<Code>(rec: Rec<Code>): readonly Fault<Code>[] {
  */
 export function isEndless<Code>(rec: Rec<Code>): boolean {
   const all = allSteps([rec]);
-  const own = new Set(all.flatMap(({ verb, label }) => (verb === "rec" ? label : [])));
+  const innerLoops = new Set(all.flatMap(({ verb, label }) => (verb === "rec" ? label : [])));
   const leaves = ({ verb, label }: GlobalStep<Code>): boolean =>
-    verb === "abort" || (verb === "again" && !own.has(label));
+    verb === "abort" || (verb === "again" && !innerLoops.has(label));
   return !goesOn(rec) && !all.some(leaves);
 }
 
+/**
+ * Checks a loop's `last`, which names the values that the next iteration reads. Each must come from
+ * a step in the loop, on a path that leads to `again`.
+ */
 function lastFaults<Code>({ label, last = [], steps }: Rec<Code>): readonly Fault<Code>[] {
   const all = allSteps(steps);
-  const known = new Set(all.filter(isValue).map((step) => step.label));
+  const known = new Set(all.filter(definesValue).map((step) => step.label));
   const { before } = knowledgeIn({ roles: {}, steps });
   const jumps = all.filter((step) => step.verb === "again" && step.label === label);
-  const kept = jumps.map((again) => before.get(again));
+  const knownAtJumps = jumps.map((again) => before.get(again));
   return last.flatMap((name): readonly Fault<Code>[] => {
     if (!known.has(name)) {
       const what = `last names '${name}', which is not a step with a value in 'rec ${label}'`;
       return [{ code: "AURA1408", what, todo: "Name a step in the loop that produces a value" }];
     }
-    if (kept.length === 0 || kept.some((facts) => facts?.has(name) === true)) return [];
+    if (knownAtJumps.length === 0 || knownAtJumps.some((facts) => facts?.has(name) === true))
+      return [];
     const what = `last names '${name}', which is not available where 'rec ${label}' repeats`;
     return [
       {
@@ -130,7 +135,7 @@ function lastFaults<Code>({ label, last = [], steps }: Rec<Code>): readonly Faul
 }
 
 /** Returns whether a step defines a value under its label. */
-function isValue<Code>(step: GlobalStep<Code>): boolean {
-  const silent = ["wait", "choice", "rec", "again", "parallel", "abort"];
-  return !silent.includes(step.verb);
+function definesValue<Code>(step: GlobalStep<Code>): boolean {
+  const valuelessVerbs = ["wait", "choice", "rec", "again", "parallel", "abort"];
+  return !valuelessVerbs.includes(step.verb);
 }

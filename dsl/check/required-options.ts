@@ -7,7 +7,7 @@
  * The advice for each required option of a message step. These steps have many options, so the
  * error names only the missing one.
  */
-const ofEvent = {
+const adviceByOption = {
   by: "by, the role that sends",
   to: "to, the role that receives",
   atLeast: "atLeast, the number of members to wait for",
@@ -18,7 +18,7 @@ const ofEvent = {
 } as const;
 
 /** The required options of the other verbs, as their error messages list them. */
-const needed = {
+const adviceByVerb = {
   local: "at, and action or result",
   wait: "at, and epochs or until",
   check: "at and of",
@@ -30,7 +30,7 @@ const needed = {
   abort: "by, reason, and within here or in the header",
 } as const;
 
-type Needed = typeof needed;
+type Needed = typeof adviceByVerb;
 
 /** The options that each verb always requires. */
 const required: Readonly<Record<string, readonly string[]>> = {
@@ -63,7 +63,7 @@ const what = "an option is missing";
 export function lacking(verb: string, option = "") {
   return {
     what,
-    todo: `Give ${verb} ${entryOf(needed, verb) ?? entryOf(ofEvent, option) ?? option}`,
+    todo: `Give ${verb} ${entryOf(adviceByVerb, verb) ?? entryOf(adviceByOption, option) ?? option}`,
   };
 }
 
@@ -137,12 +137,12 @@ export const sharedUndo = Object.freeze({
   todo: "Move the action to the role that owns the side effect",
 });
 
-const shared =
+const sharedNeedsFunction =
   "a step at everyone needs its function in the choreography, so that all devices run the same code";
 
 /** Returns the error for a step at `everyone` that omits its function, `option`. */
 export function sharedWithout(option: "action" | "decide") {
-  return { what: shared, todo: `Give this step its ${option}` };
+  return { what: sharedNeedsFunction, todo: `Give this step its ${option}` };
 }
 
 /**
@@ -169,11 +169,12 @@ export type Lacking<Verb extends keyof Needed> = `${typeof what}: give ${Verb} $
  * requirements `Needs`. If all are satisfied, the remaining cause is a payload without a type.
  */
 export type LackingOf<Needs, Met> =
-  `${typeof what}: add ${(typeof ofEvent)[FirstUnmet<Needs, Met>]}`;
+  `${typeof what}: add ${(typeof adviceByOption)[FirstUnmet<Needs, Met>]}`;
 
 type FirstUnmet<Needs, Met> = [Needs] extends [Met]
   ? "payload"
-  : Exclude<Needs, Met> & keyof typeof ofEvent;
+  : Exclude<Needs, Met> & keyof typeof adviceByOption;
 
 /** The compile-time error message for a step at `everyone` that omits its function, `Option`. */
-export type SharedWithout<Option extends string> = `${typeof shared}: give this step its ${Option}`;
+export type SharedWithout<Option extends string> =
+  `${typeof sharedNeedsFunction}: give this step its ${Option}`;

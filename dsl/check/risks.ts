@@ -1,6 +1,7 @@
 /**
  * The catalogue of warnings about locks and vetoes that may protect nothing, misleading steps, and
- * streams that may exhaust memory. The checks themselves are in the generator.
+ * streams (loops without a bound) that may exhaust memory. The checks themselves are in the
+ * generator.
  */
 
 export const riskRules = /* @__PURE__ */ Object.freeze({

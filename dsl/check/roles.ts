@@ -48,6 +48,7 @@ export const roleRules = Object.freeze({
   },
 } as const);
 
+/** Checks that the choreography declares at least one role, and that each has a valid name. */
 export function headerFaults<Code>({ roles }: RolesOf): readonly Fault<Code>[] {
   const names = Object.keys(roles);
   if (names.length === 0) {
@@ -68,24 +69,24 @@ export function headerFaults<Code>({ roles }: RolesOf): readonly Fault<Code>[] {
 export function roleFaults<Code>(step: GlobalStep<Code>, global: RolesOf): readonly Fault<Code>[] {
   switch (step.verb) {
     case "broadcast":
-      return [...writerFault<Code>(step, global), ...failoverFault(step)];
+      return [...senderFaults<Code>(step, global), ...failoverFault(step)];
     case "send":
       return sendFaults(step, global);
     case "collect":
       return roleFault(step.by, "many", global);
     case "distribute":
-      return familyFaults(step, global);
+      return distributeFaults(step, global);
     case "local":
-      return placeFault(step.at, global);
+      return atFaults(step.at, global);
     case "wait": {
       const { at, vetoedBy } = step;
       const veto = vetoedBy === undefined ? [] : roleFault<Code>(vetoedBy, "many", global);
-      return [...placeFault<Code>(at, global), ...veto];
+      return [...atFaults<Code>(at, global), ...veto];
     }
     case "check":
       return roleFault(step.at, "any", global);
     case "choice":
-      if (step.by !== everyone) return writerFault(step, global);
+      if (step.by !== everyone) return senderFaults(step, global);
       return step.only === undefined ? [] : [{ code: "AURA1105", ...onlyOfEveryone }];
     case "rec":
     case "again":
@@ -102,7 +103,7 @@ export function roleFaults<Code>(step: GlobalStep<Code>, global: RolesOf): reado
 }
 
 /** Checks that `by` is a single-device role, or a family with `only` to select one member. */
-function writerFault<Code>(
+function senderFaults<Code>(
   { by, only }: { readonly by: string; readonly only?: Code },
   global: RolesOf,
 ): readonly Fault<Code>[] {
@@ -133,7 +134,8 @@ function failoverFault<Code>({
   return [{ code: "AURA1020", what, todo: "Give it only and onTimeout, or leave failover out" }];
 }
 
-function placeFault<Code>(at: string, global: RolesOf): readonly Fault<Code>[] {
+/** Checks that a step's `at` is `everyone` or a declared role. */
+function atFaults<Code>(at: string, global: RolesOf): readonly Fault<Code>[] {
   return at === everyone ? [] : roleFault(at, "any", global);
 }
 
@@ -150,13 +152,13 @@ function sendFaults<Code>(step: Send<Code>, global: RolesOf): readonly Fault<Cod
     const what = `toOnly selects a member of a family, and '${to}' is one device`;
     return [{ code: "AURA1105", what, todo: "Leave it out", role: to }];
   }
-  const unfit = [...writerFault<Code>(step, global), ...roleFault<Code>(to, "any", global)];
+  const unfit = [...senderFaults<Code>(step, global), ...roleFault<Code>(to, "any", global)];
   if (unfit.length > 0 || by !== to || only !== undefined) return unfit;
   const todo = "Name another role, or use a local step";
   return [{ code: "AURA1106", what: `'${by}' sends to itself`, todo, role: by }];
 }
 
-function familyFaults<Code>(step: Distribute<Code>, global: RolesOf): readonly Fault<Code>[] {
+function distributeFaults<Code>(step: Distribute<Code>, global: RolesOf): readonly Fault<Code>[] {
   return [...roleFault<Code>(step.by, "many", global), ...roleFault<Code>(step.to, "any", global)];
 }
 

@@ -91,10 +91,11 @@ export function isMisspeltDuration(text: string): boolean {
 
 /** Checks a step's deadline or sleep time, and the reason of an abort. */
 export function timeFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[] {
-  // A program that was not type-checked can leave an option out.
-  const isWait = isEventStep(step) || step.verb === "abort";
-  const other = step.verb === "call" ? (step.within ?? 1) : 1;
-  const span = isWait ? step.within : step.verb === "wait" ? step.epochs : other;
+  // A program that was not type-checked can omit the duration. Steps that need none get 1, which
+  // passes the checks below.
+  const needsWithin = isEventStep(step) || step.verb === "abort";
+  const otherSpan = step.verb === "call" ? (step.within ?? 1) : 1;
+  const span = needsWithin ? step.within : step.verb === "wait" ? step.epochs : otherSpan;
   if (span === undefined) {
     return [{ code: "AURA1601", ...lacking(step.verb, "within") }, ...reasonFaults(step)];
   }

@@ -43,8 +43,9 @@ type RoleDrift<Code> = Drift<AmountCode<Code>>;
 type CallStep = Extract<GlobalStep<unknown>, { readonly callee: Callee }>;
 
 /**
- * The delay that one role adds to its wait. It is shared by all steps with the same label, so that
- * branches still merge and unfolded loops agree.
+ * The delay that one role adds to its wait at one step. Steps with the same label in different
+ * branches or iterations share one delay, because a role that does not know the branch must wait in
+ * the same way in each.
  */
 export interface StepDelay<Code> {
   /**
@@ -52,7 +53,9 @@ export interface StepDelay<Code> {
    * callee, `span` is added to the delay that the callee computes itself.
    */
   readonly path: readonly string[];
+  /** The receiver that waits. */
   readonly role: string;
+  /** The length of the delay. */
   readonly span: Time<Code>;
 }
 
@@ -66,7 +69,10 @@ export interface Delays<Code> {
   readonly at: (path: readonly string[], role: string) => Time<Code>;
 }
 
-/** A record of how much later than its receivers the author of a message can reach that step. */
+/**
+ * The lag at one message: how much later than its receivers the author can reach the step. The
+ * generator's warnings about deadlines and dates read it.
+ */
 export interface StepLag {
   readonly step: EventStep<unknown>;
   readonly path: readonly string[];
@@ -74,7 +80,10 @@ export interface StepLag {
   readonly isInLoop: boolean;
   /** For each receiver, the literal part of the author's lag, in epochs of one second. */
   readonly behind: ReadonlyMap<string, number>;
-  /** For each receiver, the dates that the author may still be waiting for. */
+  /**
+   * For each receiver, the keys of the `until` dates that the author may still be sleeping or
+   * waiting for.
+   */
   readonly dates: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -90,7 +99,8 @@ interface Frame<Code> {
    */
   readonly players: ReadonlyMap<string, string>;
   /**
-   * Returns the delay that the enclosing callees already add to a step, regardless of their caller.
+   * Returns the part of a step's delay that the enclosing callees add in their own scripts. The
+   * caller adds only the rest.
    */
   readonly inherited: (path: readonly string[], role: string) => Time<Code>;
   /**
@@ -98,9 +108,15 @@ interface Frame<Code> {
    * the enclosing optional call fails (`FAILED`).
    */
   readonly exits: Map<string, RoleDrift<Code>>;
-  /** The roles that take part in the enclosing optional call, if there is one. */
+  /**
+   * The roles that take part in the enclosing optional call, if there is one. A call is optional if
+   * the caller continues when it fails (`onAbort`, `each`).
+   */
   readonly failing?: readonly string[];
-  /** Inside a race, the longest time that its non-interrupting blocks can last. */
+  /**
+   * Inside a race, how long a receiver can wait for a message with `interrupts`: until the blocks
+   * that do not interrupt have ended.
+   */
   readonly interruptible?: Time<Code>;
   /**
    * Collects the delays. It is `undefined` in walks that only measure, such as the search for a
@@ -125,7 +141,7 @@ const RACE_MARGIN = 60;
 
 /** Computes the delays of a well-formed choreography. */
 export function delaysIn<Code>(global: Pick<GlobalType<Code>, "roles" | "steps">): Delays<Code> {
-  return new DelayWalk<Code>().run(global, scopeOf(global.steps));
+  return new DelayWalk<Code>().run(global, topLevelScope(global.steps));
 }
 
 /**
@@ -135,7 +151,7 @@ export function lagsIn<Code>(
   global: Pick<GlobalType<Code>, "roles" | "steps">,
 ): readonly StepLag[] {
   const lags: StepLag[] = [];
-  new DelayWalk<Code>().run(global, scopeOf(global.steps), lags);
+  new DelayWalk<Code>().run(global, topLevelScope(global.steps), lags);
   return lags;
 }
 
@@ -143,7 +159,7 @@ export function lagsIn<Code>(
  * Returns the scope at the top level of the choreography with these `steps`, outside any loop or
  * call.
  */
-function scopeOf<Code>(steps: Steps<Code>): Scope<Code> {
+function topLevelScope<Code>(steps: Steps<Code>): Scope<Code> {
   const own = new Set<unknown>(
     allSteps(steps).flatMap((step) => Object.values<unknown>({ ...step })),
   );
@@ -160,7 +176,7 @@ class DelayWalk<Code> {
    * The delays found in the previous round. An optional step lasts as long as its delay allows,
    * which changes later delays, so the walk repeats until they are stable.
    */
-  #known: ReadonlyMap<string, StepDelay<Code>> = new Map();
+  #previousDelays: ReadonlyMap<string, StepDelay<Code>> = new Map();
   /** The delays that each callee computes for itself, cached by call step. */
   readonly #callees = new Map<CallStep, Delays<Code>>();
   /**
@@ -184,23 +200,23 @@ class DelayWalk<Code> {
       );
     const players = new Map(Object.keys(roles).map((role) => [role, role]));
     const start = { scope, path: [], players, inherited: (): Time<Code> => Span.of(0) };
-    const hasFeedback = timed.some(
+    const hasOptionalSteps = timed.some(
       (step) => "onTimeout" in step || "onAbort" in step || "each" in step,
     );
-    let isOpen = timed.some((step) => "isHeadWithin" in step || isRace(step));
-    for (let round = 0; isOpen; round += 1) {
-      const found = new Map(this.#known);
+    let needsRound = timed.some((step) => "isHeadWithin" in step || isRace(step));
+    for (let round = 0; needsRound; round += 1) {
+      const found = new Map(this.#previousDelays);
       const frame = { ...start, exits: new Map(), found };
       this.#sequence(steps, new Drift(roles), frame);
       const grown = [...found].filter(
-        ([key, { span }]) => !span.isAtMost(this.#known.get(key)?.span ?? Span.of(0)),
+        ([key, { span }]) => !span.isAtMost(this.#previousDelays.get(key)?.span ?? Span.of(0)),
       );
       // Optional steps in a loop can lengthen each other without bound. Mark the delays that still
       // grow as not computable.
       if (round > timed.length)
         for (const [key, delay] of grown) found.set(key, { ...delay, span: opaqueSpan(key) });
-      isOpen = hasFeedback && grown.length > 0 && round <= timed.length;
-      this.#known = found;
+      needsRound = hasOptionalSteps && grown.length > 0 && round <= timed.length;
+      this.#previousDelays = found;
     }
     if (lags !== undefined)
       this.#sequence(steps, new Drift(roles), {
@@ -209,12 +225,15 @@ class DelayWalk<Code> {
         found: new Map(),
         lags,
       });
-    return { all: [...this.#known.values()], at: (path, role) => this.#delayAt(path, role) };
+    return {
+      all: [...this.#previousDelays.values()],
+      at: (path, role) => this.#delayAt(path, role),
+    };
   }
 
   #delayAt(path: readonly string[], role: string): Time<Code> {
     const key = keyOf(path, role);
-    const own = this.#known.get(key)?.span ?? Span.of(0);
+    const own = this.#previousDelays.get(key)?.span ?? Span.of(0);
     return withDelay(own, this.#inherited.get(key)?.(path, role) ?? Span.of(0));
   }
 
@@ -266,8 +285,9 @@ class DelayWalk<Code> {
   }
 
   /**
-   * Returns the drift at the start of a choice's branches. A role that gets no event in an aborting
-   * branch is waiting for another branch meanwhile, so that wait must last until the abort.
+   * Returns the drift at the start of a choice's branches. If a branch aborts without sending a
+   * role any event, that role keeps waiting for another branch's message until the abort arrives.
+   * Its bounds are raised to the time of the abort, so that it does not time out first.
    */
   #driftAtBranchStart(
     { branches }: Choice<unknown>,
@@ -347,8 +367,9 @@ class DelayWalk<Code> {
   }
 
   /**
-   * Returns the drift after a race. Any block may win, and the arbiter then records it, so each
-   * role's delay for that record covers the whole block.
+   * Returns the drift after a race. When a block has ended, the arbiter broadcasts the winner, and
+   * the race's other roles wait for that message from the start of the race. So their delay for it
+   * includes the length of the block, which is measured here for each block.
    */
   #afterRace(
     race: Race<unknown>,
@@ -363,9 +384,9 @@ class DelayWalk<Code> {
       frame,
     );
     const within = spanOf(margin, frame.scope);
-    const aside = { ...frame, exits: new Map(), found: undefined };
+    const measuringFrame = { ...frame, exits: new Map(), found: undefined };
     for (const block of frame.found === undefined ? [] : blocks) {
-      const length = this.#sequence(block.steps, drift.withCopy(author, START), aside)
+      const length = this.#sequence(block.steps, drift.withCopy(author, START), measuringFrame)
         ?.behind(author, START)
         .plus(within);
       if (length === undefined) continue;
@@ -382,11 +403,11 @@ class DelayWalk<Code> {
       within: margin,
       isHeadWithin: true,
     } as const;
-    const record = { step, author, receivers, within, maxWait: () => within };
+    const winnerMessage = { step, author, receivers, within, maxWait: () => within };
     return blocks
       .flatMap(({ steps }) => this.#sequence(steps, drift, frame) ?? [])
       .reduce<RoleDrift<Code> | undefined>(
-        (all, end) => afterEvent(end, record).or(all),
+        (all, end) => afterEvent(end, winnerMessage).or(all),
         undefined,
       );
   }
@@ -404,7 +425,7 @@ class DelayWalk<Code> {
   ): Time<Code> {
     const others = blocks.filter((block) => !isInterrupting(block));
     if (others.length === blocks.length) return Span.of(0);
-    const lead = blocks
+    const arbiterLag = blocks
       .flatMap(interruptsOf)
       .filter(isEventStep)
       .flatMap((step) => outerRoles(receiversOf(step, [...frame.players.keys()]), frame))
@@ -418,7 +439,7 @@ class DelayWalk<Code> {
       });
       const last = end?.or(exits.get(ABORTED)) ?? exits.get(ABORTED);
       return longest.max(
-        lead.plus(last?.behind(arbiter, BLOCKS_START) ?? Span.of(UNTIL_CANCELLED)),
+        arbiterLag.plus(last?.behind(arbiter, BLOCKS_START) ?? Span.of(UNTIL_CANCELLED)),
       );
     }, Span.of(0));
   }
@@ -489,8 +510,9 @@ class DelayWalk<Code> {
     if (failed !== undefined && !isOptional) recordExit(frame, FAILED, failed);
     const after = isOptional ? (end?.or(failed) ?? failed) : end;
     if (step.verb !== "call" || step.within === undefined) return after?.elsewhere();
-    // With `each`, a role that collects the members' results can continue at any time up to the
-    // call's deadline, and only then ends the remaining sessions.
+    // With `each`, the callee runs once per member of a family. A role that collects the results
+    // can wait for the call's whole `within` before it ends the remaining sessions, so every role
+    // in the call can be that late.
     const collectors = outerRoles(collectorsOf(step), frame);
     const within = spanOf(step.within, frame.scope);
     const collected = drift.map((a, b, span) =>
@@ -513,8 +535,8 @@ function maxDurationOf<Code>(
 }
 
 /**
- * Adds a delay to a timeout. If either is relative to a date, the other is also added after that
- * date.
+ * Adds a delay to a timeout. In `a.plus(b)`, only `b` extends the dates of `a`, so if the delay has
+ * dates, both orders are tried and the larger is kept.
  */
 function withDelay<Code>(span: Time<Code>, delay: Time<Code>): Time<Code> {
   return delay.dates.length === 0 ? span.plus(delay) : delay.plus(span).max(span.plus(delay));

@@ -6,7 +6,9 @@
  */
 import { Span } from "./span.ts";
 
+/** Maps each role to `"one"` for a single device, or `"many"` for a family. */
 type Kinds = Readonly<Record<string, "one" | "many">>;
+/** Computes the new bound on how much later `a` can be than `b`, from the current bound `span`. */
 type Entry<Leaf> = (a: string, b: string, span: Span<Leaf>) => Span<Leaf>;
 
 /** The timing of one message step, which has a single event or one for each member of a family. */
@@ -15,9 +17,15 @@ export interface Arrival<Leaf> {
   readonly receivers: readonly string[];
   /** True if the receivers wait for every device of the author's role. */
   readonly isComplete: boolean;
-  /** The roles that continue no later than when the step's last event is written. */
+  /**
+   * The roles that the step holds up until its last event at the latest: normally its author and
+   * its receivers.
+   */
   readonly moved: readonly string[];
-  /** Returns how long before the last event `role` can already have continued. */
+  /**
+   * Returns the head start that `role` can have: how long before the step's last event it may
+   * already have continued.
+   */
   readonly lead: (role: string) => Span<Leaf>;
 }
 
@@ -94,8 +102,9 @@ export class Drift<Leaf> {
   }
 
   /**
-   * Returns the drift after a required message. A role in `moved` continues no later than the
-   * step's last event, so it can be behind another role by as much as that role's `lead`.
+   * Returns the drift after a required message. Each role in `moved` may have to wait for the
+   * step's last event, while another role has already continued. So its bound against that role
+   * rises to at least that role's head start (`lead`).
    */
   arrive(arrival: Arrival<Leaf>): Drift<Leaf> {
     return this.map((a, b) => {
@@ -105,8 +114,9 @@ export class Drift<Leaf> {
   }
 
   /**
-   * Returns a bound on the time from when `b` receives the step's event until `a` reaches the step.
-   * If `b` waits for the author, `a` can be no further behind `b` than it is behind the author.
+   * Returns a bound on how much later `a` can reach the step than `b` leaves it. Normally that is
+   * `behind(a, b)`. If `b` waits for every device of the author, it cannot leave before the author
+   * arrives, so `behind(a, author)` is a bound too.
    */
   beforeArrival(
     a: string,

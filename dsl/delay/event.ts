@@ -14,19 +14,22 @@ export interface TimedStep<Leaf> {
   readonly receivers: readonly string[];
   /** The step's `within`. */
   readonly within: Span<Leaf>;
-  /** Returns the longest time that `role` waits at the step: `within` plus its delay. */
+  /**
+   * Returns the longest time that `role` waits at the step: `within`, plus the extra time that the
+   * role allows for earlier steps.
+   */
   readonly maxWait: (role: string) => Span<Leaf>;
 }
 
 /** Returns the drift after a message step that does not fail. */
 export function afterEvent<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Drift<Leaf> {
   const isOptional = timed.step.verb !== "abort" && timed.step.onTimeout !== undefined;
-  return isOptional ? afterOptional(drift, timed) : drift.arrive(arrivalOf(drift, timed));
+  return isOptional ? afterOptional(drift, timed) : drift.arrive(arrivalTiming(drift, timed));
 }
 
 /**
- * Returns the drift after the step fails, at or before a receiver's deadline. The abort wakes all
- * `players` that have not finished.
+ * Returns the drift after the step fails inside a call, at or before a receiver's deadline.
+ * `players` are the roles of that call, whose waits the resulting abort ends.
  */
 export function afterFailure<Leaf>(
   drift: Drift<Leaf>,
@@ -34,63 +37,66 @@ export function afterFailure<Leaf>(
   players: readonly string[],
 ): Drift<Leaf> {
   const { author, receivers, maxWait } = timed;
-  const present = [author, ...receivers];
+  const involved = [author, ...receivers];
   const lead = (b: string): Span<Leaf> =>
-    present.includes(b)
+    involved.includes(b)
       ? Span.of(0)
-      : present.map((a) => drift.behind(a, b).plus(maxWait(a))).reduce((x, y) => x.max(y));
-  return drift.arrive({ ...arrivalOf(drift, timed), moved: players, lead });
+      : involved.map((a) => drift.behind(a, b).plus(maxWait(a))).reduce((x, y) => x.max(y));
+  return drift.arrive({ ...arrivalTiming(drift, timed), moved: players, lead });
 }
 
 /**
- * Returns the timing of a step whose events arrive in time: who continues with them, and how far
- * ahead of the last event each role can be.
+ * Returns the timing of a step whose events arrive in time: which roles it holds up, and how long
+ * before its last event each role can continue (`lead`).
  */
-function arrivalOf<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Arrival<Leaf> {
+function arrivalTiming<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Arrival<Leaf> {
   const { step, author, receivers, within } = timed;
   const usesHeaderWithin = "isHeadWithin" in step;
   const isAwaitedByAll = !("toOnly" in step);
   const isComplete =
     isAwaitedByAll && (!drift.isFamily(author) || ("atLeast" in step && step.atLeast === "all"));
-  const isAddressed = hasOwnEvents(drift, timed);
+  const hasSeparateEvents = hasOwnEvents(drift, timed);
   /** Returns a bound on the time from when `b` reaches the step until its last event is written. */
-  const latest = (b: string): Span<Leaf> => {
+  const untilLastEvent = (b: string): Span<Leaf> => {
     const byAuthor = drift.behind(author, b).plus(within);
     if (usesHeaderWithin || receivers.length === 0) return byAuthor;
-    // A step's own `within` counts from when a receiver reaches the step.
+    // The header's `within` counts from when the author reaches the step, but a step's own counts
+    // from when a receiver does.
     const byReceivers = receivers
       .map((role) => drift.behind(role, b).plus(timed.maxWait(role)))
       .reduce((x, y) => x.min(y));
-    return isAddressed && !isComplete ? byReceivers.max(byAuthor) : byReceivers;
+    return hasSeparateEvents && !isComplete ? byReceivers.max(byAuthor) : byReceivers;
   };
   const lead = (b: string): Span<Leaf> => {
-    if (!receivers.includes(b)) return b === author && !drift.isFamily(b) ? Span.of(0) : latest(b);
-    if (!isAddressed) return Span.of(0);
-    return usesHeaderWithin && isComplete ? within : latest(b);
+    if (!receivers.includes(b))
+      return b === author && !drift.isFamily(b) ? Span.of(0) : untilLastEvent(b);
+    if (!hasSeparateEvents) return Span.of(0);
+    return usesHeaderWithin && isComplete ? within : untilLastEvent(b);
   };
   return { author, receivers, isComplete, moved: [author, ...receivers], lead };
 }
 
 /**
  * Returns the drift after an optional step. Each role continues when the event is written or its
- * own timeout expires.
+ * own timeout expires. At worst, a role falls behind by its whole timeout. The bound is tighter
+ * against a role that writes or waits for the same event, since the event releases both at once.
  */
 function afterOptional<Leaf>(drift: Drift<Leaf>, timed: TimedStep<Leaf>): Drift<Leaf> {
   const { author, receivers, maxWait, within } = timed;
-  const arrival = arrivalOf(drift, timed);
-  const isAddressed = hasOwnEvents(drift, timed);
-  const isSingle = (role: string): boolean => role === author && !drift.isFamily(role);
-  const isInStep = (role: string): boolean =>
-    isSingle(role) || (receivers.includes(role) && !isAddressed);
+  const arrival = arrivalTiming(drift, timed);
+  const hasSeparateEvents = hasOwnEvents(drift, timed);
+  const isSoleAuthor = (role: string): boolean => role === author && !drift.isFamily(role);
+  const sharesEvent = (role: string): boolean =>
+    isSoleAuthor(role) || (receivers.includes(role) && !hasSeparateEvents);
   return drift.map((a, b, span) => {
     if (a !== author && !receivers.includes(a)) return span;
-    const alone = span.plus(maxWait(a));
-    const isWriting = isSingle(a) && receivers.includes(b) && !("toOnly" in timed.step);
-    if (!isInStep(b) && !isWriting) return alone;
+    const afterFullWait = span.plus(maxWait(a));
+    const isAwaitedAuthor = isSoleAuthor(a) && receivers.includes(b) && !("toOnly" in timed.step);
+    if (!sharesEvent(b) && !isAwaitedAuthor) return afterFullWait;
     return drift
       .beforeArrival(a, b, arrival)
-      .max(isInStep(b) ? Span.of(0) : within)
-      .max(alone.minus(maxWait(b)));
+      .max(sharesEvent(b) ? Span.of(0) : within)
+      .max(afterFullWait.minus(maxWait(b)));
   });
 }
 

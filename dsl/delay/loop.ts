@@ -28,7 +28,7 @@ interface Loop<Leaf> {
 export function driftInLoop<Leaf>(first: Drift<Leaf>, loop: Loop<Leaf>): Drift<Leaf> {
   // A delay needs at most one iteration per role to reach all roles. Any drift that still grows
   // after that keeps growing.
-  const settled = Math.sqrt(first.pairs().length) + 2;
+  const iterationsToSettle = Math.sqrt(first.pairs().length) + 2;
   let start = first;
   let second = first;
   for (let iteration = 1; !loop.atMost.isAtMost(Span.of(iteration)); iteration += 1) {
@@ -36,7 +36,7 @@ export function driftInLoop<Leaf>(first: Drift<Leaf>, loop: Loop<Leaf>): Drift<L
     const growing = growingPairs(next, start);
     if (growing.length === 0) break;
     if (iteration === 1) second = next;
-    if (iteration >= settled) {
+    if (iteration >= iterationsToSettle) {
       const base = next.map((a, b, span) =>
         has(growing, a, b) ? second.behind(a, b).withDatesOf(span) : span,
       );
@@ -50,11 +50,13 @@ export function driftInLoop<Leaf>(first: Drift<Leaf>, loop: Loop<Leaf>): Drift<L
 type Pairs = readonly (readonly [string, string])[];
 
 /**
- * Bounds the drift of a loop that reaches no fixed point, by induction from the drift `second` at
- * the start of the second iteration. It adds an arbitrarily large symbolic time to the `growing`
- * pairs, and walks one iteration to find the most that it can add to them (`step`). If other pairs
- * then grow too, it starts again with those included. The result adds `step` for each remaining
- * iteration.
+ * Bounds the drift of a loop that reaches no fixed point, by induction from `second`, the drift at
+ * the start of the second iteration.
+ *
+ * To stand for any later iteration, it adds a huge symbolic time to the `growing` pairs of roles.
+ * It walks the body once from there, and takes the most that any of them grows
+ * (`growthPerIteration`). If other pairs grow too, it starts again with those included. The result
+ * adds that growth for each remaining iteration.
  */
 function extrapolateDrift<Leaf>(
   second: Drift<Leaf>,
@@ -67,11 +69,11 @@ function extrapolateDrift<Leaf>(
   const next = loop.iterate(start) ?? start;
   const more = growingPairs(next, start).filter(([a, b]) => !has(growing, a, b));
   if (more.length > 0) return extrapolateDrift(second, [...growing, ...more], loop);
-  const step = growing
+  const growthPerIteration = growing
     .map(([a, b]) => next.behind(a, b).minus(start.behind(a, b)))
     .reduce((all, each) => all.max(each))
     .flattened();
-  return second.or(grownBy(step.times(loop.atMost.minus(Span.of(2)))));
+  return second.or(grownBy(growthPerIteration.times(loop.atMost.minus(Span.of(2)))));
 }
 
 /** Returns the pairs of roles whose bound in `next` may be larger than in `start`. */

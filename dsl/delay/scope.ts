@@ -37,11 +37,15 @@ export interface Scope<Code> {
 /** The assumed size, in epochs, of an amount that is not a literal. */
 const ASSUMED_EPOCHS = 1000;
 
-/** Returns a symbolic duration that a script cannot evaluate. */
+/**
+ * Returns a symbolic duration that a script cannot evaluate. Spans with the same `key` are equal,
+ * and `weight` estimates the length in epochs.
+ */
 export function opaqueSpan<Leaf>(key: string, weight: number = ASSUMED_EPOCHS): Span<Leaf> {
   return Span.of<Leaf>({ key, weight });
 }
 
+/** Converts a timeout or a count at the position `scope` to a span. */
 export function spanOf<Code>(amount: unknown, scope: Scope<Code>): Span<AmountCode<Code>> {
   return Span.of(factorOf(amount, scope));
 }
@@ -59,6 +63,7 @@ export function untilDate<Code>(
   });
 }
 
+/** Returns a name for the loop `label` that is unique across calls, such as `"Pay.Retry"`. */
 export function loopKey(label: string, { calls }: Pick<Scope<unknown>, "calls">): string {
   return [...calls, label].join(".");
 }
@@ -75,7 +80,9 @@ export function inLoop<Code>({ label, atMost }: Rec<unknown>, scope: Scope<Code>
 
 /**
  * Converts an amount to a number if it is a numeric literal, and otherwise to a symbolic factor.
- * The factor has `written` only if the outermost script can evaluate it.
+ * The factor has `written`, its expression in a script, only if the outermost script can evaluate
+ * it. A function may read `turn`, so it also gets `elsewhere`: its largest value over all
+ * iterations.
  */
 function factorOf<Code>(amount: unknown, scope: Scope<Code>): number | Factor<AmountCode<Code>> {
   const seconds = secondsOf(amount);

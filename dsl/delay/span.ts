@@ -3,15 +3,16 @@
  * `max(2 × within + 5, rounds × within)`. It is the maximum of a few sums, whose terms are products
  * of non-negative amounts. Each operation returns the exact result or an upper bound.
  *
- * A span can also last until some time after a date. That part does not depend on when the span
- * begins. So time that follows the date adds to it, but time before the date does not, and a
- * receiver's own delays do not shorten it.
+ * A span can also have parts that end a fixed time after a date, whenever the span begins. For
+ * example, "sleep until noon, then 5 epochs" ends at noon + 5, while "sleep 5 epochs, then until
+ * noon" ends after 5 epochs or at noon, whichever is later.
  */
 import type { Delay } from "../model/amount.ts";
 import { present } from "../support/defined-fields.ts";
 
 /** A symbolic factor of a term: any amount other than a literal number. */
 export interface Factor<Leaf> {
+  /** Identifies the amount. Factors with the same key have the same value. */
   readonly key: string;
   /** The factor as a script writes it. Absent if a script cannot evaluate it. */
   readonly written?: Delay<Leaf>;
@@ -94,6 +95,7 @@ export class Span<Leaf> {
     return new Span([sumOf([term])]);
   }
 
+  /** Returns the span that ends at `date`. */
   static until<Leaf>(date: DateMark): Span<Leaf> {
     return new Span<Leaf>([new Map()], [[date, Span.of(0)]]);
   }
@@ -117,20 +119,21 @@ export class Span<Leaf> {
    * Returns an upper bound on this span minus `other`. A date that both spans wait for cancels out.
    */
   minus(other: Span<Leaf>): Span<Leaf> {
-    const closest = (a: Sum<Leaf>): Sum<Leaf> =>
+    const smallestDifference = (a: Sum<Leaf>): Sum<Leaf> =>
       other.#sums
         .map((b) => difference(a, b))
-        .reduce((best, each) => (excessOf(each) < excessOf(best) ? each : best));
+        .reduce((best, each) => (positiveWeight(each) < positiveWeight(best) ? each : best));
     const behind = this.#dates.flatMap(([date, span]) => {
       const theirs = spanAfterDate(other.#dates, date);
       return theirs === undefined ? [] : span.minus(theirs).#sums;
     });
     return new Span(
-      [...this.#sums.map(closest), ...behind],
+      [...this.#sums.map(smallestDifference), ...behind],
       this.#dates.filter(([date]) => spanAfterDate(other.#dates, date) === undefined),
     );
   }
 
+  /** Returns this span without its parts that are relative to a date. */
   undated(): Span<Leaf> {
     return new Span(this.#sums);
   }
@@ -141,8 +144,8 @@ export class Span<Leaf> {
   }
 
   /**
-   * Returns this span as seen from the next iteration of `loop`: the dates inside that loop are
-   * marked as earlier.
+   * Returns this span as seen from the next iteration of `loop`. Each iteration computes its dates
+   * anew, so those inside the loop are marked as `earlier`, and do not cancel against the new ones.
    */
   nextIteration(loop: string): Span<Leaf> {
     const moved = (date: DateMark): DateMark => {
@@ -183,7 +186,7 @@ export class Span<Leaf> {
     if (this.isAtMost(other)) return this;
     if (this.#dates.length !== other.#dates.length)
       return this.#dates.length < other.#dates.length ? this : other;
-    const [own, theirs] = [this, other].map((span) => Math.max(...span.#sums.map(weightOf)));
+    const [own, theirs] = [this, other].map((span) => Math.max(...span.#sums.map(estimatedValue)));
     return other.isAtMost(this) || (theirs ?? 0) < (own ?? 0) ? other : this;
   }
 
@@ -206,14 +209,14 @@ export class Span<Leaf> {
 
   /** Returns a bound that also holds in another loop iteration, or after the current call. */
   elsewhere(): Span<Leaf> {
-    const isLocal = ({ factors }: Term<Leaf>): boolean =>
+    const dependsOnPosition = ({ factors }: Term<Leaf>): boolean =>
       factors.some(({ elsewhere }) => elsewhere !== undefined);
     const moved = (term: Term<Leaf>): readonly Term<Leaf>[] =>
-      term.times < 0 && isLocal(term)
+      term.times < 0 && dependsOnPosition(term)
         ? []
         : [{ ...term, factors: term.factors.map((each) => each.elsewhere ?? each) }];
     const sums = this.#sums.map((sum) =>
-      [...sum.values()].some(isLocal) ? sumOf([...sum.values()].flatMap(moved)) : sum,
+      [...sum.values()].some(dependsOnPosition) ? sumOf([...sum.values()].flatMap(moved)) : sum,
     );
     const dates = this.#dates.map(([date, span]) => [date, span.elsewhere()] as const);
     const isSame =
@@ -222,12 +225,15 @@ export class Span<Leaf> {
     return isSame ? this : new Span(sums, dates);
   }
 
-  /** Returns the total of the literal terms, in epochs of one second. */
+  /**
+   * Returns the length of the span in epochs of one second, counting only literal numbers and
+   * durations. Other amounts and dates count as 0.
+   */
   literal(): number {
     const isLiteral = ({ factors }: Term<Leaf>): boolean =>
       factors.every(({ seconds }) => seconds !== undefined);
     return Math.max(
-      ...this.#sums.map((sum) => weightOf(sumOf([...sum.values()].filter(isLiteral)))),
+      ...this.#sums.map((sum) => estimatedValue(sumOf([...sum.values()].filter(isLiteral)))),
     );
   }
 
@@ -319,15 +325,15 @@ function isAtMost<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): boolean {
 }
 
 /** Returns an estimate of the value of `sum`, from the weights of its factors. */
-function weightOf<Leaf>(sum: Sum<Leaf>): number {
+function estimatedValue<Leaf>(sum: Sum<Leaf>): number {
   return [...sum.values()]
     .map(({ times, factors }) => factors.reduce((all, { weight }) => all * weight, times))
     .reduce((total, each) => total + each, 0);
 }
 
 /** Returns the estimated size of the positive terms of `sum`. */
-function excessOf<Leaf>(sum: Sum<Leaf>): number {
-  return isAtMost(sum, new Map()) ? 0 : weightOf(termwiseMax(sum, new Map()));
+function positiveWeight<Leaf>(sum: Sum<Leaf>): number {
+  return isAtMost(sum, new Map()) ? 0 : estimatedValue(termwiseMax(sum, new Map()));
 }
 
 /**

@@ -16,8 +16,8 @@ const FREE = "Free some space, then try again";
 /** The cause and remedy for each of Node's error codes, and each name of a browser's errors. */
 const FAULTS: Readonly<Record<string, readonly [what: string, todo: string]>> = {
   ENOENT: ["there is no such file or folder", CORRECT],
-  // Folders are created with their parents, so ENOENT from `mkdir` can only mean a broken link or a
-  // missing drive.
+  // `ENOENT` from the system call `mkdir`. Folders are created with their parents, so it can only
+  // mean a broken link or a missing drive.
   ENOENTmkdir: ["a link or drive on its path leads nowhere", CORRECT],
   EISDIR: ["it is a folder", MOVE],
   ENOTDIR: ["a part of its path is not a folder", CORRECT],
@@ -36,6 +36,7 @@ const FAULTS: Readonly<Record<string, readonly [what: string, todo: string]>> = 
   SecurityError: ["the browser denies this page storage", "Allow site data for this site"],
 };
 
+/** The cause (`what`) and the remedy (`todo`) of an error. */
 export type Fault = Pick<ProtocolErrorInit, "what" | "todo">;
 
 /**
@@ -44,9 +45,9 @@ export type Fault = Pick<ProtocolErrorInit, "what" | "todo">;
  */
 export function fileFault(error: unknown): Fault {
   if (error instanceof ProtocolError) return { what: error.what, todo: error.todo };
-  const code = field(error, "code") || field(error, "name");
-  const [what, todo] = FAULTS[code + field(error, "syscall")] ??
-    FAULTS[code] ?? [field(error, "message") || String(error), UNKNOWN_REMEDY];
+  const code = stringField(error, "code") || stringField(error, "name");
+  const [what, todo] = FAULTS[code + stringField(error, "syscall")] ??
+    FAULTS[code] ?? [stringField(error, "message") || String(error), UNKNOWN_REMEDY];
   return { what, todo };
 }
 
@@ -70,8 +71,9 @@ export function fileError(
 ): ProtocolError {
   if (cause instanceof ProtocolError) return cause;
   const { what, todo } = fileFault(cause);
-  // The fault may be at a file inside the folder that `failed` names.
-  const path = field(cause, "dest") || field(cause, "path");
+  // The error may concern a file inside the folder that `failed` names. Add its path, unless
+  // `failed` already has that file's name.
+  const path = stringField(cause, "dest") || stringField(cause, "path");
   const at = failed.includes(path.replace(/.*[\\/]/, "")) ? "" : `${path}: `;
   return new ProtocolError({ code, what: `${failed}: ${at}${what}`, todo, cause });
 }
@@ -94,14 +96,14 @@ export function makeFolders(
       try {
         mkdir(path.slice(0, index), { recursive: false, mode });
       } catch (cause) {
-        if (field(cause, "code") !== "EEXIST") throw cause;
+        if (stringField(cause, "code") !== "EEXIST") throw cause;
       }
     }
     throw error;
   }
 }
 
-function field(error: unknown, name: string): string {
+function stringField(error: unknown, name: string): string {
   const value: unknown = Reflect.get(new Object(error), name);
   return typeof value === "string" ? value : "";
 }

@@ -81,7 +81,10 @@ export interface Account {
   readonly members: readonly AccountMember[];
   /** The current grant of the named lock, if a device holds it. */
   readonly lock: (operation: string) => LockGrant | undefined;
-  /** The highest value of the relationship's counter that has been given out. */
+  /**
+   * Returns the highest value given out so far by the account's counter with the name
+   * `relationship`.
+   */
   readonly counter: (relationship: string) => number;
 }
 
@@ -106,8 +109,10 @@ export interface LockGrant {
 declare const agreed: unique symbol;
 declare const view: unique symbol;
 
-// The marks are interfaces for speed: at every step of a chain the compiler walks a type literal, but skips an interface.
-// Their keys differ, so that an action can return a marked value: conflicting marks would reduce it to `never`.
+// The marks are interfaces for speed: at every step of a chain the compiler walks a type literal,
+// but skips an interface. Each mark has a key of its own. An action may return an `Agreed` value
+// that then becomes a `View`, and two marks with conflicting types for one key would reduce it to
+// `never`.
 
 /** Marks the type of an {@link Agreed} object or array. It does not exist at run time. @tier internal */
 export interface AgreedMark {

@@ -33,8 +33,9 @@ export type NumberParam<Params> = {
 export type AnyAmount = number | string | ((context: never) => number);
 
 /**
- * An expression over amounts (`Leaf`) for how much later than a receiver the author can reach a
- * step. A negative value counts as 0.
+ * The extra time that a receiver waits because the author can reach a step later than it does. It
+ * is an expression over amounts (`Leaf`), which is evaluated in the session. A negative value
+ * counts as 0.
  * @tier internal
  */
 export type Delay<Leaf> =

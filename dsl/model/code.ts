@@ -21,8 +21,9 @@ export function eventName(event: unknown): string | undefined {
 }
 
 /**
- * Returns whether `a` and `b` denote the same event: the same name and, for implied events, the
- * same schema.
+ * Returns whether `a` and `b` denote the same event. They must have the same name. An "implied"
+ * event, which a step without `event` gets from its label and `schema`, must also have the same
+ * schema.
  */
 export function sameEvent(a: unknown, b: unknown): boolean {
   const name = eventName(a);

@@ -8,7 +8,11 @@ import { allSteps, partsOf } from "./global.ts";
 import type { AmountCode, GlobalStep, GlobalType, Rec, Steps } from "./global.ts";
 import { agreedBy, knowledgeIn } from "./knowledge.ts";
 
-/** The `until` of a step. Any role may need it, to know how long it must wait for a later step. */
+/**
+ * One entry of a script's `dates`: the function `until`, which computes the date of a step's
+ * deadline or of the end of its sleep. Other roles need it too, to know how long they must wait for
+ * a later step.
+ */
 export interface StepDate<Until = (context: never) => unknown, Most = AnyAmount> {
   readonly until: Until;
   /** The labels of the agreed values that `until` receives. */
@@ -32,8 +36,8 @@ export function dateName<Code>(step: DatedStep<Code>, steps: Steps<Code>): strin
   const functions = allSteps(steps)
     .filter((each) => each.label === step.label)
     .filter(isDated)
-    .map(textOf);
-  const index = [...new Set(functions)].indexOf(textOf(step));
+    .map(untilKey);
+  const index = [...new Set(functions)].indexOf(untilKey(step));
   return index < 1 ? step.label : `${step.label} ${index + 1}`;
 }
 
@@ -41,7 +45,7 @@ export function dateName<Code>(step: DatedStep<Code>, steps: Steps<Code>): strin
  * Returns a key for comparing `until` functions. It uses their text, so that a loaded choreography
  * merges the same branches as its source does.
  */
-function textOf({ until }: DatedStep<unknown>): unknown {
+function untilKey({ until }: DatedStep<unknown>): unknown {
   return typeof until === "function" ? String(until) : codeKey(until);
 }
 

@@ -61,6 +61,7 @@ export interface ByGroup {
   readonly "~by": "group";
 }
 
+/** Maps an event's authorization to the phantom marker that its type gets. */
 interface Marks {
   readonly device: unknown;
   readonly threshold: ByGroup;
@@ -140,11 +141,11 @@ export function event(
   schema: PayloadSchema<unknown>,
   authorization: Authorization,
 ): AnyEvent {
-  const isOfAccount = accountEvents.has(name);
+  const isReserved = accountEvents.has(name);
   if (!isEventName(name)) {
     throw new ProtocolError({
       code: "InvalidDeclaration",
-      what: `'${name}' ${isOfAccount ? "is reserved for account events" : "is not a valid event name"}`,
+      what: `'${name}' ${isReserved ? "is reserved for account events" : "is not a valid event name"}`,
       todo: "Use letters and digits, like CastVote, and avoid the names of account events",
     });
   }

@@ -1,6 +1,10 @@
 /**
- * The type-level form of a global type, which `Chain` builds up: the header, the facts that each
- * role knows, and the list of steps. `global.ts` has the same structure as values.
+ * The type-level form of a global type, which `Chain` builds up: the header, the list of steps, and
+ * the "facts", the values that each role knows. `global.ts` has the same structure as values.
+ *
+ * In the type parameters, `L` is a step's label, and `By`, `To` and `At` are its roles. `Declared`
+ * maps each label to its event or the type of its value. Keys that start with `~` exist only in
+ * types.
  */
 import type { ActionContext, CommonContext } from "./action.ts";
 import type { AmountFunction, AnyAmount, NumberParam } from "./amount.ts";
@@ -27,15 +31,16 @@ export interface Snoc<Init, Last> {
 }
 
 /**
- * A `Snoc` of steps with extra data on the last step, from which the types of `actions` are
- * computed. The data is outside the step because projection compares the steps of branches, and
- * must ignore it.
+ * A list of steps (`Snoc`) whose last step has extra data, `beside`, from which the types of
+ * `actions` are computed. The data is kept outside the step because projection compares the steps
+ * of branches, and must ignore it.
  * @tier internal
  */
 export interface StepAfter<Init, Last, Beside> extends Snoc<Init, Last> {
   /**
-   * The names of the last step's written options, such as `"by" | "schema"`. For a call it is the
-   * callee if a role passes actions to it, and otherwise `unknown`.
+   * Extra data about the last step, which depends on its verb:
+   * - a call: the callee's type if a role passes actions to it, and otherwise `unknown`
+   * - any other step: the names of the options that the author wrote, such as `"by" | "schema"`
    */
   readonly beside: Beside;
 }
@@ -73,31 +78,33 @@ export interface HeadType {
   /** The params as a caller gives them, before their schema has parsed them. */
   readonly input: unknown;
   /**
-   * Maps each option name to the roles that can send a step with that option. A family can send
+   * Maps each option name to the roles that can send a message with that option. A family can send
    * only with `only`.
    */
   readonly writers: Writers<string, string>;
   /** The type of a timeout or a count in this choreography. */
   readonly amount: AnyAmount;
-  /** The `within` option, which every message step accepts. */
+  /**
+   * An object type with the single option `within`, the deadline. Each message verb adds it to its
+   * options.
+   */
   readonly span: unknown;
   /**
-   * Maps each option name to the required options that it satisfies. For example, `until` satisfies
+   * Maps each option name to the required options that it provides. For example, `until` provides
    * `within`.
    */
   readonly supplies: Supplied<string>;
-  /**
-   * The standard context of a role's action, without step values. `common` is the part that is the
-   * same on every device.
-   */
+  /** The standard context of a role's action, without step values. */
   readonly own: unknown;
+  /** The part of `own` that is the same on every device. */
   readonly common: unknown;
   readonly abort: AbortEvent;
 }
 
 /**
- * Maps each option of a message to the roles that `by` can name with it. Indexing by the written
- * option names includes `Families` only if `only` (or an unknown option) is among them.
+ * Maps each option of a message to the roles that `by` can name with it. A verb indexes it by all
+ * the options that the author wrote, so `by` accepts a family only if one of them is `only` or
+ * unknown.
  */
 interface Writers<Ones, Families> {
   readonly [unknownOption: string]: Ones | Families | NeedsOnly<Families>;
@@ -123,15 +130,17 @@ interface Writers<Ones, Families> {
 }
 
 /**
- * Maps each option of a message to the requirements that it satisfies, so that indexing by the
- * written option names gives all that are met. For example, `until` satisfies `within`. Every step
- * has `by`, so that entry also supplies the header's `Defaults`.
- * A written option is itself a requirement, which it normally satisfies. `payload` does not, so it
- * needs `event`, `schema` or `pins`.
+ * The table with which a message verb finds missing options. It maps each option to the options
+ * that it provides: normally just itself, but `until` also provides `within`. `Defaults`, the
+ * options that the header provides, are listed under `by` because every step has that.
+ *
+ * A step is complete if its options provide all that it requires, and also all that it has written.
+ * The second rule catches a `payload` without a type: only `event`, `schema` and `pins` provide
+ * `payload`.
  */
 interface Supplied<Defaults extends string> {
   /**
-   * An unknown option satisfies every requirement, since it may be the missing one misspelt and is
+   * An unknown option provides everything, since it may be the missing one misspelt, and is
    * reported separately.
    */
   readonly [unknownOption: string]: string;
@@ -229,7 +238,12 @@ export interface HeadInTurn<H extends HeadType, Turn> extends HeadType {
   readonly abort: H["abort"];
 }
 
-/** The phantom property that holds the final type parameters of a finished choreography's chain. @tier internal */
+/**
+ * Carries the final type parameters of a finished choreography's chain in a phantom property.
+ * `Declared` maps each label to its event or the type of its value, and `Result` is the label in
+ * `returns`.
+ * @tier internal
+ */
 export interface ChoreographyType<
   H extends HeadType,
   Facts,
@@ -296,8 +310,8 @@ export interface TurnInside<Turn, Loop extends string = never> {
 }
 
 /**
- * Links a part's `Declared` to that of the enclosing chain, so that `check` can refer to events
- * outside the part.
+ * Links the `Declared` of a branch, block or loop body to that of the enclosing chain, so that
+ * `check` can refer to events outside it.
  * @tier internal
  */
 export interface DeclaredAround<Declared> {
@@ -400,7 +414,11 @@ export interface DistributeStep<
   readonly given: Given;
 }
 
-/** @tier internal */
+/**
+ * A `local` step at the role `At`. `Unblinds` is `true` if it has the option `unblinds`, which lets
+ * an action at `everyone` read private inputs.
+ * @tier internal
+ */
 export interface LocalStep<L extends string, At extends string, Unblinds> {
   readonly verb: "local";
   readonly label: L;
@@ -409,7 +427,7 @@ export interface LocalStep<L extends string, At extends string, Unblinds> {
 }
 
 /**
- * A `wait` at `At` for `Span` epochs, which `Count` members of the family `By` can veto.
+ * A `wait` at `At` that sleeps for `Span` epochs. `Count` members of the family `By` can veto it.
  * @tier internal
  */
 export interface WaitStep<L extends string, At extends string, Span, By, Count> {
@@ -421,7 +439,10 @@ export interface WaitStep<L extends string, At extends string, Span, By, Count> 
   readonly atLeast: Count;
 }
 
-/** @tier internal */
+/**
+ * A `check` at the role `At`, which looks for the event of the earlier step `Of`.
+ * @tier internal
+ */
 export interface CheckStep<L extends string, At extends string, Of extends string> {
   readonly verb: "check";
   readonly label: L;
@@ -498,7 +519,11 @@ export interface RaceStep<L extends string, Blocks, First extends string> extend
   readonly first: First;
 }
 
-/** A `call`, `acquire` or `release` step. `Callee` is the header of the nested choreography. @tier internal */
+/**
+ * A `call`, `acquire` or `release` step. `Callee` is the header of the nested choreography. `Given`
+ * holds its option names and the markers of `call-marks.ts`.
+ * @tier internal
+ */
 export interface CallStep<L extends string, Callee, Players, Given> {
   readonly verb: "call";
   readonly label: L;

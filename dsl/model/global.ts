@@ -29,6 +29,7 @@ interface Communication<Code> {
   readonly interrupts?: true;
   /** With `"absent"`, receivers continue without the event at the deadline instead of aborting. */
   readonly onTimeout?: "absent";
+  /** Each receiver's check of the event, which decides whether it counts. */
   readonly accept?: Code;
   readonly payload: Code;
   /** Set if the action is not called again after a restart. */
@@ -41,13 +42,13 @@ interface Communication<Code> {
 }
 
 /** A message with one sender: a single-device role, or one member of a family. */
-interface Single<Code> extends Communication<Code> {
+interface SingleSenderMessage<Code> extends Communication<Code> {
   /** Selects the member that sends, if `by` is a family. Every device computes the same member. */
   readonly only?: Code;
 }
 
 /** One role sends an event to everyone. @tier internal */
-export interface Broadcast<Code> extends Single<Code> {
+export interface Broadcast<Code> extends SingleSenderMessage<Code> {
   readonly verb: "broadcast";
   /** The label of the collect that this broadcast pins, by listing the events that count. */
   readonly pins?: string;
@@ -56,7 +57,7 @@ export interface Broadcast<Code> extends Single<Code> {
 }
 
 /** One role sends an event to another role, or a separate event to each member of a family. @tier internal */
-export interface Send<Code> extends Single<Code> {
+export interface Send<Code> extends SingleSenderMessage<Code> {
   readonly verb: "send";
   readonly to: string;
   /** Selects the one member of the family `to` that receives. */
@@ -194,8 +195,10 @@ export interface Race<Code> extends Parallel<Code> {
  */
 export type Callee = Pick<GlobalType<unknown>, "name" | "roles" | "result" | "steps">;
 
+/** The fields of every step that calls another choreography. */
 interface Nested<Code> {
   readonly label: string;
+  /** The callee as the author wrote it. `callee` is its parsed structure. */
   readonly choreography: Code;
   readonly callee: Callee;
   /** Maps each role of the callee to the caller's role that plays it. */
@@ -223,7 +226,11 @@ export interface Call<Code> extends Nested<Code> {
   readonly onTimeout?: "absent";
 }
 
-/** The roles that learn the value of a call. With `each`, those that take part in all of its sessions. @tier internal */
+/**
+ * Returns the caller's roles that learn the value of a call: all that take part, except the family
+ * in `each`.
+ * @tier internal
+ */
 export function collectorsOf({
   roles,
   each,
@@ -282,6 +289,7 @@ export type GlobalStep<Code> =
 export interface GlobalType<Code> {
   readonly name: string;
   readonly roles: Readonly<Record<string, "one" | "many">>;
+  /** The session type, in its text notation: `"Order . Confirm"`. */
   readonly session: string;
   /** The event that a device writes when it aborts the session. */
   readonly abort: Code;

@@ -92,8 +92,9 @@ export type NeedsOnly<Families> = [Families] extends [never]
   : `for a family, add the option 'only' to select one member${string}`;
 
 /**
- * The values of `by` that the session type allows, given its sender `Expected`. For a family it includes the hint, which
- * is then all that remains if `only` is missing.
+ * The values of `by` that the session type allows, given its sender `Expected`. If that is a
+ * family, the `NeedsOnly` hint is added. A step without `only` cannot name a family, so the
+ * compiler then prints the hint as the only valid value.
  */
 export type ExpectedSender<Expected, Families> = Expected | NeedsOnly<Expected & Families>;
 

@@ -17,6 +17,7 @@ import type { EventStep, GlobalStep, GlobalType, Steps } from "./global.ts";
 
 /** The analysis result for the value of one label. */
 interface KnownFact {
+  /** The roles that know the value. */
   readonly audience: readonly string[];
   /** True if devices may hold different values. */
   readonly view: boolean;
@@ -31,11 +32,13 @@ interface KnownFact {
 /** The values available at one point in a choreography, by label. */
 export type KnownFacts = ReadonlyMap<string, KnownFact>;
 
+/** The result of the analysis of a whole choreography. */
 export interface KnownWhere<Code> {
   /** The values available before each step. */
   readonly before: ReadonlyMap<GlobalStep<Code>, KnownFacts>;
   /** The values available after each step. */
   readonly after: ReadonlyMap<GlobalStep<Code>, KnownFacts>;
+  /** The values available at `returns`. */
   readonly atEnd: KnownFacts;
   /** For each `check` step, the labels of the events that can be on the ledger when it runs. */
   readonly written: ReadonlyMap<GlobalStep<Code>, ReadonlySet<string>>;
@@ -56,7 +59,9 @@ export function knownTo(roles: readonly string[], known: KnownFacts): readonly s
   );
 }
 
-/** Returns the labels of the values that all of `roles` know and that are not views. */
+/**
+ * Returns the labels of the values that all of `roles` know, and that are the same on every device.
+ */
 export function agreedBy(roles: readonly string[], known: KnownFacts): readonly string[] {
   return knownTo(roles, known).filter((label) => known.get(label)?.view === false);
 }
@@ -112,7 +117,7 @@ class KnowledgeWalk<Code> {
         return new Map(each.flatMap((block) => [...block]));
       }
       default:
-        return new Map(facts).set(step.label, this.#factOf(step));
+        return new Map(facts).set(step.label, this.#valueDefinedBy(step));
     }
   }
 
@@ -123,9 +128,9 @@ class KnowledgeWalk<Code> {
     const continuing = partsOf(step).filter(({ steps }) => steps.every(goesOn));
     const ends: KnownFacts[] = [];
     for (const branch of partsOf(step)) {
-      const own = new Set(before);
-      const known = this.sequence(branch.steps, facts, own);
-      for (const label of own) written.add(label);
+      const writtenInBranch = new Set(before);
+      const known = this.sequence(branch.steps, facts, writtenInBranch);
+      for (const label of writtenInBranch) written.add(label);
       // Only branches that continue contribute values. If there is just one, its values are certain
       // to exist.
       if (!continuing.includes(branch)) continue;
@@ -141,34 +146,35 @@ class KnowledgeWalk<Code> {
     return after;
   }
 
-  #factOf(
+  /** Returns the analysis result for the value that `step` defines. */
+  #valueDefinedBy(
     step: Exclude<
       GlobalStep<Code>,
       { verb: "wait" | "choice" | "rec" | "again" | "parallel" | "abort" }
     >,
   ): KnownFact {
     const view = canBeMissing(step);
-    const plain = { view, inBranch: false, optional: false, collected: false };
+    const defaults = { view, inBranch: false, optional: false, collected: false };
     switch (step.verb) {
       case "local":
-        // Each member of a family computes its own value, so that is a view.
+        // Each member of a family computes its own value, so devices may differ.
         return {
-          ...plain,
+          ...defaults,
           audience: rolesAt(step.at, this.#roles),
           view: this.#kinds[step.at] === "many",
         };
       case "check":
-        return { ...plain, audience: [step.at], view: true };
+        return { ...defaults, audience: [step.at], view: true };
       case "call":
       case "acquire":
       case "release":
-        if ("each" in step) return { ...plain, audience: collectorsOf(step), view: true };
+        if ("each" in step) return { ...defaults, audience: collectorsOf(step), view: true };
         return {
-          ...plain,
+          ...defaults,
           audience: step.callee.result === undefined ? [] : Object.values(step.roles),
         };
       default:
-        return { ...plain, ...this.#learnedFrom(step) };
+        return { ...defaults, ...this.#learnedFrom(step) };
     }
   }
 
