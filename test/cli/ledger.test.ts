@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as Automerge from "@automerge/automerge";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 
-import { saveAccount, storeOf } from "../../hosts/device/home/folder.ts";
+import { saveAccount, openKeyStore } from "../../hosts/device/home/folder.ts";
 import { addLedger } from "../../cli/commands/ledger.ts";
 import { runCommand } from "../../codegen/command.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
@@ -53,7 +53,7 @@ describe("aura ledger inspect", () => {
 
   test("uses the roster in the key store, which earlier releases did not record in the ledger", async () => {
     written(honest);
-    const store = storeOf({ folder }, nodeFiles);
+    const store = openKeyStore({ folder }, nodeFiles);
     store.save("device", {});
     saveAccount(store, "alice", {
       roster: changedByHand(new MemoryLedger(ROSTER), { remove: ["bob"] }),

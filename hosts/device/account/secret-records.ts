@@ -1,6 +1,8 @@
 /**
- * The types of the ledger notes through which an account's devices share data keys and other
- * secrets.
+ * The types of the ledger notes through which an account's devices share secrets. A *data key* is a
+ * symmetric key that encrypts the account's data, and is replaced when a device is removed. Its
+ * *escrow* is a copy encrypted to a threshold key, which guardians can recover if all devices are
+ * lost.
  */
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
@@ -12,13 +14,17 @@ import type { AccountContext } from "./context.ts";
 
 export interface SecretRecords {
   /**
-   * Announces that the author's version retires the data keys escrowed to a replaced key, and can
-   * follow a recovery that uses a replaced key. Version 0.2 does neither.
+   * Announces that the author's release handles `replaceKey` fully: it stops using the data keys
+   * that were escrowed to the replaced threshold key, and can follow a recovery that uses such a
+   * key. Version 0.2 does neither.
    */
   readonly RetiresReplacedKeys: Readonly<Record<string, never>>;
   /** The author's long-term HPKE public key. */
   readonly RecipientKey: { readonly key: Uint8Array };
-  /** The author generated this data key. `generation` identifies the devices that had been removed by then, and the `KeyKind`. */
+  /**
+   * Announces that the author generated the data key with this id. `generation` is a hash of the
+   * devices removed by then, with a prefix if the key's `KeyKind` is `interim`.
+   */
   readonly NewDataKey: { readonly id: string; readonly generation: string };
   /** A data key, encrypted to the `RecipientKey` of the device `to`. */
   readonly WrappedDataKey: {
@@ -45,7 +51,10 @@ export interface SecretRecords {
   };
   /** A link with another account, encrypted under a data key. */
   readonly StoredLink: { readonly serial: number; readonly ciphertext: Uint8Array };
-  /** The author has moved the documents out of this data key's log. */
+  /**
+   * Announces that the author has moved the documents out of the relay log that is encrypted under
+   * this data key.
+   */
   readonly RetiredLog: { readonly id: string };
   /** The account is leaving the relay at this encrypted URL without all its documents. See `FormerRelay`. */
   readonly UncopiedRelay: {
@@ -80,28 +89,31 @@ const schemas: { readonly [Type in keyof SecretRecords]: Schema<SecretRecords[Ty
   FetchedRelay: record({ id }),
 };
 
-function notesOf<Type extends keyof SecretRecords>(type: Type): NoteType<SecretRecords[Type]> {
+function secretNoteType<Type extends keyof SecretRecords>(
+  type: Type,
+): NoteType<SecretRecords[Type]> {
   return noteType<SecretRecords[Type]>("secrets", type, schemas[type]);
 }
 
 export const secretNotes: {
   readonly [Type in keyof SecretRecords]: NoteType<SecretRecords[Type]>;
 } = {
-  RetiresReplacedKeys: notesOf("RetiresReplacedKeys"),
-  RecipientKey: notesOf("RecipientKey"),
-  NewDataKey: notesOf("NewDataKey"),
-  WrappedDataKey: notesOf("WrappedDataKey"),
-  EscrowedDataKey: notesOf("EscrowedDataKey"),
-  DecryptionShare: notesOf("DecryptionShare"),
-  StoredLink: notesOf("StoredLink"),
-  RetiredLog: notesOf("RetiredLog"),
-  UncopiedRelay: notesOf("UncopiedRelay"),
-  FetchedRelay: notesOf("FetchedRelay"),
+  RetiresReplacedKeys: secretNoteType("RetiresReplacedKeys"),
+  RecipientKey: secretNoteType("RecipientKey"),
+  NewDataKey: secretNoteType("NewDataKey"),
+  WrappedDataKey: secretNoteType("WrappedDataKey"),
+  EscrowedDataKey: secretNoteType("EscrowedDataKey"),
+  DecryptionShare: secretNoteType("DecryptionShare"),
+  StoredLink: secretNoteType("StoredLink"),
+  RetiredLog: secretNoteType("RetiredLog"),
+  UncopiedRelay: secretNoteType("UncopiedRelay"),
+  FetchedRelay: secretNoteType("FetchedRelay"),
 };
 
+/** The ledger session under which all these notes are written. */
 export const SECRETS_SESSION: string = secretNotes.RecipientKey.session;
 
-interface Origin {
+interface NoteOrigin {
   readonly author: string;
   readonly hash: string;
   /** True if the author is still a voter, and false once it has been removed. */
@@ -115,7 +127,7 @@ interface Origin {
 export function readRecords<Type extends keyof SecretRecords>(
   context: AccountContext,
   type: Type,
-): readonly (SecretRecords[Type] & Origin)[] {
+): readonly (SecretRecords[Type] & NoteOrigin)[] {
   const { ledger } = context;
   const voters = voterIds(context);
   const authors = new Set([
@@ -133,6 +145,7 @@ export function readRecords<Type extends keyof SecretRecords>(
     }));
 }
 
+/** Returns true if the device has written a `RetiresReplacedKeys` note. */
 export function retiresReplacedKeys({ ledger }: AccountContext, device: string): boolean {
   return secretNotes.RetiresReplacedKeys.read(ledger).some(({ author }) => author === device);
 }

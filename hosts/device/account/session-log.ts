@@ -1,6 +1,7 @@
 /**
- * An index of one protocol's sessions on the ledger, including those in which this device takes no
- * part.
+ * An in-memory index of one protocol's sessions on the ledger, including those in which this device
+ * takes no part. Finished sessions from before the index was built may be missing: see
+ * `recentSessions`.
  */
 import { abortedStep, openedStep, readRecord } from "../../../runtime/event/record.ts";
 import { callerOf, membersOf } from "../../../runtime/event/session.ts";
@@ -34,11 +35,11 @@ export class SessionLog<Params> {
   readonly #options: SessionLogOptions<Params>;
   readonly #sessions = new Map<string, LoggedSession<Params>>();
 
-  constructor({ ledger, signal }: AccountContext, logged: SessionLogOptions<Params>) {
+  constructor({ ledger, signal }: AccountContext, options: SessionLogOptions<Params>) {
     this.#ledger = ledger;
-    this.#options = logged;
+    this.#options = options;
     for (const { id: session, protocol } of recentSessions(ledger)) {
-      if (protocol !== logged.protocol) continue;
+      if (protocol !== options.protocol) continue;
       for (const event of ledger.events({ session, step: openedStep })) this.#add(event);
     }
     const stop = ledger.subscribe((event) => event.step === openedStep && this.#add(event));

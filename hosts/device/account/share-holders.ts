@@ -8,8 +8,9 @@ import type { AccountContext } from "./context.ts";
 const ADOPTION_WAIT = 10;
 
 /**
- * Returns the context for using a key. A suspended device gets a read-only context if the threshold
- * is 1, because such a key needs no ledger event.
+ * Returns the context for using a key. A device is suspended, and may not write to the ledger,
+ * while it catches up after a restore. It can still use a key whose threshold is 1, which needs no
+ * ledger event, so it then gets a read-only context.
  */
 export async function contextFor(context: AccountContext, keyset: string): Promise<AccountContext> {
   const share = context.suspension() && (await context.keys.currentShare(keyset));
@@ -17,8 +18,8 @@ export async function contextFor(context: AccountContext, keyset: string): Promi
 }
 
 /**
- * Returns this device's share of the key. If the share is new, it first waits briefly for the
- * account to adopt its package.
+ * Returns this device's share of the key. A new share is usable only once the account has voted for
+ * its public package, so this first waits up to `ADOPTION_WAIT` for those votes.
  */
 export async function ownShare(
   { keys, shares, ledger, device }: AccountContext,
@@ -27,8 +28,8 @@ export async function ownShare(
 ): Promise<KeyShare> {
   // Throw on a guardian or a removed device. A guardian's share is for recovery only.
   if (ledger.state.member(device.id)?.kind !== "device") call.requireVoter();
-  const isSettled = async (): Promise<boolean> =>
+  const hasNoPendingShare = async (): Promise<boolean> =>
     (await keys.currentShare(keyset)) !== undefined || (await shares.latest(keyset)) === undefined;
-  await call.waitFor(isSettled, ADOPTION_WAIT);
+  await call.waitFor(hasNoPendingShare, ADOPTION_WAIT);
   return keys.requireShare(keyset);
 }

@@ -5,6 +5,7 @@ import { ProtocolError } from "../../../dsl/index.ts";
 import type { Ledger, Member } from "../../../runtime/index.ts";
 import type { Sharing } from "./options.ts";
 
+/** Copies only `members` and `threshold` out of a larger object, such as a key's public package. */
 export function sharingOf({ members, threshold }: Sharing): Sharing {
   return { members, threshold };
 }

@@ -1,4 +1,8 @@
-/** A summary of the account's keys, their recoverability and the work that is pending. */
+/**
+ * Builds an account's status: its threshold keys, whether they can be recovered, and the pending
+ * work. A key is *entrusted* once guardians hold shares of it. To recover it they also need the
+ * *recovery set*, the account's membership and records, whose receipt each guardian acknowledges.
+ */
 import { present } from "../../../dsl/support/defined-fields.ts";
 import type { KeyContext } from "./key-change/context.ts";
 import { holdersOf, isLost, isStranded } from "./key-change/targets.ts";
@@ -110,7 +114,7 @@ export async function statusOf(
   const pending = isMember
     ? [
         ...(await reconciler.pending()),
-        ...keys.filter(({ keyset }) => isLost(context, keyset)).map(lostKey),
+        ...keys.filter(({ keyset }) => isLost(context, keyset)).map(lostKeyWork),
         ...pendingProposals(context),
         ...pendingSessions(context),
         ...pendingOpening(context),
@@ -126,9 +130,9 @@ export async function statusOf(
   );
   // Guardians that have committed a recovery have moved to its constitution, so they cannot recover
   // the one that this device has.
-  const hasGuardians = attempts.every(({ state }) => state !== "committed");
+  const guardiansShareMembership = attempts.every(({ state }) => state !== "committed");
   const recoverable =
-    hasGuardians &&
+    guardiansShareMembership &&
     voterIds(context).every((id) => separatedSince(context, id) === undefined) &&
     entrusted.length > 0 &&
     entrusted.every((key) => key.recoverable) &&
@@ -140,7 +144,7 @@ export async function statusOf(
   return { keys, recoverable, guardians, recoveries: attempts, pending };
 }
 
-function lostKey({ keyset }: KeyStatus): PendingWork {
+function lostKeyWork({ keyset }: KeyStatus): PendingWork {
   const error = `The new ${keyset} key was lost before it reached the guardians. Call replaceKey on a device`;
   return { kind: "lost-key", subject: keyset, waitingFor: [], error };
 }
@@ -171,13 +175,13 @@ function recoveryStatus(context: KeyContext, recoveries: Recoveries): readonly R
   const { recoveries: log, ledger, time } = context;
   return log.chronological().map((attempt) => {
     const { sponsor, add, remove } = log.request(attempt);
-    const about = { session: attempt.id, sponsor, add, remove, waitingFor: [] };
-    if (log.adopted(attempt) !== undefined) return { ...about, state: "adopted" };
-    if (recoveries.outcomes.isAuthentic(attempt)) return { ...about, state: "committed" };
-    if (!log.sessions.isOpen(attempt, time.epoch())) return { ...about, state: "failed" };
+    const summary = { session: attempt.id, sponsor, add, remove, waitingFor: [] };
+    if (log.adopted(attempt) !== undefined) return { ...summary, state: "adopted" };
+    if (recoveries.outcomes.isAuthentic(attempt)) return { ...summary, state: "committed" };
+    if (!log.sessions.isOpen(attempt, time.epoch())) return { ...summary, state: "failed" };
     const refusals = refusalsOf(ledger, attempt);
     return {
-      ...about,
+      ...summary,
       state: "open",
       waitingFor: awaitedIn(context, attempt),
       ...present({ cooldownEndsAt: cooldownEnd(context, attempt) }),

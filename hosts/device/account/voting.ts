@@ -9,6 +9,7 @@ interface Election {
   /** The operation's name, for the error that lists the devices to upgrade. */
   readonly feature: string;
   readonly voters: readonly string[];
+  /** The number of voters that must be online and upgraded. */
   readonly needed: number;
 }
 

@@ -1,6 +1,9 @@
-/** The client for a relay that is an Automerge sync server: logs are documents, and topics use ephemeral messages. */
-// Loads the Repo's own copy of Automerge, which need not be this package's. A Repo's documents work
-// only with that copy.
+/**
+ * The client for a relay that is an Automerge sync server: logs are documents, and topics use
+ * ephemeral messages.
+ * `Automerge` is imported from automerge-repo, because a Repo's documents work only with the Repo's
+ * own copy, which need not be this package's.
+ */
 import { Automerge, Repo, isValidDocumentId } from "@automerge/automerge-repo/slim";
 import type { DocumentId, NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
 import { isBytes } from "../../../dsl/support/built-ins.ts";
@@ -16,7 +19,10 @@ import { dropThrottleWarning } from "./automerge-warning.ts";
 
 export { loadRepoAutomerge } from "./repo-wasm.ts";
 
-/** All devices start a document from the same change, so that their additions merge. */
+/**
+ * The initial contents of a log's document. All devices start from the same change, so that their
+ * additions merge.
+ */
 const EMPTY_LOG = documentOf([{ bytes: utf8ToBytes("aura/mailbox/v1") }]);
 const EMPTY_TOPIC = documentOf([{ bytes: utf8ToBytes("aura/meeting/v1") }]);
 

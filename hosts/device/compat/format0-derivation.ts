@@ -93,7 +93,7 @@ export function evaluateFormat0Share(share: unknown, request: Format0Request): F
   const { evaluated, proof } = ristretto255_oprf.voprf.blindEvaluate(
     secret,
     verifyingShare,
-    elementOf(inputOf(request, groupKey)),
+    hashToGroup(prfInput(request, groupKey)),
     random,
   );
   return { identifier, groupKey, verifyingShare, element: evaluated, proof };
@@ -111,7 +111,7 @@ export function deriveFormat0Key(
 ): DerivedKey {
   const distinct = [...new Map(evaluations.map((one) => [one.identifier, one])).values()];
   const groupKey = distinct[0]?.groupKey ?? new Uint8Array();
-  const input = inputOf(request, groupKey);
+  const input = prfInput(request, groupKey);
   const unblinded = scalars.toBytes(scalars.ONE);
   for (const { identifier, element, verifyingShare, proof } of distinct) {
     try {
@@ -119,7 +119,7 @@ export function deriveFormat0Key(
         input,
         unblinded,
         element,
-        elementOf(input),
+        hashToGroup(input),
         verifyingShare,
         proof,
       );
@@ -175,7 +175,7 @@ function readShare(share: unknown): Format0Share {
   throw noShare();
 }
 
-function inputOf(
+function prfInput(
   { account, application, context }: Format0Request,
   groupKey: Uint8Array,
 ): Uint8Array {
@@ -189,7 +189,7 @@ function inputOf(
 }
 
 /** HashToGroup of RFC 9497 in mode VOPRF. */
-function elementOf(input: Uint8Array): Uint8Array {
+function hashToGroup(input: Uint8Array): Uint8Array {
   return hashToElement(input, utf8ToBytes("HashToGroup-OPRFV1-\u0001-ristretto255-SHA512"));
 }
 

@@ -13,7 +13,8 @@ import { PING_DOCUMENT, inPieces, readRelayMessage } from "../../wire/relay-mess
 
 const RETRY_MS = 1000;
 const PING_MS = 10_000;
-const PATIENCE = 3;
+/** The connection is closed after this many ping intervals without a valid message. */
+const MAX_SILENT_PINGS = 3;
 /** How long the Repo waits for the first connection. */
 const READY_MS = 1000;
 const REPORT_AFTER_FAILURES = 10;
@@ -37,8 +38,13 @@ export class RelaySocket extends NetworkAdapter {
   #socket: ReconnectingSocket | undefined;
   /** The relay's peer id, once it has answered on this connection. */
   #relay: PeerId | undefined;
-  #received = 0;
+  /** The number of messages passed to the Repo, which serves as each message's sequence number. */
+  #receivedCount = 0;
   #ready: Promise<void> | undefined;
+  /**
+   * True once the relay has answered, `READY_MS` have passed, or the adapter was closed. It does
+   * not imply a connection.
+   */
   #isReady = false;
   #isClosed = false;
 
@@ -69,7 +75,7 @@ export class RelaySocket extends NetworkAdapter {
       url: this.#url,
       time: this.#clock,
       pingInterval: PING_MS,
-      patience: () => PATIENCE,
+      patience: () => MAX_SILENT_PINGS,
       backoff: () => RETRY_MS,
       greeting: () =>
         encode({ type: "join", senderId, peerMetadata, supportedProtocolVersions: ["1"] }),
@@ -101,7 +107,10 @@ export class RelaySocket extends NetworkAdapter {
     for (const piece of inPieces(message)) socket.send(encode(piece));
   }
 
-  /** Handles one message from the relay. Returns false if the message is invalid. */
+  /**
+   * Handles one message from the relay. Returns false if the message is malformed, or `connect` has
+   * not been called.
+   */
   receiveMessage(bytes: Uint8Array): boolean {
     const message = readRelayMessage(bytes);
     if (message === undefined || this.#socket === undefined) return false;
@@ -115,8 +124,8 @@ export class RelaySocket extends NetworkAdapter {
     } else if ("documentId" in message && this.#documents.has(message.documentId)) {
       // Attribute every message to the relay. Otherwise the Repo would remember each sender, and
       // echo its messages back.
-      this.#received += 1;
-      const from = { senderId: this.#relay, sessionId: "relay", count: this.#received };
+      this.#receivedCount += 1;
+      const from = { senderId: this.#relay, sessionId: "relay", count: this.#receivedCount };
       this.emit("message", { ...message, ...from });
     }
     return true;

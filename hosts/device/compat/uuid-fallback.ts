@@ -10,7 +10,7 @@ import type { RelayClient } from "../../wire/relay-client.ts";
 import { SwitchingClient } from "../transport/switching-client.ts";
 
 const WAIT_MS = 2000;
-const PROBE = bs58check.encode(new Uint8Array(16).fill(1));
+const NON_UUID_PROBE_ID = bs58check.encode(new Uint8Array(16).fill(1));
 
 /**
  * Wraps a client so that it switches to UUID document ids if the server does not answer the plain
@@ -34,7 +34,7 @@ export function withUuidFallback(
     state = "uuids";
     // Request one id that is certainly not a UUID, since all ids so far may have looked like UUIDs
     // by chance. An answer switches back.
-    plain.log(PROBE);
+    plain.log(NON_UUID_PROBE_ID);
     client.switchTo({
       ...plain,
       close,

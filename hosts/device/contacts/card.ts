@@ -40,8 +40,11 @@ export interface FromContact {
 
 interface CardBody {
   readonly name: string;
+  /** The public key that verifies the card and the device's events. */
   readonly key: Uint8Array;
+  /** The HPKE public key to which other devices encrypt invitations. */
   readonly sealingKey: Uint8Array;
+  /** The URL at which the device's relay accepts messages for it. */
   readonly inbox: string;
 }
 
@@ -81,6 +84,7 @@ export function readCard(card: string): Contact {
   return contactOf(findCard(card));
 }
 
+/** Copies only the public `Contact` fields out of a card. */
 export function contactOf({ id, name, fingerprint, card }: Contact): Contact {
   return { id, name, fingerprint, card };
 }
@@ -115,16 +119,20 @@ export function findCard(message: string): Card {
   // counts too, since it may be the intended one.
   if (new Set(codes.map((words) => words.join("").slice(0, 16))).size > 1)
     refuse("the text holds more than one card");
-  const found = codes.slice(0, MAX_COPIES).map((words) => readWords(words, cardOf));
+  const found = codes.slice(0, MAX_COPIES).map((words) => readWords(words, decodeCard));
   return found.find(Boolean) ?? refuse();
 }
 
+/**
+ * Verifies the card at the start of the text, ignoring white space and quotes. Returns `undefined`
+ * if there is no valid one.
+ */
 function leadingCard(pasted: string): Card | undefined {
   const text = typeof pasted === "string" ? pasted.replaceAll(/[\s\p{Cf}"'`<>“”]/gu, "") : "";
-  return cardOf(/^aura-card:([\w-]{1,4000})/.exec(text)?.[1] ?? "");
+  return decodeCard(/^aura-card:([\w-]{1,4000})/.exec(text)?.[1] ?? "");
 }
 
-function cardOf(base64: string): Card | undefined {
+function decodeCard(base64: string): Card | undefined {
   const decoded =
     base64.length % 4 === 1 ? "" : atob(base64.replaceAll("-", "+").replaceAll("_", "/"));
   const bytes = Uint8Array.from(decoded, (letter) => letter.charCodeAt(0));

@@ -1,11 +1,12 @@
 /**
  * Sends one session's events, in order, to the relay inbox of one contact (a device of another
- * account). Third parties' events are included with this device's own, so that the receiver has
+ * account), called the *receiver*. Third parties' events are included, so that the receiver has
  * their causal past and can detect equivocation. After a restart, everything is sent again.
+ *
  * A relay that is restored from a backup loses acknowledged messages and closes its connections. On
  * reconnecting, the parties therefore send each other a *request* with their event counts, and
- * retransmit what the other lacks. Each retransmission holds one event, so that it fits wherever
- * the original did, and new events go first.
+ * retransmit what the other lacks. Each retransmission holds one event, so that it fits in any
+ * inbox that had space for the original. New events go before retransmissions.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { CONTINUED } from "../../../runtime/event/continued.ts";
@@ -34,9 +35,14 @@ import {
 
 interface OutboxOptions extends ContactsContext {
   readonly to: Card;
+  /** The session's id, parties and encryption key, signed by the device that started it. */
   readonly charter: Charter;
   /** The session's events in ledger order. This is a live array that grows with the ledger. */
   readonly events: readonly SignedEvent[];
+  /**
+   * Returns a summary of the old events that were deleted from `events`, as happens in an unbounded
+   * loop.
+   */
   readonly dropped?: () => Dropped | undefined;
   /** Returns the index in `events` of the last event that must be delivered. */
   readonly lastDue: () => number;
@@ -48,13 +54,15 @@ interface OutboxOptions extends ContactsContext {
    */
   readonly isWatching: () => boolean;
   readonly isAborted?: () => boolean;
+  /** Called whenever the send loop stops, even after a failure. */
   readonly onSent: () => void;
 }
 
+/** The connection to the inbox is released after this long with nothing to send. */
 const IDLE_SECONDS = 5;
 const CLOSE_WAIT_SECONDS = 3;
 
-function isFull(error: unknown): boolean {
+function isInboxFull(error: unknown): boolean {
   return error instanceof ProtocolError && error.code === "Storage";
 }
 
@@ -63,7 +71,7 @@ export class ContactOutbox {
   sending: Promise<void> | undefined;
   readonly #options: OutboxOptions;
   readonly #changes = new Notifier();
-  readonly #user: InboxUser = {
+  readonly #connectionListener: InboxUser = {
     onConnect: () => this.#changes.notify(),
     onError: (error) => {
       this.#report(error);
@@ -71,7 +79,7 @@ export class ContactOutbox {
     },
   };
   readonly #onReconnect = (): void => {
-    if (this.#sent > 0 || this.#askedAt !== undefined) this.resynchronise();
+    if (this.#sentCount > 0 || this.#receivedAtLastRequest !== undefined) this.resynchronise();
   };
   /**
    * The number of events that existed when this outbox was created, which an earlier process may
@@ -79,7 +87,7 @@ export class ContactOutbox {
    */
   #countAtStart: number;
   /** The number of events that the relay has acknowledged. */
-  #sent: number;
+  #sentCount: number;
   /** The indexes of the events to retransmit, in order. */
   #retransmissions = new Set<number>();
   /**
@@ -88,7 +96,7 @@ export class ContactOutbox {
    */
   #request: { readonly compares: boolean } | undefined;
   /** The number of the receiver's events that this device had when it last sent a request. */
-  #askedAt: number | undefined;
+  #receivedAtLastRequest: number | undefined;
   /**
    * True once the receiver has sent a request, which shows that it has the invitation and will ask
    * for any events that it lacks.
@@ -99,7 +107,7 @@ export class ContactOutbox {
    * The value of `lastDue()` at the last failure. Sending pauses until a timer fires or a later
    * event becomes due.
    */
-  #pausedAt: number | undefined;
+  #lastDueAtFailure: number | undefined;
   #cancelTimer: (() => void) | undefined;
   #isDraining = false;
   #isClosed = false;
@@ -108,10 +116,14 @@ export class ContactOutbox {
 
   constructor(options: OutboxOptions) {
     this.#options = options;
-    this.#sent = options.sent ?? 0;
+    this.#sentCount = options.sent ?? 0;
     this.#countAtStart = options.events.length;
   }
 
+  /**
+   * True if no event or retransmission is left to send. Unlike `isIdle`, it ignores a waiting
+   * request.
+   */
   get isEmpty(): boolean {
     return !this.#hasNewEvents() && this.#retransmissions.size === 0;
   }
@@ -122,28 +134,33 @@ export class ContactOutbox {
   }
 
   /**
-   * True if no event of the receiver has arrived since this device's last request, so that its
-   * relay may have lost the request.
+   * True if this device has made a request and no event of the receiver has arrived since. The
+   * receiver's relay may then have lost the request.
    */
   get isAsking(): boolean {
-    return this.#askedAt !== undefined && this.#askedAt === this.#countFromReceiver();
+    return (
+      this.#receivedAtLastRequest !== undefined &&
+      this.#receivedAtLastRequest === this.#countFromReceiver()
+    );
   }
 
+  /** True once a request for missing events has been queued. */
   get hasAsked(): boolean {
-    return this.#askedAt !== undefined;
+    return this.#receivedAtLastRequest !== undefined;
   }
 
   /**
    * The number of leading events that need no further delivery and may be dropped from the ledger.
-   * It is `Infinity` if the receiver has fallen too far behind a stream.
+   * It is `Infinity` if the unsent events span more than `WINDOW + 2` segments of an unbounded
+   * loop, so that an unreachable receiver cannot make the ledger grow forever.
    */
   get delivered(): number {
     const { events, device } = this.#options;
-    const count = Math.min(this.#sent, ...this.#retransmissions);
-    const ends = events
+    const count = Math.min(this.#sentCount, ...this.#retransmissions);
+    const segmentEnds = events
       .slice(count)
       .filter(({ type, author }) => type === CONTINUED && author === device.id);
-    const isLeftBehind = new Set(ends.map(({ session }) => session)).size > WINDOW + 2;
+    const isLeftBehind = new Set(segmentEnds.map(({ session }) => session)).size > WINDOW + 2;
     // Allow no drop while retransmissions are pending, since they refer to events by index.
     return isLeftBehind ? Infinity : this.#retransmissions.size === 0 ? count : 0;
   }
@@ -153,10 +170,10 @@ export class ContactOutbox {
    */
   shift(gone: readonly number[]): void {
     const shifted = (count: number): number => count - gone.filter((at) => at < count).length;
-    this.#sent = shifted(this.#sent);
+    this.#sentCount = shifted(this.#sentCount);
     this.#countAtStart = shifted(this.#countAtStart);
     this.#retransmissions.clear();
-    this.#pausedAt = undefined;
+    this.#lastDueAtFailure = undefined;
   }
 
   /**
@@ -168,7 +185,7 @@ export class ContactOutbox {
     if (this.#isClosed) return;
     if (isWatching()) watches.add(to.inbox, this.#onReconnect);
     else void watches.remove(to.inbox, this.#onReconnect);
-    if (this.#hasWork() && this.#pausedAt !== lastDue()) this.sending ??= this.#sendAll();
+    if (this.#hasWork() && this.#lastDueAtFailure !== lastDue()) this.sending ??= this.#sendAll();
   }
 
   /**
@@ -177,7 +194,7 @@ export class ContactOutbox {
    */
   resynchronise(): void {
     const { events, to } = this.#options;
-    const sent = events.slice(0, this.#sent);
+    const sent = events.slice(0, this.#sentCount);
     this.#retransmit(
       this.#receiverCanAsk ? abortPositions(sent) : unconfirmedPositions(sent, to.id),
     );
@@ -192,7 +209,7 @@ export class ContactOutbox {
     const { events, device } = this.#options;
     this.#receiverCanAsk = true;
     this.#retransmit(
-      positionsLacking(events.slice(0, this.#sent), device.id, has, this.#options.dropped?.()),
+      positionsLacking(events.slice(0, this.#sentCount), device.id, has, this.#options.dropped?.()),
     );
     this.#resume();
   }
@@ -200,7 +217,7 @@ export class ContactOutbox {
   /** Asks the receiver for the events that this device lacks, if any. */
   request(compares: boolean = false): void {
     this.#request = { compares: compares || this.#request?.compares === true };
-    this.#askedAt = this.#countFromReceiver();
+    this.#receivedAtLastRequest = this.#countFromReceiver();
     this.#resume();
   }
 
@@ -231,12 +248,12 @@ export class ContactOutbox {
   }
 
   #resume(): void {
-    this.#pausedAt = undefined;
+    this.#lastDueAtFailure = undefined;
     this.flush();
   }
 
   #hasNewEvents(): boolean {
-    return this.#options.lastDue() >= this.#sent;
+    return this.#options.lastDue() >= this.#sentCount;
   }
 
   #hasWork(): boolean {
@@ -268,7 +285,7 @@ export class ContactOutbox {
     const { time, lastDue, onSent } = this.#options;
     let pause = IDLE_SECONDS;
     let due = -1;
-    this.#pausedAt = undefined;
+    this.#lastDueAtFailure = undefined;
     this.#cancelTimer?.();
     try {
       while (this.#hasWork()) {
@@ -278,7 +295,7 @@ export class ContactOutbox {
       this.#failures = 0;
     } catch (error) {
       this.#report(error);
-      this.#pausedAt = due;
+      this.#lastDueAtFailure = due;
       pause = this.#isLowPriority() ? idleBackoff(this.#failures++) : RETRY_SECONDS;
       if (this.#isLowPriority()) void this.#disconnect();
     }
@@ -296,18 +313,18 @@ export class ContactOutbox {
    */
   async #sendNext(logs: LogClient): Promise<void> {
     const refusals: unknown[] = [];
-    const note = (error: unknown): void => {
-      if (!isFull(error)) throw error;
+    const noteRefusal = (error: unknown): void => {
+      if (!isInboxFull(error)) throw error;
       refusals.push(error);
     };
     if (this.#hasNewEvents()) {
-      await this.#sendBatch(logs).catch(note);
+      await this.#sendBatch(logs).catch(noteRefusal);
       if (refusals.length === 0) return;
       this.#retransmit(abortPositions(this.#options.events));
     }
     while (this.#retransmissions.size > 0) {
       const before = refusals.length;
-      await this.#sendRetransmission(logs).catch(note);
+      await this.#sendRetransmission(logs).catch(noteRefusal);
       if (refusals.length === 0) return;
       if (refusals.length > before) break;
     }
@@ -319,9 +336,9 @@ export class ContactOutbox {
     const { events, isAborted } = this.#options;
     // The batch includes the receiver's own events, which show a receiver that was restored from a
     // backup that it is behind.
-    const { batch, count } = nextBatch(events.slice(this.#sent), isAborted?.() === true);
-    await this.#sendEvents(logs, batch, this.#sent);
-    this.#sent += count;
+    const { batch, count } = nextBatch(events.slice(this.#sentCount), isAborted?.() === true);
+    await this.#sendEvents(logs, batch, this.#sentCount);
+    this.#sentCount += count;
   }
 
   async #sendRetransmission(logs: LogClient): Promise<void> {
@@ -336,10 +353,10 @@ export class ContactOutbox {
 
   async #sendEvents(logs: LogClient, batch: readonly Uint8Array[], from: number): Promise<void> {
     const { to, charter, events, device } = this.#options;
-    const hasCharter = from > 0 || events.some(({ author }) => author === to.id);
+    const receiverHasCharter = from > 0 || events.some(({ author }) => author === to.id);
     await this.#append(
       logs,
-      await writeMessage(charter, batch, hasCharter ? undefined : to.sealingKey, device),
+      await writeMessage(charter, batch, receiverHasCharter ? undefined : to.sealingKey, device),
     );
   }
 
@@ -349,15 +366,19 @@ export class ContactOutbox {
     if (request === undefined) return;
     // Include the `sent` count only after all retransmissions, or the receiver would request them
     // again.
-    const isLast = this.#retransmissions.size === 0;
-    const sent = unbrokenCount(events.slice(0, this.#sent), device.id, this.#options.dropped?.());
+    const hasRetransmittedAll = this.#retransmissions.size === 0;
+    const sent = unbrokenCount(
+      events.slice(0, this.#sentCount),
+      device.id,
+      this.#options.dropped?.(),
+    );
     const counts = {
       has: this.#countFromReceiver(),
-      ...(request.compares && isLast ? { sent } : {}),
+      ...(request.compares && hasRetransmittedAll ? { sent } : {}),
     };
     const abort = this.#options.isAborted?.() === true ? { aborted: true } : {};
     await this.#append(logs, writeRequest(charter, { by: device.id, ...counts, ...abort }, device));
-    if (isLast && this.#request === request) this.#request = undefined;
+    if (hasRetransmittedAll && this.#request === request) this.#request = undefined;
   }
 
   #append(logs: LogClient, message: Uint8Array): Promise<void> {
@@ -371,7 +392,7 @@ export class ContactOutbox {
    */
   async #connect(): Promise<LogClient> {
     const { to, connections } = this.#options;
-    const connection = connections.use(to.inbox, this.#user);
+    const connection = connections.use(to.inbox, this.#connectionListener);
     const client = await connection.client;
     const watch = (wake: () => void): (() => void) => {
       const stops = [this.#changes.watch(wake), client.onFallback?.(wake)];
@@ -393,7 +414,9 @@ export class ContactOutbox {
 
   async #disconnect(): Promise<void> {
     const { to, connections } = this.#options;
-    await connections.release(to.inbox, this.#user).catch((error: unknown) => this.#report(error));
+    await connections
+      .release(to.inbox, this.#connectionListener)
+      .catch((error: unknown) => this.#report(error));
   }
 
   /**
@@ -402,10 +425,10 @@ export class ContactOutbox {
    */
   #report(cause: unknown): void {
     const { to, onError } = this.#options;
-    const state = isFull(cause) ? "full" : "unreachable";
+    const state = isInboxFull(cause) ? "full" : "unreachable";
     if (this.#isClosed || this.#reported.has(state) || this.#isLowPriority()) return;
     this.#reported.add(state);
-    const todo = isFull(cause)
+    const todo = isInboxFull(cause)
       ? "Ask the contact to open its devices, or to have its relay quota raised"
       : "If the contact's relay or token has changed, later sessions need its new card";
     onError(

@@ -1,4 +1,7 @@
-/** The parts of a device that its sessions with contacts use. */
+/**
+ * The services and limits that a device's sessions with *contacts*, devices of other accounts,
+ * share.
+ */
 import type { Awaitable } from "../../../dsl/model/action.ts";
 import type { Device, Observer, Orphan, TimeSource } from "../../../runtime/index.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
@@ -25,8 +28,10 @@ export interface ContactsContext {
   readonly backlog: Backlog;
   readonly files: SessionFiles;
   readonly limits: typeof LIMITS;
+  /** The settings for connecting to a relay. */
   readonly access: RelayAccess;
   readonly connections: InboxConnections;
+  /** Reports reconnections to contacts' relays, after which messages may have been lost. */
   readonly watches: RelayWatches;
   readonly observe: Observer | undefined;
   readonly onOrphan: (orphan: Orphan & FromContact) => Awaitable<void>;
@@ -35,8 +40,10 @@ export interface ContactsContext {
 
 const MIB = 1024 * 1024;
 /**
- * Limits on the storage that contacts can make this device use. Above `unsolicited` sessions or
- * `unsolicitedBytes`, the oldest sessions that it has not joined are archived.
+ * Limits on the storage that contacts can make this device use. A session is *unsolicited* until
+ * this device joins it. Above `unsolicited` such sessions, or `unsolicitedBytes` in all of them,
+ * the oldest are archived. A session accepts no more of an author's events once it has
+ * `bytesPerParty` of them.
  */
 export const LIMITS: Readonly<
   Record<"unsolicited" | "unsolicitedBytes" | "bytesPerParty", number>
@@ -46,6 +53,7 @@ export const LIMITS: Readonly<
   bytesPerParty: 64 * MIB,
 };
 
+/** The pause before trying again to send to an inbox, or to store its messages. */
 export const RETRY_SECONDS = 10;
 /**
  * Seconds that an invitation waits for an answer, and a finished session for the other parties,

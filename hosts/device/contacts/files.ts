@@ -24,10 +24,15 @@ export interface StoredSession {
   /** The time, in seconds, at which this device learned of the session. */
   readonly since: number;
   readonly events: readonly Uint8Array[];
+  /**
+   * A summary of the old events that were deleted from `events`, as happens in an unbounded loop.
+   */
   readonly dropped?: Dropped | undefined;
+  /** True if the file was found damaged when it was read, so that events may be missing. */
   readonly isDamaged?: boolean;
 }
 
+/** The folder that holds a session's file. */
 type Shelf = "open" | "archive";
 
 const headerShape = v.object({

@@ -45,23 +45,27 @@ export class InboxConnection {
 
 export class InboxConnections {
   readonly #access: RelayAccess;
-  readonly #open = new Map<string, InboxConnection>();
+  readonly #byUrl = new Map<string, InboxConnection>();
 
   constructor(access: RelayAccess) {
     this.#access = access;
   }
 
+  /**
+   * Registers a user of the connection to this inbox, and opens the connection if there is none.
+   * Pair it with `release`.
+   */
   use(url: string, user: InboxUser): InboxConnection {
-    const connection = getOrMake(this.#open, url, () => new InboxConnection(url, this.#access));
+    const connection = getOrMake(this.#byUrl, url, () => new InboxConnection(url, this.#access));
     connection.users.add(user);
     return connection;
   }
 
   /** Removes a user of a connection, and closes the connection if that was its last user. */
   async release(url: string, user: InboxUser): Promise<void> {
-    const connection = this.#open.get(url);
+    const connection = this.#byUrl.get(url);
     if (connection?.users.delete(user) !== true || connection.users.size > 0) return;
-    this.#open.delete(url);
+    this.#byUrl.delete(url);
     await (await connection.client).close();
   }
 }

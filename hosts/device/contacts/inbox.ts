@@ -1,4 +1,8 @@
-/** Reads this device's inbox at one relay, and deletes the messages once they are stored. */
+/**
+ * Reads this device's *inbox* at one relay, the log to which devices of other accounts send
+ * messages, and deletes the messages once they are stored. The *backlog* is the messages that were
+ * already waiting when a read began. Sessions wait until it has been read.
+ */
 import { RelayBacklog } from "../network/backlog.ts";
 import { connectClient } from "../network/connect.ts";
 import type { LogClient, LogPage, NegotiatedClient } from "../../wire/log-client.ts";
@@ -39,23 +43,27 @@ export class InboxReader {
   readonly #client: Promise<NegotiatedClient | void>;
   #logs: LogClient | undefined;
   #cursor = "";
-  /** True if the latest read has reached the end of the inbox. */
-  #isCurrent = false;
+  /**
+   * True if the latest read has reached the end of the inbox. Some of its pages may not be stored
+   * yet.
+   */
+  #hasReachedEnd = false;
   /** Pages of messages that have been received but not yet stored. */
   readonly #pages: Page[] = [];
   #unsubscribe: (() => void) | undefined;
   readonly #stops: (() => void)[] = [];
   #cancelRetry: (() => void) | undefined;
   #isClosed = false;
-  #hasCaughtUp = false;
+  /** True once `onCaughtUp` has been called on the current connection. */
+  #hasReportedCatchUp = false;
 
   constructor(options: InboxReaderOptions) {
     this.#options = options;
     this.shared = options.shared;
     const source = {
       isConnected: () => this.#logs?.isConnected() === true,
-      isBehind: () => !this.#isCurrent || this.#pages.length > 0 || !source.isConnected(),
-      isCongested: () => !this.#isCurrent && this.#logs?.isCongested() === true,
+      isBehind: () => !this.#hasReachedEnd || this.#pages.length > 0 || !source.isConnected(),
+      isCongested: () => !this.#hasReachedEnd && this.#logs?.isCongested() === true,
       check: () => this.#read(),
       revive: () => this.#logs?.revive(),
     };
@@ -81,8 +89,8 @@ export class InboxReader {
     const logs = (this.#logs = client.logs?.());
     if (logs === undefined || this.#isClosed) return client;
     const onConnect = (): void => {
-      this.#hasCaughtUp = false;
-      this.#isCurrent = false;
+      this.#hasReportedCatchUp = false;
+      this.#hasReachedEnd = false;
       this.#backlog.noteConnection();
     };
     this.#read();
@@ -94,37 +102,42 @@ export class InboxReader {
     if (this.#isClosed) return;
     this.#unsubscribe?.();
     this.#cancelRetry?.();
-    this.#isCurrent = false;
+    this.#hasReachedEnd = false;
     this.#unsubscribe = this.#logs?.read(this.#options.channel, this.#cursor, (page) => {
-      // Live messages do not count as backlog. Otherwise anyone with the card could delay sessions
-      // by sending messages.
-      const isBacklog = !this.#isCurrent || !page.isCurrent;
+      // Live messages do not count as backlog. Otherwise anyone who knows the inbox's address could
+      // delay sessions by sending messages.
+      const isBacklog = !this.#hasReachedEnd || !page.isCurrent;
       this.#cursor = page.cursor;
-      this.#isCurrent = page.isCurrent;
-      if (this.#pages.push({ ...page, isBacklog }) === 1) void this.#takePages();
+      this.#hasReachedEnd = page.isCurrent;
+      if (this.#pages.push({ ...page, isBacklog }) === 1) void this.#storePages();
     });
   }
 
-  async #takePages(): Promise<void> {
+  /**
+   * Stores the queued pages in order. After a failure, it reports the error and later reads the
+   * inbox again from its start.
+   */
+  async #storePages(): Promise<void> {
     const { time, onCaughtUp, onError } = this.#options;
     try {
-      for (; this.#pages[0] !== undefined; this.#pages.shift()) await this.#take(this.#pages[0]);
+      for (; this.#pages[0] !== undefined; this.#pages.shift())
+        await this.#storePage(this.#pages[0]);
       this.#backlog.update();
-      if (!this.#isCurrent || this.#isClosed || this.#hasCaughtUp) return;
-      this.#hasCaughtUp = true;
+      if (!this.#hasReachedEnd || this.#isClosed || this.#hasReportedCatchUp) return;
+      this.#hasReportedCatchUp = true;
       onCaughtUp();
     } catch (error) {
       if (this.#isClosed) return;
       this.#unsubscribe?.();
       this.#pages.length = 0;
       this.#cursor = "";
-      this.#isCurrent = false;
+      this.#hasReachedEnd = false;
       this.#cancelRetry = time.at(time.epoch() + RETRY_SECONDS, () => this.#read());
       onError(error);
     }
   }
 
-  async #take({ messages, cursor, isBacklog }: Page): Promise<void> {
+  async #storePage({ messages, cursor, isBacklog }: Page): Promise<void> {
     const { take, channel } = this.#options;
     for (const message of messages) {
       if (this.#isClosed) return;

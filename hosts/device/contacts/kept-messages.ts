@@ -8,8 +8,8 @@ import type { Files } from "../../../runtime/platform/files.ts";
 import { withStorageErrors } from "../disk/storage.ts";
 
 /**
- * Limits on the stored messages, which anyone with this device's card can send. Above either limit,
- * the oldest are deleted.
+ * Limits on the stored messages, which anyone who knows the inbox's address can send. Above either
+ * limit, the oldest are deleted.
  */
 const MAX_MESSAGES = 1000;
 const MAX_BYTES = 32 * 1024 * 1024;
@@ -27,7 +27,7 @@ export class KeptMessages {
 
   /** Returns the names of the stored messages, in order of arrival. */
   names(): readonly string[] {
-    return this.#use(() => {
+    return this.#withStorageErrors(() => {
       this.#files.makeFolder(this.#folder);
       return this.#files
         .list(this.#folder)
@@ -45,7 +45,7 @@ export class KeptMessages {
     const serial = String(Number(names.at(-1)?.split("-")[0] ?? 0) + 1).padStart(12, "0");
     let bytes = message.length;
     const added = `${serial}-${bytes}-${hash}`;
-    this.#use(() => writeWhole(this.#files, this.#folder, added, message));
+    this.#withStorageErrors(() => writeWhole(this.#files, this.#folder, added, message));
     for (const [at, name] of names.toReversed().entries())
       if ((bytes += Number(name.split("-")[1])) > MAX_BYTES || at + 1 >= MAX_MESSAGES)
         this.remove(name);
@@ -53,14 +53,14 @@ export class KeptMessages {
   }
 
   read(name: string): Uint8Array {
-    return this.#use(() => this.#files.read(`${this.#folder}/${name}`));
+    return this.#withStorageErrors(() => this.#files.read(`${this.#folder}/${name}`));
   }
 
   remove(name: string): void {
-    this.#use(() => this.#files.remove(`${this.#folder}/${name}`));
+    this.#withStorageErrors(() => this.#files.remove(`${this.#folder}/${name}`));
   }
 
-  #use<T>(work: () => T): T {
+  #withStorageErrors<T>(work: () => T): T {
     return withStorageErrors(`${this.#folder} cannot be read or written`, work);
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Answers contacts' requests even after a session has ended, by sending an archived session's
- * events or confirming an abort.
+ * Answers the requests of contacts (devices of other accounts) about a session that has ended here.
+ * A contact sends a *request* when its relay may have lost messages. The *answer* is the events
+ * that the contact lacks, or a confirmation that the session was aborted.
  */
 import { ContactOutbox } from "./contact-outbox.ts";
 import type { Card } from "./card.ts";
@@ -48,23 +49,23 @@ export class LateAnswers {
     const due = events.slice(0, lastDue(stored, device.id, to) + 1);
     if (positionsLacking(due, device.id, has, stored.party.dropped).length === 0) return;
     const isRecent = time.epoch() < (due.at(-1)?.epoch ?? 0) + ARCHIVE_AFTER_SECONDS;
-    const kept = isRecent ? this.#requests.add(request) : undefined;
-    const answer = this.#answerTo(stored, to);
-    if (kept !== answer.request) this.#forget(answer);
-    answer.request = kept;
+    const requestName = isRecent ? this.#requests.add(request) : undefined;
+    const answer = this.#getOrStartAnswer(stored, to);
+    if (requestName !== answer.request) this.#deleteStoredRequest(answer);
+    answer.request = requestName;
     answer.outbox.answer(has);
   }
 
   /** Tells a contact that this device knows of the session's abort. */
   confirm(stored: StoredPartyLedger, to: Card): void {
-    this.#answerTo(stored, to).outbox.request();
+    this.#getOrStartAnswer(stored, to).outbox.request();
   }
 
   async close(): Promise<void> {
     await Promise.all([...this.#answers.values()].map(({ outbox }) => outbox.drain()));
   }
 
-  #answerTo(stored: StoredPartyLedger, to: Card): Answer {
+  #getOrStartAnswer(stored: StoredPartyLedger, to: Card): Answer {
     const key = `${stored.tag} ${to.id}`;
     const answer: Answer = this.#answers.get(key) ?? {
       outbox: new ContactOutbox({
@@ -77,23 +78,23 @@ export class LateAnswers {
         lastDue: () => -1,
         isWatching: () => false,
         isAborted: () => stored.isAborted,
-        onSent: () => answer.outbox.isIdle && this.#drop(key),
+        onSent: () => answer.outbox.isIdle && this.#endAnswer(key),
       }),
     };
     const [oldest = key] = this.#answers.set(key, answer).keys();
-    if (this.#answers.size > MAX_ANSWERS) this.#drop(oldest);
+    if (this.#answers.size > MAX_ANSWERS) this.#endAnswer(oldest);
     return answer;
   }
 
-  #drop(key: string): void {
+  #endAnswer(key: string): void {
     const answer = this.#answers.get(key);
     if (answer === undefined) return;
     void answer.outbox.close();
     this.#answers.delete(key);
-    this.#forget(answer);
+    this.#deleteStoredRequest(answer);
   }
 
-  #forget({ request }: Answer): void {
+  #deleteStoredRequest({ request }: Answer): void {
     try {
       if (request !== undefined) this.#requests.remove(request);
     } catch (error) {

@@ -31,8 +31,13 @@ export interface Charter {
   readonly signature: Uint8Array;
 }
 
+/** One inbox message, with its contents still encrypted. */
 export interface Message {
+  /** The hash that identifies the session: see `tagOf`. */
   readonly tag: string;
+  /**
+   * The charter, encrypted to the receiver. Absent if the sender expects the receiver to have it.
+   */
   readonly charter?: Uint8Array | undefined;
   readonly events: Uint8Array;
   readonly request?: Uint8Array | undefined;
@@ -42,6 +47,7 @@ export interface Message {
 
 /** Asks the receiver to retransmit those of its events that the sender lacks. */
 export interface EventRequest {
+  /** The id of the party that sends the request. */
   readonly by: string;
   /** The number of the receiver's events that the sender has, up to the first gap. */
   readonly has: number;
@@ -104,7 +110,7 @@ export async function writeMessage(
   recipient: Uint8Array | undefined,
   sender: Device,
 ): Promise<Uint8Array> {
-  const message = withEvents(charter, events, sender);
+  const message = messageFields(charter, events, sender);
   if (recipient === undefined) return encode(message);
   const sealed = await seal({
     recipient,
@@ -121,11 +127,11 @@ export async function writeMessage(
  * without events.
  */
 export function writeRequest(charter: Charter, request: EventRequest, sender: Device): Uint8Array {
-  const message = withEvents(charter, [], sender);
+  const message = messageFields(charter, [], sender);
   return encode({ ...message, request: encrypt(charter, request, sender) });
 }
 
-function withEvents(charter: Charter, events: readonly Uint8Array[], sender: Device) {
+function messageFields(charter: Charter, events: readonly Uint8Array[], sender: Device) {
   const tag = tagOf(charter.session);
   return { version: VERSION, tag, events: encrypt(charter, events, sender) };
 }
@@ -151,6 +157,10 @@ export function readMessage(bytes: Uint8Array): Message | undefined {
   return fields && { ...fields, bytes };
 }
 
+/**
+ * Decrypts a message's charter. Returns `undefined` if there is none, it belongs to another
+ * session, or the starter has not signed it. Throws if it cannot be decrypted.
+ */
 export async function charterIn(
   { tag, charter: sealed }: Message,
   sealingSecret: Uint8Array,

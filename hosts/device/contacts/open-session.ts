@@ -1,8 +1,9 @@
 /**
  * Manages one session with contacts (devices of other accounts) from its first event until it is
- * archived. It sends the events to each other device, or *party*, and recovers from lost messages.
- * A session is *over* once it is aborted or this device's roles have ended, but stays open while a
- * party may still need its events.
+ * archived. It sends the events to each other device, or *party*. A relay that is restored from a
+ * backup loses messages, so a party can send a *request* for the events that it lacks. A session is
+ * *over* once it is aborted or this device's roles have ended, but stays open while a party may
+ * still need its events.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { present } from "../../../dsl/support/defined-fields.ts";
@@ -25,7 +26,7 @@ export class OpenSession {
   readonly stored: StoredPartyLedger;
   readonly agent: DeviceAgent;
   readonly #context: ContactsContext;
-  readonly #off = new AbortController();
+  readonly #stopping = new AbortController();
   readonly #outboxes = new Map<Card, ContactOutbox>();
   /**
    * The parties that were asked whether they know of the abort. The value is true once a party has
@@ -34,7 +35,8 @@ export class OpenSession {
   readonly #abortConfirmed = new Map<Card, boolean>();
   readonly #onArchived: () => void;
   #cancelTimer: (() => void) | undefined;
-  #isChecking = false;
+  /** True while `#archiveWhenDone` is waiting, so that `update` starts no second one. */
+  #isArchiveCheckRunning = false;
   /**
    * True while the session must stay open because some side effects are not yet undone or reported.
    */
@@ -43,7 +45,7 @@ export class OpenSession {
    * True if events may have been lost before this device joined, so that it must request them on
    * joining. An invitation alone must not make it send anything.
    */
-  #asksOnJoining = false;
+  #mustRequestOnJoining = false;
   #wasJoined = false;
 
   constructor(context: ContactsContext, stored: StoredPartyLedger, onArchived: () => void) {
@@ -94,7 +96,7 @@ export class OpenSession {
 
   /** Fires when the session is closed or archived. */
   get signal(): AbortSignal {
-    return this.#off.signal;
+    return this.#stopping.signal;
   }
 
   /** True if this device has neither started nor joined the session. */
@@ -108,7 +110,7 @@ export class OpenSession {
    */
   noteJoined(): void {
     this.#wasJoined = true;
-    if (this.#asksOnJoining) this.resynchronise();
+    if (this.#mustRequestOnJoining) this.resynchronise();
   }
 
   /** Sends new events, and archives the session if it is over. */
@@ -117,7 +119,7 @@ export class OpenSession {
       if (
         this.stored.isAborted &&
         !this.#abortConfirmed.has(to) &&
-        this.#hasWritten(to) &&
+        this.#hasEventFrom(to) &&
         this.#mustStayOpenFor(to)
       ) {
         this.#abortConfirmed.set(to, false);
@@ -125,7 +127,7 @@ export class OpenSession {
       }
       outbox.flush();
     }
-    if (!this.#isChecking) this.#archiveWhenDone().catch(this.#context.onError);
+    if (!this.#isArchiveCheckRunning) this.#archiveWhenDone().catch(this.#context.onError);
   }
 
   /**
@@ -142,10 +144,10 @@ export class OpenSession {
 
   /** Recovers from messages that this device's relay may have lost, in both directions. */
   resynchronise(): void {
-    this.#asksOnJoining = !this.#mayRequestEvents();
-    if (this.#asksOnJoining) return;
+    this.#mustRequestOnJoining = !this.#mayRequestEvents();
+    if (this.#mustRequestOnJoining) return;
     for (const [to, outbox] of this.#outboxes) {
-      if (!this.#hasEnded(to.id)) outbox.resynchronise();
+      if (!this.#haveRolesEnded(to.id)) outbox.resynchronise();
       // A party's end record can arrive even though its earlier events were lost, so still request
       // those.
       else if (!this.#isOver()) outbox.request();
@@ -165,9 +167,9 @@ export class OpenSession {
     }
     const { events, dropped } = this.stored.party;
     // A party that has heard nothing from this device repeats its invitation until it gets a request.
-    const isUnheard = sent > 0 && has === 0 && outbox?.hasAsked === false;
-    if (!isUnheard && sent <= unbrokenCount(events, to.id, dropped)) return;
-    if (!this.#mayRequestEvents()) this.#asksOnJoining = true;
+    const needsFirstRequest = sent > 0 && has === 0 && outbox?.hasAsked === false;
+    if (!needsFirstRequest && sent <= unbrokenCount(events, to.id, dropped)) return;
+    if (!this.#mayRequestEvents()) this.#mustRequestOnJoining = true;
     else outbox?.request();
   }
 
@@ -183,11 +185,15 @@ export class OpenSession {
       todo: "Ask the other parties how it ended",
     });
     const isOver = this.#isOver();
-    this.#off.abort(error);
+    this.#stopping.abort(error);
     this.archive();
     if (!isOver) this.#context.onError(error);
   }
 
+  /**
+   * Stops the session, starts undoing or reporting its leftover side effects, and moves its file to
+   * the archive. Unsent events are not sent.
+   */
   archive(): void {
     this.#stop();
     for (const outbox of this.#outboxes.values()) void outbox.close();
@@ -212,7 +218,7 @@ export class OpenSession {
   }
 
   #stop(): void {
-    this.#off.abort();
+    this.#stopping.abort();
     this.#cancelTimer?.();
   }
 
@@ -224,11 +230,11 @@ export class OpenSession {
     return this.#wasJoined || this.stored.hasTakenPart;
   }
 
-  #hasWritten({ id }: Card): boolean {
+  #hasEventFrom({ id }: Card): boolean {
     return this.stored.party.events.some(({ author }) => author === id);
   }
 
-  #hasEnded(device: string): boolean {
+  #haveRolesEnded(device: string): boolean {
     const { ledger } = this.agent;
     const { session } = this.stored.charter;
     return this.#roles(device).every(
@@ -241,27 +247,29 @@ export class OpenSession {
   }
 
   /**
-   * Returns true if the party's relay could lose a message that the party would never ask for: an
+   * Returns true if this device must watch the party's relay for reconnections. A party normally
+   * requests the messages that its relay has lost, but cannot know that it has missed an
    * invitation, an abort or a request.
    */
   #needsWatching(to: Card): boolean {
     if (this.stored.isAborted && this.#mustStayOpenFor(to)) return true;
     if (this.#outboxes.get(to)?.isAsking === true && (!this.#isOver() || this.#mustStayOpenFor(to)))
       return true;
-    if (this.#hasWritten(to) || lastDue(this.stored, this.#context.device.id, to) < 0) return false;
+    if (this.#hasEventFrom(to) || lastDue(this.stored, this.#context.device.id, to) < 0)
+      return false;
     return !this.#isExpired();
   }
 
   /**
    * Returns true if this finished session must stay open for the party, in case a relay loses
-   * messages. A completed session stays until the party's own end record arrives.
-   *
-   * After an abort, its author and the starter stay until the party ends or confirms the abort. A
-   * restored relay could hold the earlier events without the abort, and the party would act on
-   * them. That is harmless once the session has expired.
+   * messages. A completed session stays open until the party's own end record arrives.
+   * An aborted session stays open only on the device that aborted it and on the starter, until the
+   * party ends or confirms the abort. Otherwise a restored relay could deliver the earlier events
+   * without the abort, and the party would act on them. That is harmless once the session has
+   * expired.
    */
   #mustStayOpenFor(to: Card): boolean {
-    if (this.#hasEnded(to.id)) return false;
+    if (this.#haveRolesEnded(to.id)) return false;
     if (!this.stored.isAborted) return true;
     if (!this.#mayRequestEvents() || this.#isExpired() || this.#abortConfirmed.get(to) === true)
       return false;
@@ -269,12 +277,12 @@ export class OpenSession {
     const { cards, party } = this.stored;
     const [first = Infinity] = abortPositions(party.events);
     // Only the first abort matters, since later ones just echo it.
-    const isSource = party.events[first]?.author === id || cards[0]?.id === id;
-    return isSource && first <= lastDue(this.stored, id, to);
+    const mustDeliverAbort = party.events[first]?.author === id || cards[0]?.id === id;
+    return mustDeliverAbort && first <= lastDue(this.stored, id, to);
   }
 
   #isOver(): boolean {
-    return this.stored.isAborted || this.#hasEnded(this.#context.device.id);
+    return this.stored.isAborted || this.#haveRolesEnded(this.#context.device.id);
   }
 
   /**
@@ -287,7 +295,7 @@ export class OpenSession {
     const { since, party } = this.stored;
     const { events } = party;
     const { settlement } = this.agent.host;
-    this.#isChecking = true;
+    this.#isArchiveCheckRunning = true;
     // Wait one microtask, since a run writes its first event before its `result` exists.
     await Promise.resolve();
     while (this.agent.playing.length > 0)
@@ -299,7 +307,7 @@ export class OpenSession {
       await settlement.settle(this.stored.charter.session).catch(onError);
       await settlement.drain();
     }
-    this.#isChecking = false;
+    this.#isArchiveCheckRunning = false;
     // Start over if a role started or ended during the awaits above.
     if (this.agent.playing.length > 0 || isOver !== this.#isOver()) return this.#archiveWhenDone();
     this.#cancelTimer?.();
@@ -309,12 +317,12 @@ export class OpenSession {
     const deadline =
       (events.findLast(({ author }) => author === device.id)?.epoch ?? since) +
       ARCHIVE_AFTER_SECONDS;
-    const isDone =
+    const isNeededByNoParty =
       isOver &&
       !settlement.awaitsRecords &&
       [...this.#outboxes].every(([to, { isEmpty }]) => isEmpty && !this.#mustStayOpenFor(to));
     const expiry = this.#isExpired() ? Infinity : (party.session?.expires ?? Infinity);
-    if (time.epoch() >= deadline || isDone) this.archive();
+    if (time.epoch() >= deadline || isNeededByNoParty) this.archive();
     else this.#cancelTimer = time.at(Math.min(deadline, expiry), () => this.update());
   }
 }

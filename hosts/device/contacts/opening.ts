@@ -1,6 +1,7 @@
 /**
- * The synchronous part of starting a session with contacts: validates the participants and builds
- * the session, so that `Home.start` can return at once.
+ * The synchronous part of starting a session with contacts (devices of other accounts, each named
+ * by its signed *card*). It validates the participants and builds the session, so that `Home.start`
+ * can return at once.
  */
 import type { HistoryIn } from "../../../dsl/application/history.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/application/prompt.ts";
@@ -30,13 +31,14 @@ import { CARD_PREFIX, parseCard } from "./card.ts";
 import type { Card } from "./card.ts";
 import { partyDevice } from "./identity.ts";
 
-interface Terms {
+interface SessionOptions {
   readonly participants: Participants;
   readonly params?: unknown;
   readonly expires?: number | Duration;
   readonly pace?: number;
 }
 
+/** A session that is ready to start, with the cards of its parties other than this device. */
 export interface Opening {
   readonly session: Session;
   readonly others: readonly Card[];
@@ -56,7 +58,7 @@ function isCard(name: unknown): boolean {
  */
 export function openWithContacts(
   protocol: AnyProtocol,
-  { participants, params = {}, expires: given, pace }: Terms,
+  { participants, params = {}, expires: given, pace }: SessionOptions,
   device: Device,
   time: TimeSource,
 ): Opening {
@@ -86,10 +88,10 @@ export function openWithContacts(
     if (card.id !== self.id) others.set(card.id, card);
     return card.id;
   };
-  const cast = Object.entries(participants).map(
+  const playersByRole = Object.entries(participants).map(
     ([role, who]) => [role, typeof who === "string" ? idOf(who) : who.map(idOf)] as const,
   );
-  if (!cast.flatMap(([, who]) => who).includes(self.id))
+  if (!playersByRole.flatMap(([, who]) => who).includes(self.id))
     refuse(`${device.id} plays no role in the session`, "Name home.id among the participants");
   const parties = [{ id: self.id, key: self.signing.publicKey }, ...others.values()];
   const scripts = Object.values(protocol.scripts);
@@ -97,7 +99,7 @@ export function openWithContacts(
     roster: rosterOf(parties),
     script: { ...scripts[0], protocol: protocol.name, digest: protocol.digest },
     params: openingParams(protocol, params),
-    participants: Object.fromEntries(cast),
+    participants: Object.fromEntries(playersByRole),
     nonce: device.random(16),
     ...present({
       pace,

@@ -1,4 +1,7 @@
-/** Verifies a receipt against the cards of its parties. */
+/**
+ * Verifies the receipt (the signed transcript) of a session between accounts against its parties'
+ * *cards*, the signed texts that hold their public keys.
+ */
 import type { Participants } from "../../../dsl/model/role.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
@@ -31,10 +34,10 @@ export function checkPartyReceipt(text: string, cards: Participants): Receipt {
   const checked = withAbsences(receipt, "devices");
   // Require each role given as a single card to have completed, even if the session's opener
   // declared that role as a family.
-  const isAwaited = (role: string): boolean =>
+  const isUnfinishedSingleRole = (role: string): boolean =>
     typeof cards[role] === "string" &&
     !membersOf(receipt.participants, role).every((id) => hasCompleted(receipt, role, id));
-  return receipt.outcome.status === "completed" && Object.keys(cards).some(isAwaited)
+  return receipt.outcome.status === "completed" && Object.keys(cards).some(isUnfinishedSingleRole)
     ? { ...checked, outcome: { status: "open", by: [] } }
     : checked;
 }

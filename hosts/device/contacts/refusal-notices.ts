@@ -1,4 +1,8 @@
-/** Tells a device's user that its relay has refused a contact's message for lack of space. */
+/**
+ * Tells a device's user that its relay has refused a message from another account for lack of
+ * space. For each refusal, the relay leaves a *notice*, which names the exceeded limit, in a
+ * channel beside the device's inbox.
+ */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { INBOX_LIMITS, refusalChannel } from "../../wire/inbox-address.ts";
 import type { InboxLimit } from "../../wire/inbox-address.ts";

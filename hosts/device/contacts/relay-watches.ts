@@ -1,6 +1,7 @@
 /**
- * Detects that a contact's relay may have been restored from a backup, by watching for
- * reconnections. One connection per relay, to any of its inboxes, is enough.
+ * Detects that the relay of a contact (a device of another account) may have lost messages.
+ * Restoring a relay from a backup closes its connections, so this keeps one connection to each
+ * relay, through any of its inboxes, and reports each reconnection.
  */
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -21,11 +22,11 @@ interface WatchOptions {
  */
 const LONGEST_PAUSE = 25;
 /**
- * After this many consecutive connections that each lasted less than `BRIEF` seconds, assume that a
- * crowded inbox is evicting its senders, and back off.
+ * After this many consecutive connections that each lasted less than `BRIEF_SECONDS`, assume that
+ * an inbox with too many senders is closing their connections, and back off.
  */
 const CROWDED_AFTER = 3;
-const BRIEF = 60;
+const BRIEF_SECONDS = 60;
 
 export class RelayWatches {
   readonly #options: WatchOptions;
@@ -54,7 +55,7 @@ class RelayWatch {
   readonly listeners = new Map<() => void, string>();
   readonly #options: WatchOptions;
   #inbox: string;
-  #user: InboxUser | undefined;
+  #connectionListener: InboxUser | undefined;
   #failures = 0;
   #connectedAt = -Infinity;
   #briefConnections = 0;
@@ -68,38 +69,43 @@ class RelayWatch {
 
   async stop(): Promise<void> {
     const { connections, onError } = this.#options;
-    const user = this.#user;
-    this.#user = undefined;
+    const user = this.#connectionListener;
+    this.#connectionListener = undefined;
     this.#cancelTimer?.();
     if (user !== undefined) await connections.release(this.#inbox, user).catch(onError);
   }
 
   /** Connects to the relay. Returns true if a shared connection was already open. */
   async #connect(): Promise<boolean> {
-    const user = { onConnect: () => this.#notify(), onError: () => this.#pause() };
-    const connection = this.#options.connections.use(this.#inbox, (this.#user = user));
+    const user = { onConnect: () => this.#onConnected(), onError: () => this.#reconnectLater() };
+    const connection = this.#options.connections.use(
+      this.#inbox,
+      (this.#connectionListener = user),
+    );
     const client = await connection.client;
-    if (this.#user === user && connection.failure !== undefined) this.#pause();
-    return this.#user === user && client.isConnected();
+    if (this.#connectionListener === user && connection.failure !== undefined)
+      this.#reconnectLater();
+    return this.#connectionListener === user && client.isConnected();
   }
 
-  #notify(): void {
+  #onConnected(): void {
     this.#failures = 0;
     const now = this.#options.time.epoch();
     const isReconnection = this.#connectedAt !== -Infinity;
     if (isReconnection)
-      this.#briefConnections = now < this.#connectedAt + BRIEF ? this.#briefConnections + 1 : 0;
+      this.#briefConnections =
+        now < this.#connectedAt + BRIEF_SECONDS ? this.#briefConnections + 1 : 0;
     this.#connectedAt = now;
     for (const listener of this.listeners.keys()) listener();
     if (isReconnection && this.#briefConnections >= CROWDED_AFTER && this.listeners.size > 0)
-      this.#pause(idleBackoff(this.#briefConnections - CROWDED_AFTER));
+      this.#reconnectLater(idleBackoff(this.#briefConnections - CROWDED_AFTER));
   }
 
   /**
    * Disconnects, and reconnects after a pause. The next attempt uses another inbox at this relay,
    * because this inbox's token may have been revoked.
    */
-  #pause(seconds = idleBackoff(this.#failures++, LONGEST_PAUSE)): void {
+  #reconnectLater(seconds = idleBackoff(this.#failures++, LONGEST_PAUSE)): void {
     const { time } = this.#options;
     void this.stop();
     this.#connectedAt = -Infinity;
@@ -107,7 +113,7 @@ class RelayWatch {
       const inboxes = [...new Set(this.listeners.values())];
       this.#inbox = inboxes[(inboxes.indexOf(this.#inbox) + 1) % inboxes.length] ?? this.#inbox;
       this.#connect().then(
-        (isOpen) => isOpen && this.#notify(),
+        (isOpen) => isOpen && this.#onConnected(),
         () => undefined,
       );
     });

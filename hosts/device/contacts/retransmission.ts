@@ -50,20 +50,20 @@ export function unbrokenCount(
 }
 
 /**
- * Returns the positions of the events to retransmit to a receiver that has `all` of this device's
- * events, aborts first. The receiver's own events are included, to show a restored receiver that it
- * is behind.
+ * Returns the positions of the events to retransmit to a receiver that has the first
+ * `receivedCount` of this device's events, aborts first. The receiver's own events are included, to
+ * show a restored receiver that it is behind.
  */
 export function positionsLacking(
   sent: readonly SignedEvent[],
   self: string,
-  all: number,
+  receivedCount: number,
   dropped?: Dropped,
 ): number[] {
-  const has = all - (dropped?.counts[self] ?? 0);
+  const receivedSinceDrop = receivedCount - (dropped?.counts[self] ?? 0);
   const own = positions(sent, ({ author }) => author === self);
-  if (has >= own.length) return [];
-  const from = (own[has - 1] ?? -1) + 1;
+  if (receivedSinceDrop >= own.length) return [];
+  const from = (own[receivedSinceDrop - 1] ?? -1) + 1;
   return [...abortPositions(sent), ...sent.keys()].filter((at) => at >= from);
 }
 
@@ -75,8 +75,8 @@ export function positionsLacking(
 export function unconfirmedPositions(sent: readonly SignedEvent[], receiver: string): number[] {
   const from = sent.findLastIndex(({ author }) => author === receiver) + 1;
   const count = Math.max(from === 0 ? 1 : 0, firstBatch(sent.slice(from), SMALL_BYTES).length);
-  const ends = positions(sent, (event) => isAbort(event) && event.author !== receiver);
-  return [...ends, ...[...sent.keys()].slice(from, from + count)];
+  const aborts = positions(sent, (event) => isAbort(event) && event.author !== receiver);
+  return [...aborts, ...[...sent.keys()].slice(from, from + count)];
 }
 
 function positions(

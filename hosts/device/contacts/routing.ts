@@ -1,7 +1,9 @@
 /**
- * Decides which events this device must deliver to a contact (a device of another account). The
- * inbox addresses in an invitation come from a stranger, so a device that has not joined the
- * session sends at most its decline, and only to its own relay or the starter's.
+ * Decides which of a session's events this device must deliver to a contact (a device of another
+ * account). A device that has joined sends everything up to its own last event. The inbox addresses
+ * in an invitation come from a stranger, so a device that has not joined sends at most its
+ * *decline* (the abort that refuses the invitation), and only to its own relay or that of the
+ * session's starter.
  */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { recordStep } from "../../../runtime/event/record.ts";

@@ -14,15 +14,24 @@ import { OpenSession } from "./open-session.ts";
 import { StoredPartyLedger } from "./stored-party-ledger.ts";
 
 interface SessionsOptions extends ContactsContext {
+  /** The HPKE secret key that decrypts invitations to this device. */
   readonly sealingSecret: Uint8Array;
   /** Stores the messages that only a newer release can read, until the device is upgraded. */
   readonly newer: KeptMessages;
-  /** Stores the requests whose answers have not been sent yet. */
+  /**
+   * Stores contacts' requests for the events of archived sessions, until they have been answered.
+   */
   readonly requests: KeptMessages;
+  /** Receives the error for an invalid inbox message, which is then dropped. */
   readonly onRefusal: ((error: unknown) => void) | undefined;
+  /**
+   * Offers a session to the application's handlers: when its invitation arrives, and again when it
+   * has side effects to undo.
+   */
   readonly onInvitation: (session: OpenSession) => void;
 }
 
+/** The reason given when a restored device abandons a session. */
 export const RESTORED = "this device was restored from a backup";
 
 export class Sessions {
@@ -71,6 +80,7 @@ export class Sessions {
     }
   }
 
+  /** Opens a session on this ledger, and tracks it until it is archived. */
   add(stored: StoredPartyLedger): OpenSession {
     const session = new OpenSession(this.#options, stored, () => {
       this.open.delete(stored.tag);
@@ -96,7 +106,7 @@ export class Sessions {
    */
   async receive(bytes: Uint8Array): Promise<void> {
     await this.retryKept();
-    if (!(await this.#take(bytes)) && !this.#isClosed) this.#options.newer.add(bytes);
+    if (!(await this.#handleMessage(bytes)) && !this.#isClosed) this.#options.newer.add(bytes);
   }
 
   /**
@@ -107,15 +117,15 @@ export class Sessions {
     const { newer, requests, onError } = this.#options;
     const retry = async (): Promise<void> => {
       for (const name of newer.names()) {
-        const isRead = await this.#take(newer.read(name));
+        const isHandled = await this.#handleMessage(newer.read(name));
         if (this.#isClosed) return;
-        if (isRead) newer.remove(name);
+        if (isHandled) newer.remove(name);
       }
       for (const name of requests.names()) {
         if (this.#isClosed) return;
         const bytes = requests.read(name);
         requests.remove(name);
-        await this.#take(bytes);
+        await this.#handleMessage(bytes);
       }
     };
     return (this.#retrying ??= retry().catch(onError));
@@ -130,7 +140,7 @@ export class Sessions {
    * Delivers a message to its session, or treats it as an invitation. Returns false if the message
    * needs a newer release.
    */
-  async #take(bytes: Uint8Array): Promise<boolean> {
+  async #handleMessage(bytes: Uint8Array): Promise<boolean> {
     if (this.#isClosed) return true;
     try {
       const message = readMessage(bytes);
@@ -157,12 +167,16 @@ export class Sessions {
     if (events.some((event) => stored.hasForgotten(event)))
       this.open.get(stored.tag)?.abandon(RESTORED);
     stored.receive(events);
-    this.#answer(message, stored);
+    this.#answerRequest(message, stored);
     if (this.open.get(stored.tag)?.isUnsolicited === true) this.#archiveExcessInvitations();
     return true;
   }
 
-  #answer(message: Message, stored: StoredPartyLedger): void {
+  /**
+   * Answers the message's request for missing events, if it has one. Also confirms an abort if the
+   * sender asks for that.
+   */
+  #answerRequest(message: Message, stored: StoredPartyLedger): void {
     const { id: self } = this.#options.device;
     const request = requestIn(message, stored.charter);
     const to = stored.cards.find(({ id }) => id === request?.by && id !== self);

@@ -16,15 +16,18 @@ import { tagOf } from "./messages.ts";
 import type { Charter } from "./messages.ts";
 
 export class StoredPartyLedger {
+  /** The in-memory ledger. Every event that it admits is written to the file. */
   readonly party: PartyLedger;
   readonly charter: Charter;
+  /** The time, in seconds, at which this device learned of the session. */
   readonly since: number;
+  /** The hash of the session's id, which names its file. */
   readonly tag: string;
   /** The parties' cards, with the starter's first. */
   readonly cards: readonly Card[];
   readonly #context: ContactsContext;
   /** The total size of the stored events, by author. */
-  readonly #bytes = new Map<string, number>();
+  readonly #bytesByAuthor = new Map<string, number>();
   #shelf: "open" | "archive";
   /**
    * False if the next write must replace the whole file: before the first write, after a failed
@@ -47,7 +50,7 @@ export class StoredPartyLedger {
     this.party = new PartyLedger(this.cards, context.device.id, (added) => this.#store(added));
     for (const bytes of events) this.party.restore(bytes);
     this.party.dropped = dropped;
-    this.#count(this.party.events);
+    this.#addToSizes(this.party.events);
   }
 
   /** The parties, as the application sees them. */
@@ -64,7 +67,10 @@ export class StoredPartyLedger {
     return status === "Aborted" || status === "TimedOut";
   }
 
-  /** True if this device has written any event other than an abort, which is how it declines. */
+  /**
+   * True if this device has written an event other than an abort. A device that has only declined,
+   * which it does with an abort, has not taken part.
+   */
   get hasTakenPart(): boolean {
     const { id } = this.#context.device;
     return this.party.events.some(
@@ -73,13 +79,17 @@ export class StoredPartyLedger {
   }
 
   get size(): number {
-    return [...this.#bytes.values()].reduce((sum, bytes) => sum + bytes, 0);
+    return [...this.#bytesByAuthor.values()].reduce((sum, bytes) => sum + bytes, 0);
   }
 
+  /**
+   * Admits events from an inbox. It silently drops those of an author whose stored events have
+   * reached `limits.bytesPerParty`.
+   */
   receive(events: readonly SignedEvent[]): void {
     const { bytesPerParty } = this.#context.limits;
     this.party.receive(
-      events.filter(({ author }) => (this.#bytes.get(author) ?? 0) < bytesPerParty),
+      events.filter(({ author }) => (this.#bytesByAuthor.get(author) ?? 0) < bytesPerParty),
     );
   }
 
@@ -99,15 +109,15 @@ export class StoredPartyLedger {
   }
 
   /**
-   * Drops delivered stream segments with `PartyLedger.dropPassed`, and makes the next write replace
-   * the file.
+   * Deletes the delivered events of finished loop segments with `PartyLedger.dropPassed`, and
+   * returns their indexes. The next write then replaces the file.
    */
   dropPassed(delivered: () => number): readonly number[] {
     const gone = this.party.dropPassed(delivered);
     if (gone.length === 0) return gone;
     this.#canAppend = false;
-    this.#bytes.clear();
-    this.#count(this.party.events);
+    this.#bytesByAuthor.clear();
+    this.#addToSizes(this.party.events);
     return gone;
   }
 
@@ -126,11 +136,11 @@ export class StoredPartyLedger {
     if (isAppend) files.append(this.tag, events);
     else files.write(this.#shelf, { charter, since, events, dropped: this.party.dropped });
     this.#canAppend = true;
-    this.#count(added);
+    this.#addToSizes(added);
   }
 
-  #count(events: readonly SignedEvent[]): void {
+  #addToSizes(events: readonly SignedEvent[]): void {
     for (const { author, bytes } of events)
-      this.#bytes.set(author, (this.#bytes.get(author) ?? 0) + bytes.length);
+      this.#bytesByAuthor.set(author, (this.#bytesByAuthor.get(author) ?? 0) + bytes.length);
   }
 }

@@ -1,8 +1,8 @@
 /**
  * Records which signing nonces have been used (*burnt*), since signing twice with one nonce reveals
- * the key share. Each mark is a file in a folder on a POSIX file system. Files are created
- * exclusively, so two processes of one device cannot both set a mark, and each is flushed before
- * `burn` returns.
+ * the key share. A *mark* identifies one nonce, and is stored as an empty file of that name on a
+ * POSIX file system. Files are created exclusively, so two processes of one device cannot both set
+ * a mark, and each is flushed before `burn` returns.
  */
 import type { FileAccess } from "../../../runtime/platform/files.ts";
 import { nodeFileAccess } from "../../../runtime/platform/node/index.ts";

@@ -53,8 +53,8 @@ const REMEDIES = {
 };
 
 /**
- * Reports missing key files that, according to the ledger, this device once had. The device can
- * open without them.
+ * Reports missing key files that this device once had. The device can open without them.
+ * @param expected for each file name, true if the ledger shows that the device once had the file
  */
 export function reportMissingKeys(
   store: KeyStore,

@@ -25,26 +25,27 @@ export function format0Key(
   const hasKey = names.includes(KEY_FILE);
   const hasSalt = names.includes(SALT_FILE);
   if (sealed.length === 0 || (!hasKey && !hasSalt)) return undefined;
-  const refused = (what: string, todo: string): ProtocolError =>
+  const storeError = (what: string, todo: string): ProtocolError =>
     new ProtocolError({ code: "Storage", what: `the key store in ${folder} ${what}`, todo });
   if (passphrase !== undefined && !hasSalt)
-    throw refused("has no passphrase", "Open it without one");
+    throw storeError("has no passphrase", "Open it without one");
   const [file, length] = passphrase === undefined ? [KEY_FILE, 32] : [SALT_FILE, 16];
-  const damaged = refused(`has a damaged ${file}`, "Restore that file from a backup");
+  const damaged = storeError(`has a damaged ${file}`, "Restore that file from a backup");
   if (names.includes(file)) {
     const value = files.read(`${folder}/${file}`);
     if (value.length !== length) throw damaged;
     const key = passphrase === undefined ? value : passphraseKey(passphrase, value);
-    if (sealed.some((name) => opens(files.read(`${folder}/${name}.sealed`), key, name))) return key;
+    if (sealed.some((name) => decryptsWith(files.read(`${folder}/${name}.sealed`), key, name)))
+      return key;
   }
   if (passphrase !== undefined)
-    throw refused("does not open with this passphrase", "Check the passphrase");
+    throw storeError("does not open with this passphrase", "Check the passphrase");
   // With a salt, a `machine.key` that opens nothing is not damage: format 0 wrote one when it was
   // opened without its passphrase.
-  throw hasSalt ? refused("needs a passphrase", "Give the passphrase") : damaged;
+  throw hasSalt ? storeError("needs a passphrase", "Give the passphrase") : damaged;
 }
 
-function opens(sealed: Uint8Array, key: Uint8Array, name: string): boolean {
+function decryptsWith(sealed: Uint8Array, key: Uint8Array, name: string): boolean {
   try {
     openAtRest(sealed, key, utf8ToBytes(name)).fill(0);
     return true;

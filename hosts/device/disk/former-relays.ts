@@ -12,8 +12,8 @@ export interface FormerRelay {
   /** The epoch in which the device left the relay. */
   readonly leftAt: number;
   /**
-   * The members that had been removed when the device left. The relay's logs have no fence (removal
-   * marker) for members removed later.
+   * The ids of the members that had been removed when the device left. The relay's document logs
+   * have no marker that shuts out a member removed later.
    */
   readonly removed: readonly string[];
   /** True if `moveRelay` is assumed to have copied the relay's documents. */
@@ -21,14 +21,15 @@ export interface FormerRelay {
 }
 
 /**
- * The two stored lists, each with the advice to give if it is lost. `former-relays` have documents
- * to read, and `relay-switches` have members to notify.
+ * The names of the two stored lists, each with the advice to give if its file is lost.
+ * `former-relays` lists relays whose documents remain to be read, and `relay-switches` relays whose
+ * members remain to be told of the new one.
  */
-const IF_LOST = {
+const ADVICE_IF_LOST = {
   "former-relays": "If documents are missing, move the account back to its previous relay",
   "relay-switches": "Make sure that all members use the same relay",
 };
-type ListName = keyof typeof IF_LOST;
+type ListName = keyof typeof ADVICE_IF_LOST;
 
 const stored = record({
   version: oneOf(FORMAT),
@@ -105,7 +106,7 @@ function load(store: KeyStore, name: ListName, onError: (error: unknown) => void
   } catch (cause) {
     if (!(cause instanceof ProtocolError) || cause.code !== "Storage") throw cause;
     const what = `keys/${name}.sealed is damaged`;
-    const todo = `Check the disk, and delete the file. ${IF_LOST[name]}`;
+    const todo = `Check the disk, and delete the file. ${ADVICE_IF_LOST[name]}`;
     onError(new ProtocolError({ code: "Storage", what, todo, cause }));
     return undefined;
   }

@@ -49,7 +49,7 @@ type Write = typeof writeWhole | typeof createWhole;
  * The size of an append-only secret: its length in characters, and the number of records in its
  * file.
  */
-interface LogEnd {
+interface LogSize {
   readonly length: number;
   readonly records: number;
 }
@@ -67,19 +67,20 @@ export class KeyStore {
    * True if a change of encryption key may be unfinished, which the next file operation completes.
    * Set at the start and after `setPassphrase`.
    */
-  #isChangingKey = true;
+  #mayHavePendingKeyChange = true;
   #isFormatChecked = false;
   /**
    * The sizes of the append-only secrets whose last write by this store succeeded, by name. Any
    * other such file may end in a torn record.
    */
-  readonly #logEnds = new Map<string, LogEnd>();
+  readonly #logSizes = new Map<string, LogSize>();
+  /** True while no other process writes to the folder: see `reserve`. */
   #isReserved = false;
   /**
    * True if the reserved folder is known to exist and to hold no temporary file, so that both
    * checks can be skipped.
    */
-  #isTidy = false;
+  #isKnownClean = false;
 
   /**
    * Touches no file: the encryption key is created at the first write.
@@ -94,7 +95,7 @@ export class KeyStore {
   /** Whether a value is stored under `name`. */
   has(name: string): boolean {
     const { folder } = this.#options;
-    const file = fileOf(name);
+    const file = secretFileName(name);
     return this.#withFolder(`${folder} cannot be read`, () => hasFile(this.#files, folder, file));
   }
 
@@ -122,7 +123,7 @@ export class KeyStore {
    * @throws ProtocolError `Storage` if it is missing or damaged
    */
   load(name: string): CborValue {
-    const path = `${this.#options.folder}/${fileOf(name)}`;
+    const path = `${this.#options.folder}/${secretFileName(name)}`;
     if (!this.has(name)) {
       throw new ProtocolError({
         code: "Storage",
@@ -143,8 +144,8 @@ export class KeyStore {
 
   /** Deletes the value under `name`, if any, and temporary files of it that a crash has left. */
   erase(name: string): void {
-    this.#logEnds.delete(name);
-    this.#remove(name, this.has(name) ? [fileOf(name)] : []);
+    this.#logSizes.delete(name);
+    this.#remove(name, this.has(name) ? [secretFileName(name)] : []);
   }
 
   /**
@@ -155,7 +156,7 @@ export class KeyStore {
    */
   reserve(): () => void {
     this.#isReserved = true;
-    return () => void (this.#isReserved = this.#isTidy = false);
+    return () => void (this.#isReserved = this.#isKnownClean = false);
   }
 
   /**
@@ -180,8 +181,8 @@ export class KeyStore {
       const plain = decryptFile(name, files.read(`${folder}/${file}`), before);
       return [file, sealAtRest(plain, key, aadOf(name), random)];
     };
-    this.#logEnds.clear();
-    this.#isTidy = false;
+    this.#logSizes.clear();
+    this.#isKnownClean = false;
     this.#withFolder(`the passphrase of ${folder} was not changed`, () => {
       // Files such as macOS's `._device.sealed` are not the store's.
       const own = files
@@ -194,7 +195,7 @@ export class KeyStore {
       }
     });
     this.#key = key;
-    this.#isChangingKey = true;
+    this.#mayHavePendingKeyChange = true;
     this.#withFolder(
       `${folder} has the new passphrase, but its files could not all be replaced yet`,
       () => undefined,
@@ -204,7 +205,7 @@ export class KeyStore {
   /** Removes the temporary files of the secret `name`, and the files in `others`. */
   #remove(name: string, others: readonly string[] = []): void {
     const { folder } = this.#options;
-    const file = fileOf(name);
+    const file = secretFileName(name);
     this.#withFolder(`cannot erase ${name} from ${folder}`, () => {
       const found = [
         ...others,
@@ -216,9 +217,9 @@ export class KeyStore {
   }
 
   #temporaryFiles(): readonly string[] {
-    if (this.#isTidy) return [];
+    if (this.#isKnownClean) return [];
     const found = this.#files.list(this.#options.folder).filter((file) => file.endsWith(TEMPORARY));
-    this.#isTidy = this.#isReserved && found.length === 0;
+    this.#isKnownClean = this.#isReserved && found.length === 0;
     return found;
   }
 
@@ -235,8 +236,8 @@ export class KeyStore {
       written: this.#files.written,
       has: (name) => this.has(name),
       sync: (name) => {
-        const path = `${this.#options.folder}/${fileOf(name)}`;
-        if (!this.#logEnds.has(name))
+        const path = `${this.#options.folder}/${secretFileName(name)}`;
+        if (!this.#logSizes.has(name))
           this.#withFolder(`${path} cannot be flushed`, () => this.#files.sync(path));
       },
     });
@@ -251,29 +252,34 @@ export class KeyStore {
     };
   }
 
-  #append(name: string, before: string, added: string, isSynced: boolean): void {
+  /**
+   * Appends `added` to a secret that is text, and whose value so far is `before`. It rewrites the
+   * whole file unless this store itself last wrote a text of that length. With `mustFlush`, the
+   * text is on disk when this returns.
+   */
+  #append(name: string, before: string, added: string, mustFlush: boolean): void {
     const { folder, random } = this.#options;
-    const file = new RecordFile(this.#files, folder, fileOf(name));
-    const end = this.#logEnds.get(name);
+    const file = new RecordFile(this.#files, folder, secretFileName(name));
+    const end = this.#logSizes.get(name);
     let records = end?.length === before.length ? end.records : 0;
     const seal = (text: string): Uint8Array =>
       sealLogRecord({ name, key: this.#vaultKey() }, records++, utf8ToBytes(text), random);
-    this.#logEnds.delete(name);
+    this.#logSizes.delete(name);
     if (records === 0) {
       this.#remove(name);
       this.#writeFile(writeWhole, name, seal(before + added));
     } else
       this.#withFolder(`cannot save ${name} in ${folder}`, () => {
         if (added !== "") file.appendUnsynced(seal(added));
-        if (isSynced) file.sync();
+        if (mustFlush) file.sync();
       });
-    this.#logEnds.set(name, { length: before.length + added.length, records });
+    this.#logSizes.set(name, { length: before.length + added.length, records });
   }
 
   #write(write: Write, name: string, value: CborValue): void {
     // Validate the name first, so that an invalid name does not cause an encryption key to be
     // created.
-    fileOf(name);
+    secretFileName(name);
     const plain = encode(value);
     // Throw now for a value that exceeds the limits for reading it back.
     decode(plain, limits);
@@ -283,9 +289,9 @@ export class KeyStore {
 
   #writeFile(write: Write, name: string, sealed: Uint8Array): void {
     const { folder, random } = this.#options;
-    const file = fileOf(name);
+    const file = secretFileName(name);
     const writer = `.${toHex(random(8))}`;
-    this.#logEnds.delete(name);
+    this.#logSizes.delete(name);
     this.#withFolder(`cannot save ${name} in ${folder}`, () =>
       write(this.#files, folder, file, sealed, writer),
     );
@@ -298,17 +304,21 @@ export class KeyStore {
     ));
   }
 
+  /**
+   * Runs a file operation, after making sure that the folder exists, is not in a newer format, and
+   * has no unfinished change of key. A failure is thrown as `Storage`, with `what` as its message.
+   */
   #withFolder<T>(what: string, use: () => T): T {
     return withStorageErrors(what, () => {
-      if (!this.#isTidy) this.#files.makeFolder(this.#options.folder);
+      if (!this.#isKnownClean) this.#files.makeFolder(this.#options.folder);
       if (!this.#isFormatChecked) refuseNewerKeyStore(this.#files, this.#options.folder);
       this.#isFormatChecked = true;
-      if (this.#isChangingKey) finishKeyChange(this.#files, this.#options.folder);
-      this.#isChangingKey = false;
+      if (this.#mayHavePendingKeyChange) finishKeyChange(this.#files, this.#options.folder);
+      this.#mayHavePendingKeyChange = false;
       try {
         return use();
       } catch (error) {
-        this.#isTidy = false;
+        this.#isKnownClean = false;
         throw error;
       }
     });
@@ -319,7 +329,7 @@ export class KeyStore {
  * Returns the file name for a secret.
  * @throws TypeError for an invalid name, such as one that could lead outside the folder
  */
-function fileOf(name: string): string {
+function secretFileName(name: string): string {
   if (!NAME.test(name)) {
     throw new TypeError("a secret's name takes only letters, digits and hyphens");
   }

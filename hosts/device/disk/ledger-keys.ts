@@ -8,7 +8,7 @@ import type { FileAccess } from "../../../runtime/platform/files.ts";
 import type { KeyStore } from "./key-store.ts";
 import { SEALED } from "./vault-key.ts";
 
-interface Stored {
+interface StoredKeys {
   readonly version: number;
   /**
    * The ledger's encryption keys, oldest first. Old keys are kept, since a crash may have
@@ -20,7 +20,11 @@ interface Stored {
 }
 
 const NAME = "ledger-keys";
-const stored = record<Stored>({ version: integer(), keys: list(bytes(32)), retired: integer() });
+const stored = record<StoredKeys>({
+  version: integer(),
+  keys: list(bytes(32)),
+  retired: integer(),
+});
 
 /**
  * Loads the ledger's encryption keys.
@@ -31,10 +35,10 @@ export function ledgerKeys(
   random: RandomBytes,
   isEncrypting: boolean,
 ): LedgerKeys {
-  const kept = load(store);
-  if (!isEncrypting) return { current: undefined, all: kept.keys, random };
-  const all = kept.keys.length > kept.retired ? kept.keys : [...kept.keys, random(32)];
-  if (all !== kept.keys) store.save(NAME, { ...kept, keys: all });
+  const saved = load(store);
+  if (!isEncrypting) return { current: undefined, all: saved.keys, random };
+  const all = saved.keys.length > saved.retired ? saved.keys : [...saved.keys, random(32)];
+  if (all !== saved.keys) store.save(NAME, { ...saved, keys: all });
   return { current: all.at(-1), all, random };
 }
 
@@ -59,6 +63,7 @@ export function hasLedgerKeys(files: FileAccess, folder: string): boolean {
   }
 }
 
+/** Creates the record of ledger keys, still empty, so that `encryptsLedger` is true from now on. */
 export function enableLedgerEncryption(store: KeyStore): void {
   if (!encryptsLedger(store)) store.save(NAME, { ...load(store) });
 }
@@ -68,15 +73,15 @@ export function enableLedgerEncryption(store: KeyStore): void {
  * old backup and its passphrase cannot decrypt later records.
  */
 export function retireLedgerKeys(store: KeyStore): void {
-  const kept = load(store);
-  if (kept.keys.length > kept.retired) store.save(NAME, { ...kept, retired: kept.keys.length });
+  const saved = load(store);
+  if (saved.keys.length > saved.retired) store.save(NAME, { ...saved, retired: saved.keys.length });
 }
 
-function load(store: KeyStore): Stored {
+function load(store: KeyStore): StoredKeys {
   if (!store.has(NAME)) return { version: FORMAT, keys: [], retired: 0 };
-  const kept = store.load(NAME);
-  refuseNewer("the ledger's key", kept);
-  if (fits(stored, kept)) return kept;
+  const saved = store.load(NAME);
+  refuseNewer("the ledger's key", saved);
+  if (fits(stored, saved)) return saved;
   throw new ProtocolError({
     code: "Storage",
     what: "the ledger's key is damaged",

@@ -34,7 +34,9 @@ export function inspectLedger(
   options: ReadLedgerOptions | Files = {},
   keys?: LedgerKeys,
 ): LedgerInspection {
-  return inspectWith(folder, filesOf(options), { keys: keys ?? unlock(folder, options).keys });
+  return inspectWith(folder, fileSystemFrom(options), {
+    keys: keys ?? unlock(folder, options).keys,
+  });
 }
 
 /**
@@ -47,37 +49,38 @@ export function readLedger(
   options: ReadLedgerOptions | Files = {},
   keys?: LedgerKeys,
 ): ReturnType<typeof readWith> {
-  return readWith(folder, filesOf(options), { keys: keys ?? unlock(folder, options).keys });
+  return readWith(folder, fileSystemFrom(options), { keys: keys ?? unlock(folder, options).keys });
 }
 
 /**
- * Opens the key store beside a ledger. Also returns the ledger's keys, if a passphrase protects
- * them and is given.
+ * Opens the key store beside a ledger. Also returns the ledger's keys if a passphrase protects
+ * them, and one is passed or set in `AURA_PASSPHRASE`.
  */
 export function unlock(
   ledger: string,
   options: ReadLedgerOptions | Files,
 ): { readonly store: KeyStore; readonly keys?: LedgerKeys } {
-  const files = filesOf(options);
-  const given = passphraseOf(ledger, options);
+  const files = fileSystemFrom(options);
+  const passedPassphrase = checkedPassphrase(ledger, options);
   const folder = keysFolder(ledger, files);
   const read = <T>(work: () => T): T => withStorageErrors(`${folder} cannot be read`, work);
   // A passphrase shows that the caller expects keys, so report a key folder that cannot be listed.
-  if (given !== undefined && existsSync(folder)) read(() => files.list(folder));
+  if (passedPassphrase !== undefined && existsSync(folder)) read(() => files.list(folder));
   const isEncrypted = hasLedgerKeys(files, folder);
   const isProtected = isEncrypted && read(() => isPassphraseProtected(files, folder));
-  const text = given ?? process.env["AURA_PASSPHRASE"];
+  const text = passedPassphrase ?? process.env["AURA_PASSPHRASE"];
   const passphrase = isProtected && text !== "" ? text : undefined;
   const store = new KeyStore({ folder, random: systemEntropy, ...present({ passphrase }) }, files);
   // The keys seem to have no passphrase, but `vault.key` may be missing. Loading them throws in
   // that case.
-  if (isEncrypted && !isProtected && given !== undefined) ledgerKeys(store, systemEntropy, false);
+  if (isEncrypted && !isProtected && passedPassphrase !== undefined)
+    ledgerKeys(store, systemEntropy, false);
   if (!isProtected || passphrase === undefined) return { store };
   try {
     return { store, keys: ledgerKeys(store, systemEntropy, false) };
   } catch (error) {
     const isStorage = error instanceof ProtocolError && error.code === "Storage";
-    if (!isStorage || given !== undefined) throw error;
+    if (!isStorage || passedPassphrase !== undefined) throw error;
     const { reason, what, todo } = error;
     throw new ProtocolError({
       code: "Storage",
@@ -99,15 +102,19 @@ export function keysFolder(ledger: string, files: Files = nodeFiles): string {
   return join(realpathSync(ledger), "../keys");
 }
 
-function passphraseOf(ledger: unknown, options: ReadLedgerOptions | Files): string | undefined {
-  const given: unknown = "passphrase" in options ? options.passphrase : undefined;
+function checkedPassphrase(
+  ledger: unknown,
+  options: ReadLedgerOptions | Files,
+): string | undefined {
+  const passedPassphrase: unknown = "passphrase" in options ? options.passphrase : undefined;
   if (typeof ledger !== "string")
     throw new ProtocolError({
       code: "Storage",
       what: "the ledger's folder is not given as a string",
       todo: "Pass its path. For a file URL, use fileURLToPath",
     });
-  if (given === undefined || typeof given === "string") return given;
+  if (passedPassphrase === undefined || typeof passedPassphrase === "string")
+    return passedPassphrase;
   throw new ProtocolError({
     code: "InvalidInput",
     what: "the passphrase is not a string",
@@ -115,7 +122,7 @@ function passphraseOf(ledger: unknown, options: ReadLedgerOptions | Files): stri
   });
 }
 
-function filesOf(options: ReadLedgerOptions | Files | null): Files {
+function fileSystemFrom(options: ReadLedgerOptions | Files | null): Files {
   if (typeof options === "object" && options !== null)
     return "read" in options ? options : nodeFiles;
   throw new ProtocolError({

@@ -7,12 +7,11 @@ import { integer, list, record, text } from "../../../runtime/schema.ts";
 import type { Schema } from "../../../runtime/schema.ts";
 
 export interface MailboxPosition {
+  /** The relay's cursor up to which the mailbox has been read. */
   readonly cursor: string;
-  /**
-   * The number of replicated events in the ledger when the position was saved. `ends` has the
-   * hashes of each member's last events at that time.
-   */
+  /** The number of replicated events in the ledger when the position was saved. */
   readonly size: number;
+  /** The hashes of each member's last events when the position was saved. */
   readonly ends: readonly string[];
   /** Hashes of the events that had not yet been posted to the mailbox. */
   readonly unposted: readonly string[];
@@ -37,7 +36,7 @@ export function positionOf(
   cursor: string,
   unposted: readonly string[],
 ): MailboxPosition {
-  return { cursor, unposted, size: ledger.shared().size(), ends: endsOf(ledger) };
+  return { cursor, unposted, size: ledger.shared().size(), ends: lastEventHashes(ledger) };
 }
 
 /**
@@ -49,7 +48,7 @@ export function unpostedSince(
   { size, ends, unposted }: MailboxPosition,
 ): readonly string[] | undefined {
   const added = new Set<string>();
-  for (const end of endsOf(ledger)) {
+  for (const end of lastEventHashes(ledger)) {
     let event = ledger.find(end);
     while (event !== undefined && !ends.includes(event.hash) && !added.has(event.hash)) {
       added.add(event.hash);
@@ -59,6 +58,6 @@ export function unpostedSince(
   return ledger.shared().size() === size + added.size ? [...unposted, ...added] : undefined;
 }
 
-function endsOf(ledger: MemoryLedger): readonly string[] {
+function lastEventHashes(ledger: MemoryLedger): readonly string[] {
   return ledger.state.constitution.members.flatMap(({ id }) => ledger.ends(id));
 }

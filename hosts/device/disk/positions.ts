@@ -12,19 +12,19 @@ import type { KeyStore } from "./key-store.ts";
 /**
  * Returns a store for one read position, kept in the key store under `name`. Storage failures are
  * ignored.
- * @param isValid if false, the stored position is ignored
+ * @param mayLoad if false, the stored position is ignored
  */
 export function positionStore<Position extends Record<keyof Position, CborValue>>(
   store: KeyStore,
   name: string,
   schema: Schema<Position>,
-  isValid: boolean = true,
+  mayLoad: boolean = true,
 ): PositionStore<Position> {
   const stored = record<{ version: typeof FORMAT; position: Position }>({
     version: oneOf(FORMAT),
     position: schema,
   });
-  const loaded = isValid ? unlessStorageFails(() => store.load(name)) : undefined;
+  const loaded = mayLoad ? unlessStorageFails(() => store.load(name)) : undefined;
   let saved = fits(stored, loaded) ? loaded.position : undefined;
   return {
     load: () => saved,

@@ -33,6 +33,7 @@ export function requireSpace(files: Files, folder: string): void {
 /**
  * Builds the error for a call whose storage failed after other devices may already have learned of
  * the call.
+ * @param state a clause for the message that says how far the call got
  */
 export function mayHaveStarted(error: ProtocolError, state: string): ProtocolError {
   return new ProtocolError({

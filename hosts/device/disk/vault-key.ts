@@ -27,6 +27,7 @@ const FILE = "vault.key";
  * files are being moved into place.
  */
 const NEXT_FILE = "vault.key.next";
+/** The suffix of a secret's copy under the new key, until that copy replaces the original. */
 const STAGED = `.next${TEMPORARY}`;
 /** The suffix of the files that are encrypted under the store's key. */
 export const SEALED = ".sealed";
@@ -41,7 +42,7 @@ const shape = v.strictObject({
 });
 type KeyFile = v.InferOutput<typeof shape>;
 
-const purpose = new TextEncoder().encode("aura/vault/check/v1");
+const checkAad = new TextEncoder().encode("aura/vault/check/v1");
 const limits = Object.freeze({ maxBytes: 1024, maxDepth: 2 });
 
 /**
@@ -53,12 +54,12 @@ export function vaultKey(files: FileAccess, options: VaultOptions): Uint8Array {
   const { folder, passphrase, random } = options;
   // Look for secrets before looking for the key file. A concurrent process writes the key file
   // first, so this order cannot mistake it for missing.
-  const isUsed = files.list(folder).some((name) => name.endsWith(SEALED));
+  const hasSecrets = files.list(folder).some((name) => name.endsWith(SEALED));
   if (!files.list(folder).includes(FILE)) {
     const old = format0Key(files, folder, passphrase);
     if (old !== undefined) return old;
-    if (isUsed)
-      throw refused(options, "is missing", "Restore it from a backup: it unlocks all keys");
+    if (hasSecrets)
+      throw keyFileError(options, "is missing", "Restore it from a backup: it unlocks all keys");
     // If another process creates the file first, its key is kept and read below.
     createWhole(
       files,
@@ -71,7 +72,7 @@ export function vaultKey(files: FileAccess, options: VaultOptions): Uint8Array {
   }
   const reading = readCbor(files.read(`${folder}/${FILE}`), limits);
   if (!reading.ok || !v.is(shape, reading.value)) {
-    throw refused(options, "is damaged", "Restore it from a backup");
+    throw keyFileError(options, "is damaged", "Restore it from a backup");
   }
   return checkedKey(reading.value, options);
 }
@@ -83,10 +84,10 @@ export function newVaultKey(
 ): { readonly key: Uint8Array; readonly record: Uint8Array } {
   const by = passphrase === undefined ? "machine" : "passphrase";
   const value = random(by === "machine" ? 32 : 16);
-  const key = keyOf({ by, value }, passphrase);
+  const key = encryptionKey({ by, value }, passphrase);
   return {
     key,
-    record: encode({ by, value, check: sealAtRest(new Uint8Array(), key, purpose, random) }),
+    record: encode({ by, value, check: sealAtRest(new Uint8Array(), key, checkAad, random) }),
   };
 }
 
@@ -139,42 +140,46 @@ export function isPassphraseProtected(files: FileAccess, folder: string): boolea
   return reading?.ok === true && v.is(shape, reading.value) && reading.value.by === "passphrase";
 }
 
+/**
+ * Returns the encryption key for a key file, after verifying it and the passphrase against the
+ * file's `check`.
+ */
 function checkedKey(record: KeyFile, options: VaultOptions): Uint8Array {
   const { passphrase } = options;
   if (record.by === "machine" && passphrase !== undefined) {
     const todo = "Open it without one, then call setPassphrase";
-    throw refused(options, "has no passphrase, but one was given", todo, "WrongPassphrase");
+    throw keyFileError(options, "has no passphrase, but one was given", todo, "WrongPassphrase");
   }
   if (record.by === "passphrase" && passphrase === undefined) {
-    throw refused(
+    throw keyFileError(
       options,
       "needs a passphrase, but none was given",
       "Give the passphrase",
       "WrongPassphrase",
     );
   }
-  const key = keyOf(record, passphrase);
+  const key = encryptionKey(record, passphrase);
   try {
-    openAtRest(record.check, key, purpose);
+    openAtRest(record.check, key, checkAad);
     return key;
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
     throw record.by === "passphrase"
-      ? refused(
+      ? keyFileError(
           options,
           "does not open with this passphrase",
           "Check the passphrase",
           "WrongPassphrase",
         )
-      : refused(options, "is damaged", "Restore it from a backup");
+      : keyFileError(options, "is damaged", "Restore it from a backup");
   }
 }
 
-function keyOf({ by, value }: Pick<KeyFile, "by" | "value">, passphrase = ""): Uint8Array {
+function encryptionKey({ by, value }: Pick<KeyFile, "by" | "value">, passphrase = ""): Uint8Array {
   return by === "machine" ? value : passphraseKey(passphrase, value);
 }
 
-function refused(
+function keyFileError(
   { folder }: VaultOptions,
   what: string,
   todo: string,

@@ -1,6 +1,7 @@
 /**
  * Tracks whether this device has caught up with the other members' events. The account's sessions
- * are held back until it has.
+ * are held back until it has. A *gap* is an event that is missing although its author's next event
+ * has arrived.
  */
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
@@ -75,6 +76,7 @@ export class AccountBacklog implements Backlog {
     };
   }
 
+  /** Ends the opening phase, and starts tracking the relay's backlog if there is a relay. */
   follow(relay: RelayConnection | undefined): void {
     this.relay = relay && new RelayBacklog(relay, this.#clock, () => this.#changes.notify());
     this.#isOpening = false;
@@ -87,10 +89,15 @@ export class AccountBacklog implements Backlog {
     this.#forgetGaps();
   }
 
+  /**
+   * Returns true if the relay has stopped responding, there is no gap, and the events of every
+   * active peer of these sessions were just read over direct connections. It starts any such read
+   * that is due.
+   */
   #isReadDirectly(sessions: readonly BacklogScope[]): boolean {
     if (this.relay?.isStalled !== true || this.#missing.size > 0) return false;
     const peers = sessions.flatMap((session) => this.#activePeers(session));
-    return peers.length > 0 && !peers.map((peer) => this.#hasRead(peer)).includes(false);
+    return peers.length > 0 && !peers.map((peer) => this.#checkRecentRead(peer)).includes(false);
   }
 
   /**
@@ -110,7 +117,7 @@ export class AccountBacklog implements Backlog {
    * Returns true if this device has recently read all of the peer's events. Otherwise it starts a
    * new read.
    */
-  #hasRead(peer: string): boolean {
+  #checkRecentRead(peer: string): boolean {
     const now = this.#clock.epoch() * (this.#clock.epochMs ?? 1000);
     if (now - (this.#readUntil.get(peer) ?? -Infinity) < FRESH_MS) return true;
     this.#peers.readFrom(peer, () => {

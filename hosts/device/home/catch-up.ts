@@ -1,6 +1,8 @@
 /**
  * Keeps a device that was restored from a backup read-only until it has read back the events that
- * it signed since the backup. Otherwise it would reuse event nonces and vote twice.
+ * it signed since the backup. Otherwise it would reuse event nonces and vote twice. It counts as
+ * caught up after a *quiet period*, in which no *old* event arrives: one that it signed itself, or
+ * that predates this catch-up.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { SignedEvent, TimeSource } from "../../../runtime/index.ts";
@@ -11,20 +13,24 @@ import { OVERRIDE } from "../account/advice.ts";
 export type RestoreNeed = "relay" | "events" | "another-device" | "copy-closed";
 
 /**
- * Epochs without any old event arriving after which the device counts as caught up. The longer wait
- * applies if the relay seems empty. Both exceed the interval at which a running copy announces
- * itself.
+ * The quiet period in epochs. The longer one applies if the relay seems empty. Both exceed the
+ * interval at which another running copy of this device announces itself.
  */
-const QUIET = 6;
-const QUIET_IF_EMPTY = 15;
+const QUIET_EPOCHS = 6;
+const QUIET_EPOCHS_IF_EMPTY = 15;
 /** Another running copy of this device tries to connect at least once in this many epochs. */
 const COPY_INTERVAL = 10;
 
 interface CatchUpOptions {
   readonly device: string;
   readonly time: TimeSource;
+  /** Returns how far the account's events have been read from the relay. */
   readonly channel: () => ChannelState;
+  /**
+   * Called in each epoch in which the device is still catching up, since `need` may have changed.
+   */
   readonly onChange: () => void;
+  /** Called at the end of the quiet period, and after each further one until `close` is called. */
   readonly onDone: () => void;
 }
 
@@ -36,8 +42,8 @@ export class CatchUp {
    * Epochs since the last old event arrived. It is counted by timer ticks, so that time spent
    * suspended does not count.
    */
-  #quiet = 0;
-  #sinceCopy = Infinity;
+  #quietEpochs = 0;
+  #epochsSinceCopySeen = Infinity;
   #cancelTimer: () => void;
 
   constructor(options: CatchUpOptions) {
@@ -55,17 +61,22 @@ export class CatchUp {
    * are ignored, so that a busy account cannot delay the device forever.
    */
   received({ author, epoch }: SignedEvent): void {
-    if (author === this.#options.device || epoch < this.#start) this.#quiet = 0;
+    if (author === this.#options.device || epoch < this.#start) this.#quietEpochs = 0;
   }
 
+  /**
+   * Records that another copy of this device is running, which holds up the catch-up for
+   * `COPY_INTERVAL`.
+   */
   sawCopy(): void {
-    this.#sinceCopy = 0;
+    this.#epochsSinceCopySeen = 0;
   }
 
   close(): void {
     this.#cancelTimer();
   }
 
+  /** Returns the error for a refused write, which says what the device is waiting for. */
   error(): ProtocolError {
     const [reason, todo] = EXPLANATIONS[this.#need];
     const what = `this device runs from a copied or restored folder, and is read-only ${reason}`;
@@ -80,12 +91,13 @@ export class CatchUp {
   #tick(): void {
     const { time, channel, onChange, onDone } = this.#options;
     const state = channel();
-    this.#sinceCopy += 1;
-    this.#need = this.#sinceCopy <= COPY_INTERVAL ? "copy-closed" : NEEDS[state];
-    this.#quiet = this.#need === "events" && state !== "loading" ? this.#quiet + 1 : 0;
+    this.#epochsSinceCopySeen += 1;
+    this.#need = this.#epochsSinceCopySeen <= COPY_INTERVAL ? "copy-closed" : NEEDS[state];
+    this.#quietEpochs = this.#need === "events" && state !== "loading" ? this.#quietEpochs + 1 : 0;
     this.#cancelTimer = time.at(time.epoch() + 1, () => this.#tick());
-    if (this.#quiet < (state === "loaded" ? QUIET : QUIET_IF_EMPTY)) return onChange();
-    this.#quiet = 0;
+    if (this.#quietEpochs < (state === "loaded" ? QUIET_EPOCHS : QUIET_EPOCHS_IF_EMPTY))
+      return onChange();
+    this.#quietEpochs = 0;
     onDone();
   }
 }

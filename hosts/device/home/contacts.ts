@@ -61,7 +61,7 @@ const FORMER_RELAYS = 3;
 const inboxesShape = v.object({ relays: v.array(v.string()) });
 
 export class Contacts {
-  readonly #open: OpenDevice;
+  readonly #openDevice: OpenDevice;
   readonly #starts: Starts;
   readonly #context: ContactsContext;
   readonly #sessions: Sessions;
@@ -70,8 +70,9 @@ export class Contacts {
   /** The inbox readers, by relay URL. */
   readonly #inboxes = new Map<string, InboxReader>();
   readonly #backlogs = new Set<RelayBacklog>();
-  readonly #reads = new Notifier();
+  readonly #backlogChanges = new Notifier();
   #isActive = false;
+  /** The URLs of the relays that this device's cards have named, oldest first. */
   #relays: readonly string[] = [];
   #sealingKey: Promise<Uint8Array> | undefined;
 
@@ -79,7 +80,7 @@ export class Contacts {
     const { device, options, storage } = open;
     const { disk } = storage;
     const sealingSecret = partySecret(device, "sealing");
-    this.#open = open;
+    this.#openDevice = open;
     this.#starts = starts;
     this.#inboxId = toHex(partySecret(device, "inbox").subarray(0, 16));
     const access = relayAccess(options, disk);
@@ -92,7 +93,7 @@ export class Contacts {
       backlog: {
         // Use `map` instead of `some`, so that every inbox is asked at once to check its backlog.
         isUnread: () => [...this.#backlogs].map((backlog) => backlog.isUnread()).includes(true),
-        watch: this.#reads.watch,
+        watch: this.#backlogChanges.watch,
       },
       files: new SessionFiles(
         disk.files,
@@ -118,21 +119,29 @@ export class Contacts {
     });
   }
 
+  /**
+   * The objects that undo or report the side effects of each session with contacts. `Home.close`
+   * waits for them.
+   */
   get settlements(): readonly Settlement[] {
     return [...this.#sessions.settlements];
   }
 
   /** Reopens the inboxes and sessions, if the device has ever given out a card. */
   resume(): void {
-    if (this.#open.storage.store.has(INBOXES_RECORD)) this.#activate();
+    if (this.#openDevice.storage.store.has(INBOXES_RECORD)) this.#activate();
   }
 
+  /**
+   * Returns this device's card. As a side effect, it saves the current relay as one with an inbox,
+   * and starts reading that inbox.
+   */
   async card(): Promise<string> {
     this.#activate();
-    const { device, storage, relay } = this.#open;
+    const { device, storage, relay } = this.#openDevice;
     const { publicKey: key, secretKey } = this.#context.device.signing;
     if (relay?.client.logs?.() === undefined)
-      throw this.#open.error(
+      throw this.#openDevice.error(
         "InvalidState",
         "contacts need an inbox at an aura relay, and this device is not connected to one",
         "Pass the URL printed by `aura relay` to Home.open as `relay`, without `relayAdapter`",
@@ -156,11 +165,16 @@ export class Contacts {
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>,
   ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>, HistoryIn<Actions>> {
-    const opening = openWithContacts(protocol, starting, this.#open.device, this.#open.time);
+    const opening = openWithContacts(
+      protocol,
+      starting,
+      this.#openDevice.device,
+      this.#openDevice.time,
+    );
     requireActions(
       protocol,
       opening.session.participants,
-      this.#open.device.id,
+      this.#openDevice.device.id,
       fieldOf(starting, "actions"),
     );
     return pendingRun<Result, Actions>(opening.session, async (cancelled, progress) => {
@@ -188,15 +202,15 @@ export class Contacts {
       [await this.card(), ...others.map(({ card }) => card)],
       device,
     );
-    this.#open.requireOpen();
-    this.#open.requireWritable();
+    this.#openDevice.requireOpen();
+    this.#openDevice.requireWritable();
     this.#starts.requireSpace();
     const opened = this.#sessions.add(
       new StoredPartyLedger(this.#context, "open", { charter, since: time.epoch(), events: [] }),
     );
     const { agent, stored } = opened;
     const run = agent.join({ protocol, session, from: device.id, roles: [] }, joining);
-    if (stored.party.session === undefined) this.#open.reporting(() => opened.discard());
+    if (stored.party.session === undefined) this.#openDevice.reporting(() => opened.discard());
     return this.#starts.follow({ agent, scripts: protocol.scripts, run });
   }
 
@@ -212,7 +226,7 @@ export class Contacts {
     ) => Promise<void>,
   ): void {
     const onError = (error: unknown): void => {
-      if (!this.#open.isClosed) this.#context.onError(error);
+      if (!this.#openDevice.isClosed) this.#context.onError(error);
     };
     const offer = async (session: OpenSession): Promise<void> => {
       const { agent, stored, signal: ended } = session;
@@ -224,7 +238,9 @@ export class Contacts {
       await answerInvitations(agent, protocol, {
         answer: (invitation) => {
           answered.abort();
-          const refusal = invitation.undoes ? undefined : refusalOf(invitation, agent.time.epoch());
+          const refusal = invitation.undoes
+            ? undefined
+            : reasonToDecline(invitation, agent.time.epoch());
           if (refusal !== undefined) return agent.decline(invitation, refusal);
           return answer(agent, { ...invitation, from: starter.id, ...stored.parties }, signal, () =>
             session.noteJoined(),
@@ -259,7 +275,7 @@ export class Contacts {
    * no inbox and write nothing to the folder.
    */
   #activate(): void {
-    const open = this.#open;
+    const open = this.#openDevice;
     open.requireOpen();
     if (this.#isActive) return;
     const { store } = open.storage;
@@ -274,6 +290,9 @@ export class Contacts {
     for (const session of this.#sessions.open.values()) this.#offer(session);
   }
 
+  /**
+   * Passes a session to every protocol's listener. Each ignores the sessions of other protocols.
+   */
   #offer(session: OpenSession): void {
     for (const listener of this.#listeners) listener(session);
   }
@@ -283,24 +302,24 @@ export class Contacts {
    * its sessions, since it must not take messages from the live device or sign a step twice.
    */
   #updateInboxReaders(): void {
-    if (this.#open.isClosed) return;
-    if (this.#open.catchUp !== undefined) {
+    if (this.#openDevice.isClosed) return;
+    if (this.#openDevice.catchUp !== undefined) {
       this.#stopReading().catch(this.#context.onError);
       for (const session of this.#sessions.open.values()) session.abandon(RESTORED);
       return;
     }
     void this.#sessions.retryKept();
-    const { relay } = this.#open;
+    const { relay } = this.#openDevice;
     for (const url of this.#relays) {
       const shared = relay?.place().url === url ? relay.client : undefined;
       const inbox = this.#inboxes.get(url);
       if (inbox !== undefined && inbox.shared === shared) continue;
       inbox?.close().catch(this.#context.onError);
-      this.#inboxes.set(url, this.#inboxAt(url, shared));
+      this.#inboxes.set(url, this.#startInboxReader(url, shared));
     }
   }
 
-  #inboxAt(url: string, shared: InboxReader["shared"]): InboxReader {
+  #startInboxReader(url: string, shared: InboxReader["shared"]): InboxReader {
     return new InboxReader({
       ...this.#context,
       url,
@@ -308,7 +327,7 @@ export class Contacts {
       channel: inboxChannel(this.#inboxId),
       take: (bytes) => this.#sessions.receive(bytes),
       group: this.#backlogs,
-      onRead: () => this.#reads.notify(),
+      onRead: () => this.#backlogChanges.notify(),
       onCaughtUp: () => {
         for (const session of this.#sessions.open.values()) session.resynchronise();
       },
@@ -330,7 +349,7 @@ export class Contacts {
  * Repeats the checks that an honest starter has made, and returns the reason to decline the
  * invitation if one fails.
  */
-function refusalOf(
+function reasonToDecline(
   { protocol, session, outdated, resumed }: Invitation<unknown, Participants, unknown, unknown>,
   now: number,
 ): string | undefined {

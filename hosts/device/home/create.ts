@@ -16,7 +16,13 @@ import { join } from "../network/invitation.ts";
 import { readAddress } from "../transport/pasted.ts";
 import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
 import { downloadEncryption, downloadRelayClient } from "./downloads.ts";
-import { keepsAccount, readAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
+import {
+  hasAccountRecord,
+  readAccount,
+  requireEmpty,
+  saveAccount,
+  openKeyStore,
+} from "./folder.ts";
 import type { HomeFolder } from "./folder.ts";
 import { defaultTime } from "./options.ts";
 import { isBrowser, platformOf, relayAccess } from "./platform.ts";
@@ -80,7 +86,7 @@ export async function joinAccount(
 
 /** Whether the folder has a device to open. It also answers while the device is open. @tier everyday */
 export function hasAccount(home: HomeFolder): Promise<boolean> {
-  return withReadOnlyDisk(home, async (_, store) => keepsAccount(store));
+  return withReadOnlyDisk(home, async (_, store) => hasAccountRecord(store));
 }
 
 /** Whether `Home.open` needs a passphrase for this folder. @tier everyday */
@@ -107,15 +113,16 @@ async function joinWithCode(
   await downloadEncryption(home.signal);
   await downloadRelayClient(home, home.signal);
   await withDisk(home, async (disk, store) => {
-    const recovering = unfinishedRecovery(home, id, store);
-    if (recovering === undefined) requireEmpty(store, home);
+    const recoveringAccountId = accountOfUnfinishedRecovery(home, id, store);
+    if (recoveringAccountId === undefined) requireEmpty(store, home);
     else disk.files.makeFolder(`${home.folder}/ledger`);
-    const unlock = recovering === undefined ? undefined : disk.files.lock(`${home.folder}/ledger`);
+    const unlock =
+      recoveringAccountId === undefined ? undefined : disk.files.lock(`${home.folder}/ledger`);
     try {
       const device = await newDevice(home, id, disk, store);
       home.onFingerprint?.(keyFingerprint(publicSide(device)));
       const joined = await join(code, device, time, relayAccess(home, disk), home.signal);
-      if (joined.roster.account !== recovering) requireEmpty(store, home);
+      if (joined.roster.account !== recoveringAccountId) requireEmpty(store, home);
       saveAccount(store, id, joined);
       if (joined.dataKeys !== undefined) await saveHandover(device, joined.dataKeys);
       stampFolder(home, disk.files);
@@ -129,12 +136,16 @@ async function joinWithCode(
  * Returns the account's id if this folder holds the new device of a recovery that has not given it
  * a vote. Such a folder may join again.
  */
-function unfinishedRecovery(home: HomeFolder, id: string, store: KeyStore): string | undefined {
-  if (!keepsAccount(store)) return undefined;
+function accountOfUnfinishedRecovery(
+  home: HomeFolder,
+  id: string,
+  store: KeyStore,
+): string | undefined {
+  if (!hasAccountRecord(store)) return undefined;
   const saved = readAccount(store, home.folder);
   const member = saved.roster.constitution.members.find((one) => one.id === id);
-  const isMember = member?.kind === "guardian" || member?.votingKey !== undefined;
-  return saved.id === id && !isMember ? saved.roster.account : undefined;
+  const isFullMember = member?.kind === "guardian" || member?.votingKey !== undefined;
+  return saved.id === id && !isFullMember ? saved.roster.account : undefined;
 }
 
 function withReadOnlyDisk<T>(
@@ -144,6 +155,10 @@ function withReadOnlyDisk<T>(
   return withFolderLock(home, { grace: 0 }, () => withDisk(home, use, { isReadOnly: true }));
 }
 
+/**
+ * Runs `work` under this process's mutex for the folder. That mutex does not exclude other
+ * processes.
+ */
 async function withFolderLock<T>(
   home: HomeFolder,
   waitOptions: MutexWaitOptions,
@@ -153,6 +168,10 @@ async function withFolderLock<T>(
   return work().finally(lock.end);
 }
 
+/**
+ * Opens the folder's storage, runs `use`, and closes the storage. Rejects at once if a browser
+ * deletes the folder meanwhile.
+ */
 async function withDisk<T>(
   home: HomeFolder,
   use: (disk: Disk, store: KeyStore) => Promise<T>,
@@ -163,7 +182,7 @@ async function withDisk<T>(
   // The write error callback does nothing, because `settle` and `close` throw for a failed write.
   const disk = await platformOf(home).openDisk(home.folder, () => undefined, { ...access, onLoss });
   try {
-    const using = use(disk, storeOf(home, disk.files));
+    const using = use(disk, openKeyStore(home, disk.files));
     return await Promise.race([using, loss.then((error) => Promise.reject(error))]);
   } finally {
     await disk.close();

@@ -15,8 +15,9 @@ import { PLATFORM, platformOf } from "./platform.ts";
 /** The handle of a call that has passed the mutex. Call `end` to release it. */
 export interface MutexGuard {
   /**
-   * Marks whether the folder may be held for a long time, because its `Home` is open or waits for
-   * another tab or process. Other calls then wait only for their grace period.
+   * Marks the folder as *in use*: held for an unknown time, because its `Home` is open or waits for
+   * another tab or process. Other calls wait for such a holder only for their grace period, and for
+   * any other holder without a limit.
    */
   readonly setInUse: (isInUse: boolean) => void;
   readonly end: () => void;
@@ -42,7 +43,7 @@ interface Holder {
 const GRACE_MS = 3000;
 const holders = new Map<string, Holder>();
 const changes = new Notifier();
-let calls = 0;
+let waitCounter = 0;
 
 /**
  * Waits until the earlier calls on the folder have released the mutex, and takes it. If the holder
@@ -62,7 +63,7 @@ export async function acquireFolderMutex(
     const { isInUse } = other;
     const hasChanged = (): boolean => holders.get(folder) !== holder || holder.isInUse !== isInUse;
     if (isInUse && grace === 0) break;
-    const call = (calls += 1);
+    const call = (waitCounter += 1);
     // Timers due at nearly the same time fire in any order. To keep waiting calls in order, each
     // timer also ends the waits of earlier calls.
     const expire = (): void => {

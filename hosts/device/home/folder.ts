@@ -68,7 +68,7 @@ export function readAccount(
   folder: string,
 ): AccountRecord & { readonly id: string } {
   refuseMissingRecords(store, folder);
-  if (!keepsAccount(store)) {
+  if (!hasAccountRecord(store)) {
     throw new ProtocolError({
       code: "Storage",
       what: `${folder} holds no account`,
@@ -98,7 +98,7 @@ export function upgradeAccount(store: KeyStore, folder: string): void {
   saveAccount(store, account.id, account);
 }
 
-export function storeOf(home: HomeFolder, files: Files): KeyStore {
+export function openKeyStore(home: HomeFolder, files: Files): KeyStore {
   const { folder, passphrase } = home;
   const protection = passphrase === undefined ? {} : { passphrase };
   return new KeyStore(
@@ -107,12 +107,12 @@ export function storeOf(home: HomeFolder, files: Files): KeyStore {
   );
 }
 
-export function keepsAccount(store: KeyStore): boolean {
+export function hasAccountRecord(store: KeyStore): boolean {
   return store.has(NAME);
 }
 
 export function requireEmpty(store: KeyStore, { folder }: HomeFolder): void {
-  if (!keepsAccount(store)) return;
+  if (!hasAccountRecord(store)) return;
   throw new ProtocolError({
     code: "InvalidState",
     what: `${folder} already holds an account`,

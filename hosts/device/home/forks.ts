@@ -1,6 +1,8 @@
 /**
- * Detects and reports forks of the account's membership, and validates manual overrides. On a fork,
- * a device keeps the constitution that it has adopted.
+ * Detects and reports forks of the account's membership, and validates manual overrides. A
+ * *constitution* is one membership configuration, and its *height* is its sequence number. In a
+ * fork, two get a quorum at the same height, and a device keeps the one that it has adopted. A
+ * *manual override* is a constitution that users adopt without a vote.
  */
 import { isPayloadOf } from "../../../runtime/account/events.ts";
 import type { AccountRoster, Constitution, MemoryLedger } from "../../../runtime/index.ts";
@@ -34,6 +36,7 @@ export function forksIn(ledger: MemoryLedger): readonly AccountFork[] {
   });
 }
 
+/** Reports each new fork to `onError` once, and saves this device's side of it. */
 export function watchForks(open: OpenDevice): void {
   const { ledger, storage, options } = open;
   const reported = new Set<string>();
@@ -72,6 +75,10 @@ export function requireAdoptable(open: OpenDevice, roster: AccountRoster): void 
   );
 }
 
+/**
+ * Returns why this device must not adopt the roster, as the end of a sentence, or `undefined` if it
+ * may.
+ */
 function reasonToRefuse(
   { ledger, device, storage }: OpenDevice,
   { account, constitution: next }: AccountRoster,
@@ -83,9 +90,10 @@ function reasonToRefuse(
     return "undoes a removal";
   // Allow a rival roster in two cases: to correct an earlier manual override at the same height,
   // and to resolve a reported fork.
-  const isManual = storage.saved().roster.constitution.hash === current.hash;
+  const isCurrentSaved = storage.saved().roster.constitution.hash === current.hash;
   const isRival =
-    next.height < current.height + (isManual ? 0 : 1) && ledger.state.past(next.hash) === undefined;
+    next.height < current.height + (isCurrentSaved ? 0 : 1) &&
+    ledger.state.past(next.hash) === undefined;
   return isRival && ledger.rivals().length === 0
     ? "would undo a change that this device has adopted"
     : undefined;

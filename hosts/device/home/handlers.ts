@@ -61,6 +61,10 @@ export type Handler<Params, Who extends Participants, Inputs, Result, Actions = 
 
 interface AnswerContext {
   readonly signal: AbortSignal;
+  /**
+   * Runs the function that joins the session. `retryStalled` supplies it, so that it can retry a
+   * run whose step has failed.
+   */
   readonly join: Join;
   readonly onJoined: (() => void) | undefined;
 }
@@ -69,7 +73,7 @@ export class Handlers {
   readonly #open: OpenDevice;
   readonly #contacts: Contacts;
   readonly #starts: Starts;
-  readonly #handled = new Set<string>();
+  readonly #handledProtocols = new Set<string>();
 
   constructor(open: OpenDevice, contacts: Contacts, starts: Starts) {
     this.#starts = starts;
@@ -90,13 +94,13 @@ export class Handlers {
     open.requireOpen();
     requireProtocol(protocol);
     const name = `${protocol.name} ${protocol.digest}`;
-    if (this.#handled.has(name))
+    if (this.#handledProtocols.has(name))
       throw open.error(
         "InvalidState",
         `${protocol.name} already has a handler`,
         "Remove it first, by calling the function that handle returned",
       );
-    this.#handled.add(name);
+    this.#handledProtocols.add(name);
     let listening = new AbortController();
     let current: DeviceAgent | undefined;
     const answer = (
@@ -130,13 +134,17 @@ export class Handlers {
     const removed = new AbortController();
     this.#contacts.listen(protocol, removed.signal, answer);
     return () => {
-      if (!listening.signal.aborted) this.#handled.delete(name);
+      if (!listening.signal.aborted) this.#handledProtocols.delete(name);
       unwatch();
       removed.abort();
       listening.abort();
     };
   }
 
+  /**
+   * Returns the agent that runs the account's sessions, or `undefined` while the device is closed
+   * or catching up after a restore.
+   */
   #activeAgent(): DeviceAgent | undefined {
     const { isClosed, catchUp, account } = this.#open;
     return isClosed || catchUp !== undefined ? undefined : account.agent;
@@ -168,10 +176,14 @@ export class Handlers {
           where: { device: this.#open.device.id },
         });
       }
-      const foreign = invitation.roles.find((role) => invitation.protocol.scripts[role]?.outline);
-      if (foreign !== undefined && resumed !== true)
-        return agent.decline(invitation, `it has no actions for the role ${foreign}`);
-      const players = playersOf(session.participants, (id) => identify(id, agent, invitation));
+      const roleWithoutCode = invitation.roles.find(
+        (role) => invitation.protocol.scripts[role]?.outline,
+      );
+      if (roleWithoutCode !== undefined && resumed !== true)
+        return agent.decline(invitation, `it has no actions for the role ${roleWithoutCode}`);
+      const players = playersOf(session.participants, (id) =>
+        describePlayer(id, agent, invitation),
+      );
       const asked = await askUntilEnd(agent, invitation, signal, (asking) =>
         handler(loggable({ ...invitation, players }), asking),
       );
@@ -217,6 +229,7 @@ export class Handlers {
   }
 }
 
+/** Wraps `onOrphan`, so that each orphan that it receives also names the session's contacts. */
 function withContact<Inputs, Result, Actions>(
   joining: Joining<Inputs, Result, FromContact, Actions>,
   { contact, contacts }: FromContact,
@@ -227,7 +240,11 @@ function withContact<Inputs, Result, Actions>(
   return { ...joining, onOrphan: (orphan: Orphan) => onOrphan(loggableOrphan(orphan, about)) };
 }
 
-function identify(id: string, { device, ledger }: DeviceAgent, { contacts }: FromContact): Player {
+function describePlayer(
+  id: string,
+  { device, ledger }: DeviceAgent,
+  { contacts }: FromContact,
+): Player {
   if (id === device.id) return { kind: "self", id };
   if (contacts === undefined) return { kind: ledger.state.member(id)?.kind ?? "unknown", id };
   const contact = contacts[id];
@@ -236,7 +253,8 @@ function identify(id: string, { device, ledger }: DeviceAgent, { contacts }: Fro
 
 /**
  * Calls the handler. Returns `undefined` if the session aborts or expires, or `closing` fires,
- * before the handler answers.
+ * before the handler answers. An invitation that only `undoes` side effects is for an ended
+ * session, so only `closing` cancels it.
  */
 async function askUntilEnd<Answer>(
   { ledger, time }: DeviceAgent,
@@ -247,7 +265,7 @@ async function askUntilEnd<Answer>(
   closing: AbortSignal,
   ask: (asking: Asking) => Awaitable<Answer>,
 ): Promise<{ readonly answer: Answer } | undefined> {
-  const isLate = (): boolean =>
+  const hasSessionFailed = (): boolean =>
     undoes === undefined &&
     ["Aborted", "TimedOut"].includes(ledger.state.session(id)?.status ?? "");
   const expiry = new AbortController();
@@ -259,10 +277,13 @@ async function askUntilEnd<Answer>(
       : undefined;
   const signal = anySignal([closing, expiry.signal]);
   try {
-    const asked = await askWhileWanted({ ledger, signal, isLate }, async (asking) => ({
-      answer: await ask(asking),
-    }));
-    return signal.aborted || isLate() ? undefined : asked;
+    const asked = await askWhileWanted(
+      { ledger, signal, isLate: hasSessionFailed },
+      async (asking) => ({
+        answer: await ask(asking),
+      }),
+    );
+    return signal.aborted || hasSessionFailed() ? undefined : asked;
   } finally {
     cancel?.();
   }

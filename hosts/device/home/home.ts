@@ -98,7 +98,7 @@ export class Home {
    * True if the browser has deleted the folder. That was reported to `onError`, so `close` does not
    * throw for it.
    */
-  #isLost = false;
+  #isFolderDeleted = false;
   #closing: Shutdown | undefined;
 
   private constructor(open: OpenDevice, folderLock: MutexGuard) {
@@ -125,12 +125,12 @@ export class Home {
    *   `InvalidState` if a download fails
    */
   static async open(options: OpenHomeOptions): Promise<Home> {
-    const signal = signalOf(options);
+    const signal = checkedSignal(options);
     const folderLock = await acquireFolderMutex(options, { signal });
     let home: Home | undefined;
-    let refusal: ProtocolError | undefined;
-    let loss: Error | undefined;
-    let onAsked = (): void => void (refusal = takenOver());
+    let takeOverError: ProtocolError | undefined;
+    let folderLoss: Error | undefined;
+    let onTakeOverRequest = (): void => void (takeOverError = takenOver());
     try {
       // Download the encryption code now, since a browser may be offline by the time that it first
       // decrypts.
@@ -140,9 +140,9 @@ export class Home {
       // folder.
       folderLock.setInUse(options.ifOpen !== undefined);
       const open = await openWhenFree(options, {
-        onAsked: () => onAsked(),
+        onAsked: () => onTakeOverRequest(),
         onLoss: (error) => {
-          loss = error;
+          folderLoss = error;
           if (home !== undefined) home.#closeAfterLoss();
         },
         isClosing: () => home !== undefined && home.#closing !== undefined,
@@ -154,15 +154,15 @@ export class Home {
       await open.ready().then(() => open.untilPublished(), options.onError);
       await opened.#status.refresh().catch(() => undefined);
       throwIfCancelled(signal);
-      if (loss !== undefined) throw loss;
-      if (refusal !== undefined) throw refusal;
-      onAsked = () => void handOver(open, () => opened.close()).catch(options.onError);
+      if (folderLoss !== undefined) throw folderLoss;
+      if (takeOverError !== undefined) throw takeOverError;
+      onTakeOverRequest = () => void handOver(open, () => opened.close()).catch(options.onError);
       folderLock.setInUse(true);
       return opened;
     } catch (error) {
       await (home?.close() ?? folderLock.end());
       throwIfCancelled(signal);
-      if (error === refusal && options.ifOpen === "wait") return Home.open(options);
+      if (error === takeOverError && options.ifOpen === "wait") return Home.open(options);
       throw error;
     }
   }
@@ -486,7 +486,7 @@ export class Home {
       () => open.close(),
       this.#folderLock.end,
     ]).catch((error: unknown) => {
-      if (!this.#isLost) throw error;
+      if (!this.#isFolderDeleted) throw error;
     });
     // Set `#closing` before `beginClosing`, whose abort signal can make a handler call `close`
     // again.
@@ -505,11 +505,12 @@ export class Home {
    * device cannot write any more.
    */
   #closeAfterLoss(): void {
-    this.#isLost = true;
+    this.#isFolderDeleted = true;
     this.#folderLock.end();
     void this.close();
   }
 
+  /** Runs an account operation once `ready` resolves, and waits until its writes are on disk. */
   async #callWhenReady<T>(
     ready: Promise<AccountDevice>,
     call: (account: AccountDevice) => Promise<T>,
@@ -522,7 +523,7 @@ export class Home {
  * Validates `ifOpen` and `signal`, and returns the signal. This runs before another tab is asked to
  * close.
  */
-function signalOf({ ifOpen, signal }: OpenHomeOptions): AbortSignal | undefined {
+function checkedSignal({ ifOpen, signal }: OpenHomeOptions): AbortSignal | undefined {
   if (ifOpen === undefined) return undefined;
   const isSignal = signal === undefined || "aborted" in Object(signal);
   if (["wait", "take-over"].includes(ifOpen) && isSignal) return signal;
@@ -533,6 +534,10 @@ function signalOf({ ifOpen, signal }: OpenHomeOptions): AbortSignal | undefined 
   });
 }
 
+/**
+ * Opens the device. With `ifOpen`, it tries again for as long as another process gets the folder
+ * first.
+ */
 async function openWhenFree(options: OpenHomeOptions, listener: DiskListener): Promise<OpenDevice> {
   const { ifOpen } = options;
   for (;;) {
@@ -540,7 +545,7 @@ async function openWhenFree(options: OpenHomeOptions, listener: DiskListener): P
       return await OpenDevice.open(
         { ...options, time: options.time ?? defaultTime() },
         listener,
-        signalOf(options),
+        checkedSignal(options),
       );
     } catch (error) {
       // Try again if another waiting process took the folder first.

@@ -29,8 +29,12 @@ interface StampedFolder {
   readonly marker: string;
 }
 
+/**
+ * Saves the inodes of the folder and its marker file together with the stamp. Does nothing if the
+ * platform reports none.
+ */
 export function recordInodes(target: StampedFolder, stamp: string): void {
-  const inodes = inodesOf(target);
+  const inodes = readInodes(target);
   if (inodes !== undefined)
     writeWhole(target.files, target.home.folder, INODES, utf8ToBytes(inodeRecord(stamp, inodes)));
 }
@@ -64,7 +68,7 @@ interface Inodes {
   readonly marker: Inode;
 }
 
-function inodesOf({ home, marker: name }: StampedFolder): Inodes | undefined {
+function readInodes({ home, marker: name }: StampedFolder): Inodes | undefined {
   const { inode } = home[PLATFORM] ?? { inode: nodeInode };
   const folder = inode?.(home.folder);
   const marker = inode?.(`${home.folder}/${name}`);
@@ -85,7 +89,7 @@ function inodeRecord(stamp: string, { folder, marker }: Inodes): string {
  */
 function hasStampedInodes(target: StampedFolder, stamp: string): boolean {
   const { home, files } = target;
-  const inodes = inodesOf(target);
+  const inodes = readInodes(target);
   // A marker with more than one hard link may have been restored from a hard-link backup.
   if (inodes === undefined || inodes.marker.links > 1n) return false;
   const record = files.list(home.folder).includes(INODES)
@@ -109,7 +113,7 @@ function hasStampedInodes(target: StampedFolder, stamp: string): boolean {
 function wasOverwritten(target: StampedFolder): boolean {
   const { home, files } = target;
   const { inode } = home[PLATFORM] ?? { inode: nodeInode };
-  const stamped = inodesOf(target)?.marker.born ?? 0n;
+  const stamped = readInodes(target)?.marker.born ?? 0n;
   return ["keys", "ledger"]
     .map((name) => `${home.folder}/${name}`)
     .flatMap((folder) =>

@@ -63,7 +63,7 @@ export class DeviceInvitations {
         "a guardian or a removed device cannot invite",
         "Invite from one of the account's devices; a guardian uses recover",
       );
-    return this.#start(options, async ({ id, signingKey, votingKey }, pending) => {
+    return this.#createInvitation(options, async ({ id, signingKey, votingKey }, pending) => {
       const card = { id, signingKey };
       const member = kind === "guardian" ? { ...card, kind } : { ...card, kind, votingKey };
       await this.#approve(member, pending);
@@ -80,6 +80,11 @@ export class DeviceInvitations {
     });
   }
 
+  /**
+   * On a guardian, invites the owner's new device, and starts the recovery once that device has
+   * joined. It checks the request first, so that a hopeless recovery fails before a code is handed
+   * out.
+   */
   async recover(
     lost: readonly string[] | undefined,
     options: InviteOptions,
@@ -109,7 +114,7 @@ export class DeviceInvitations {
         `Name the lost ones among ${voters.map(({ id }) => id).join(", ")}`,
       );
     const add: Record<string, VotingKey> = {};
-    const invitation = await this.#start(options, async (member, pending) => {
+    const invitation = await this.#createInvitation(options, async (member, pending) => {
       await requireRelayRead(open);
       await this.#approve(member, pending);
       await open.account.cancelRecovery();
@@ -143,9 +148,9 @@ export class DeviceInvitations {
   }
 
   /**
-   * Throws if the account has changes that this guardian has not followed, unless `lost` shows that
-   * the recovery deliberately contests them. A recovery from before a removal misses every later
-   * key and secret.
+   * Throws if the account has a membership change that this guardian has not adopted, since a
+   * recovery from before a removal misses every later key and secret. The change is ignored if
+   * `lost` names the devices that made it, as when they were stolen.
    */
   #requireNoMissedChange(lost: readonly string[] | undefined): void {
     // Surviving devices that have made a manual override could not follow a recovery that starts
@@ -199,7 +204,11 @@ export class DeviceInvitations {
     });
   }
 
-  async #start(
+  /**
+   * Creates an invitation code at the relay. `admit` is called for the device that presents the
+   * code, and must make it a member or throw.
+   */
+  async #createInvitation(
     { lifetime = 3 * DAY, signal }: InviteOptions,
     admit: InviteContext["admit"],
   ): Promise<DeviceInvitation> {
@@ -231,6 +240,10 @@ export class DeviceInvitations {
   }
 }
 
+/**
+ * Returns the account's encoded data keys for a member that has just joined, or `undefined` if it
+ * has no vote, as a guardian has none.
+ */
 async function dataKeysFor(open: OpenDevice, id: string): Promise<Uint8Array | undefined> {
   // Hand over no keys if the key file is damaged, which the account reports itself.
   const keys = await partsOf(open.account)

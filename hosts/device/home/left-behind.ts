@@ -1,9 +1,9 @@
 /**
- * Handles a member that has missed a change of membership. The member notices this from an
- * *announcement* at the relay: after each removal, the remaining devices announce a new key for
- * their relay channel. It looks for the change's proof in the latest channel, and tells its user
- * what it is waiting for. A manual override has no proof, so only the member's own user can make it
- * adopt one.
+ * Handles a member that has missed a change of membership. After each removal, the remaining
+ * devices move to a relay channel with a new key, and post an *announcement* (a `ChannelNotice`) of
+ * that key, from which the member learns that it is behind. It looks in the latest channel for the
+ * change's *proof*, such as the votes, and tells its user what it is waiting for. A manual override
+ * has no proof, so only the member's own user can make it adopt one.
  */
 import type { ProtocolError } from "../../../dsl/errors/errors.ts";
 import { lossesIn } from "../../../runtime/membership/loss.ts";
@@ -23,7 +23,7 @@ const GRACE = 10;
  * events to that channel.
  */
 const ANSWER_WAIT = 20;
-const ADOPT =
+const ADOPT_ADVICE =
   "pass the roster of a current member (home.account.agent.ledger.state.roster) to adopt here (in aura device: roster there, and adopt here)";
 
 /**
@@ -38,11 +38,15 @@ export function leftBehindError(open: OpenDevice, ahead: readonly string[]): Pro
   return open.error(
     "InvalidState",
     `${ahead.join(", ") || "the account"} adopted a membership change that this device cannot verify, such as a manual override`,
-    `If the owner confirms it, ${ADOPT}`,
+    `If the owner confirms it, ${ADOPT_ADVICE}`,
     ahead,
   );
 }
 
+/**
+ * Returns the entry for `status().pending` if this device has missed a change, or lacks the latest
+ * channel key.
+ */
 export function pendingMembership(open: OpenDevice): readonly PendingWork[] {
   const error = missedChangeError(open);
   if (error === undefined) return pendingChannelKey(open);
@@ -78,12 +82,12 @@ function pendingChannelKey(open: OpenDevice): readonly PendingWork[] {
 export function watchMembership(open: OpenDevice): void {
   const isStuck = (): boolean =>
     missedChangeError(open) !== undefined ||
-    (isAlone(open) && laterNotice(open) !== undefined && isUnexplained(open));
-  whenLasting(open, GRACE, isStuck, () => open.relay?.accountChannel.readAhead());
+    (isAlone(open) && unadoptedAnnouncement(open) !== undefined && isUnexplained(open));
+  whenConditionPersists(open, GRACE, isStuck, () => open.relay?.accountChannel.readAhead());
   // Report to `onError` on a restored device, whose user may have adopted the change once already
   // and does not expect to do so again.
-  const isDue = (): boolean => open.wasRestored && missedChangeError(open) !== undefined;
-  whenLasting(open, GRACE + ANSWER_WAIT, isDue, () =>
+  const mustReport = (): boolean => open.wasRestored && missedChangeError(open) !== undefined;
+  whenConditionPersists(open, GRACE + ANSWER_WAIT, mustReport, () =>
     open.options.onError(missedChangeError(open)),
   );
 }
@@ -92,7 +96,7 @@ export function watchMembership(open: OpenDevice): void {
  * Calls `act` if the condition holds and still holds `epochs` later, at most once for each
  * constitution.
  */
-function whenLasting(
+function whenConditionPersists(
   open: OpenDevice,
   epochs: number,
   holds: () => boolean,
@@ -113,16 +117,21 @@ function whenLasting(
   });
 }
 
-function laterNotice({ relay }: OpenDevice): ChannelNotice | undefined {
+/**
+ * Returns the latest announcement of a removal that this device has not adopted. Its author is not
+ * verified.
+ */
+function unadoptedAnnouncement({ relay }: OpenDevice): ChannelNotice | undefined {
   return relay?.accountChannel.board.laterNotice();
 }
 
 /**
- * Returns the error to show if an unexplained announcement is credible or has cut this device off.
- * Its advice depends on whether the announcement still lists this device.
+ * Returns the error to show if this device cannot explain an announcement, and either a known voter
+ * made it or the device is cut off from the account. Anything else may be junk from a removed
+ * device. The advice depends on whether the announcement still lists this device.
  */
 function missedChangeError(open: OpenDevice): ProtocolError | undefined {
-  const notice = laterNotice(open);
+  const notice = unadoptedAnnouncement(open);
   if (notice === undefined || !isUnexplained(open)) return undefined;
   const { relay, device, ledger } = open;
   const ahead = devicesAhead(open);
@@ -138,12 +147,12 @@ function missedChangeError(open: OpenDevice): ProtocolError | undefined {
     return open.error(
       "InvalidState",
       `${what}, and the latest key-rotation announcement no longer lists this device`,
-      `If it was removed, join again from a new folder under a new name. If it is still a member, ${ADOPT}`,
+      `If it was removed, join again from a new folder under a new name. If it is still a member, ${ADOPT_ADVICE}`,
     );
   const helpers = [...members].filter((id) => !guardiansOf(ledger).includes(id));
   if (helpers.length === 0 || relay?.client.logs?.() === undefined)
     return open.error("InvalidState", what, todo);
-  const advice = `After a recovery or a loss, bring one of ${helpers.join(", ")} online, and this device catches up. If it does not, and the owner confirms the change, ${ADOPT}`;
+  const advice = `After a recovery or a loss, bring one of ${helpers.join(", ")} online, and this device catches up. If it does not, and the owner confirms the change, ${ADOPT_ADVICE}`;
   return open.error("InvalidState", what, advice, helpers);
 }
 

@@ -1,6 +1,8 @@
 /**
  * `OpenDevice`, the internal state behind a `Home`. It starts the storage, network and account,
- * catches up after a restore, adopts rosters and closes.
+ * adopts rosters, and closes. A device that was restored from a backup is read-only until it has
+ * *caught up*, by reading back the events that it signed since. The folder's *stamp* is the record
+ * by which a restored copy is detected.
  */
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { AccountRoster, SignedEvent, TimeSource } from "../../../runtime/index.ts";
@@ -59,6 +61,7 @@ export class OpenDevice {
    */
   account: AccountDevice;
   relay: RelayConnection | undefined;
+  /** Present while this restored device is catching up, and so may not write. */
   catchUp: CatchUp | undefined;
   isClosed = false;
   /**
@@ -82,7 +85,7 @@ export class OpenDevice {
   readonly #closers: Closers;
   readonly #listeners = new Set<() => void>();
   readonly #openedAt: number;
-  #isNotifying = false;
+  #isNotifyScheduled = false;
 
   private constructor(
     options: HomeOptions,
@@ -188,14 +191,15 @@ export class OpenDevice {
     return () => void this.#listeners.delete(listener);
   }
 
+  /** Schedules one call of the `watch` listeners, in a microtask. */
   notify(): void {
-    if (this.#isNotifying) return;
-    this.#isNotifying = true;
+    if (this.#isNotifyScheduled) return;
+    this.#isNotifyScheduled = true;
     void Promise.resolve().then(() => this.#callListeners());
   }
 
   #callListeners(): void {
-    this.#isNotifying = false;
+    this.#isNotifyScheduled = false;
     for (const listener of this.#listeners) this.reporting(listener);
   }
 
@@ -294,6 +298,10 @@ export class OpenDevice {
     if (this.catchUp !== undefined) throw this.catchUp.error();
   }
 
+  /**
+   * Builds, without throwing, an error that names this device. `missing` lists the devices that the
+   * operation still needs.
+   */
   error(
     code: Exclude<ProtocolError["code"], "Aborted">,
     what: string,
@@ -303,6 +311,7 @@ export class OpenDevice {
     return new ProtocolError({ code, what, todo, missing, where: { device: this.device.id } });
   }
 
+  /** Builds, without throwing, an `Aborted` error that names this device. */
   aborted(
     reason: ProtocolErrorReason,
     what: string,
@@ -325,7 +334,7 @@ export class OpenDevice {
     this.relay?.refresh();
     this.account.reconcile();
     this.notify();
-    await this.#offerSealingKey();
+    await this.#publishSealingKey();
     await this.storage.disk.settle();
   }
 
@@ -378,7 +387,7 @@ export class OpenDevice {
    * Publishes a fresh sealing key. The new event wakes all subscribers to the account, and makes
    * any older copy of this device stop writing.
    */
-  async #offerSealingKey(): Promise<void> {
+  async #publishSealingKey(): Promise<void> {
     if (this.catchUp !== undefined || this.ledger.state.member(this.device.id) === undefined)
       return;
     await drive(offerNext(this));
@@ -415,7 +424,7 @@ export class OpenDevice {
     partsOf(account).dataKeys.onAdd = () => this.notify();
     partsOf(account).hooks.beforeLeaving = async (leaving) => this.beforeLeaving?.(leaving);
     partsOf(account).hooks.unrecordedSwitch = () => unrecordedSwitch(storage);
-    this.#suspend(account);
+    this.#suspendIfCatchingUp(account);
     return account;
   }
 
@@ -427,10 +436,10 @@ export class OpenDevice {
     if (this.catchUp !== undefined) return this.catchUp.received(event);
     if (event.author !== this.device.id || this.isClosed) return;
     this.#startCatchUp();
-    this.#suspend(this.account);
+    this.#suspendIfCatchingUp(this.account);
   }
 
-  #suspend(account: AccountDevice): void {
+  #suspendIfCatchingUp(account: AccountDevice): void {
     const { catchUp } = this;
     if (catchUp !== undefined) account.suspend(catchUp.error());
   }
@@ -442,7 +451,7 @@ export class OpenDevice {
       time: this.time,
       channel: () => this.#channelState(),
       onChange: () => {
-        this.#suspend(this.account);
+        this.#suspendIfCatchingUp(this.account);
         this.notify();
       },
       onDone: () => void this.#finishCatchUp().catch(this.options.onError),
@@ -452,8 +461,9 @@ export class OpenDevice {
   }
 
   /**
-   * Returns true if this restored device predates a recovery after which the others left its relay
-   * channel. It must stop catching up in order to follow that recovery.
+   * Returns true if this restored device's backup predates a recovery, after which the other
+   * members left its relay channel. The device cannot read their new channel, so it must finish
+   * catching up without it in order to follow that recovery.
    */
   isBeforeRecovery(): boolean {
     const { ledger, relay, catchUp } = this;
@@ -468,9 +478,10 @@ export class OpenDevice {
   }
 
   /**
-   * Returns the relay channel's state for catching up. Events that have expired at the relay must
-   * come from a connected member. A sole device or a guardian may meet nobody for a year, so it
-   * continues with only the recovery set.
+   * Returns the relay channel's state as `CatchUp` should see it. If events have expired at the
+   * relay (`incomplete`), a voter waits until another member is connected to supply them. A sole
+   * device or a guardian may meet nobody for a year, so it gets `empty`, and continues with the
+   * records that the relay keeps permanently.
    */
   #channelState(): ChannelState {
     const state = this.relay?.state() ?? "empty";
@@ -503,6 +514,6 @@ export class OpenDevice {
     this.account = this.#startAccount();
     this.relay?.refresh();
     this.notify();
-    await this.#offerSealingKey();
+    await this.#publishSealingKey();
   }
 }

@@ -54,16 +54,18 @@ const REPORT_LIFETIME = 14 * DAY;
 export class Losses {
   readonly #open: OpenDevice;
   /**
-   * The questions put to this device's user as the witness of a loss, by report hash. `#approved`
-   * has the reports that the user confirmed.
+   * The open or answered questions to this device's user as the witness of a loss, by report hash.
+   * Aborting one withdraws it.
    */
-  readonly #questions = new Map<string, AbortController>();
+  readonly #witnessQuestions = new Map<string, AbortController>();
+  /** The hashes of the loss reports that this device's user has confirmed. */
   readonly #approved = new Set<string>();
   /**
    * The calls of `lost` in progress. A call counts as the user's confirmation if the other survivor
    * reports the same device.
    */
   readonly #calls = new Set<{ readonly id: string }>();
+  /** True once this device has reported that it was itself removed as lost. */
   #hasWarned = false;
   #cancelTimer = (): void => undefined;
 
@@ -71,7 +73,7 @@ export class Losses {
     this.#open = open;
     for (const session of [lossReports.session, FORMAT_SESSION])
       open.ledger.subscribe(() => open.notify(), { session });
-    open.watch(() => this.#step());
+    open.watch(() => this.#advanceReports());
     open.notify();
   }
 
@@ -140,11 +142,11 @@ export class Losses {
    * Takes the next action on each loss report. It derives that action from the ledger, so that a
    * removal resumes after a restart.
    */
-  #step(): void {
+  #advanceReports(): void {
     const open = this.#open;
     const losses = open.isClosed ? [] : lossesIn(open.ledger);
     this.#cancelTimer();
-    for (const [report, question] of this.#questions)
+    for (const [report, question] of this.#witnessQuestions)
       if (!losses.some((loss) => loss.report === report && this.#isPending(loss))) question.abort();
     const decided = losses.find(({ outcome }) => outcome !== undefined);
     if (decided !== undefined) return this.#adoptConfirmedLoss(decided);
@@ -176,9 +178,9 @@ export class Losses {
     const next = amendConstitution(on, { remove: [lost] }, (id) => ledger.ends(id));
     if (hasReported || this.#approved.has(report) || [...this.#calls].some(({ id }) => id === lost))
       return this.#sign(loss, next);
-    if (this.#questions.has(report)) return;
+    if (this.#witnessQuestions.has(report)) return;
     const question = new AbortController();
-    this.#questions.set(report, question);
+    this.#witnessQuestions.set(report, question);
     const ask = async (): Promise<void> => {
       const verdict = await askPolicy(
         options.policy,
@@ -211,11 +213,11 @@ export class Losses {
         const isPending = losses.some(
           (each) => each.report === loss.report && this.#isPending(each),
         );
-        const isBound = losses.some(
+        const mustNotSignAgain = losses.some(
           ({ outcome, witness, witnessed, isWithdrawn }) =>
             outcome !== undefined || (witness === id && witnessed !== undefined && !isWithdrawn),
         );
-        return isPending && !isBound
+        return isPending && !mustNotSignAgain
           ? lossSignatures.sign(open, signLoss(loss, next, secret))
           : undefined;
       }, loss.reporter === id)
@@ -248,8 +250,9 @@ export class Losses {
   }
 
   /**
-   * Returns the epoch at which this guardian adopts a confirmed loss. The delay gives the user of a
-   * wrongly removed device time to start a recovery.
+   * Returns the epoch at which this guardian adopts a confirmed loss, or `undefined` until it has
+   * noted on the ledger that it saw the confirmation. The delay gives the user of a wrongly removed
+   * device time to start a recovery.
    */
   #followsAt({ report }: Loss): number | undefined {
     const { ledger, device, options } = this.#open;
@@ -259,6 +262,10 @@ export class Losses {
     return notice && notice.epoch + (recoveryCooldown(options) ?? 2 * DAY);
   }
 
+  /**
+   * Throws if some key has exactly a threshold of shares left, and the device `id` holds one of
+   * them.
+   */
   async #requireSpareShares(id: string): Promise<void> {
     const { keys } = await this.#open.account.status();
     const stranded = keys.filter(
@@ -373,9 +380,13 @@ export class Losses {
       this.#pendingOrConfirmed().filter(({ lost }) => lost === id);
     const report = reports()[0]?.report ?? lossReports.write(open, { on, lost: id }).hash;
     open.notify();
-    const hasMoved = (): boolean => ledger.state.constitution.hash !== on;
-    await open.until(() => hasMoved() || reports().length === 0, REPORT_LIFETIME, signal);
-    if (hasMoved() || reports().some(({ outcome }) => outcome !== undefined)) return;
+    const hasConstitutionChanged = (): boolean => ledger.state.constitution.hash !== on;
+    await open.until(
+      () => hasConstitutionChanged() || reports().length === 0,
+      REPORT_LIFETIME,
+      signal,
+    );
+    if (hasConstitutionChanged() || reports().some(({ outcome }) => outcome !== undefined)) return;
     open.requireOpen();
     const loss = lossesIn(ledger).find((each) => each.report === report);
     for (const each of reports()) lossCancellations.write(open, { report: each.report });

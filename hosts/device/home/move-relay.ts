@@ -78,7 +78,7 @@ class RelayMove {
    */
   async prepare(): Promise<void> {
     await this.#wait(
-      () => this.#hasRead(),
+      () => this.#hasReadRelay(),
       "the current relay is unreachable, so the other devices cannot be told",
       "If it is permanently unavailable, pass the new URL as `relay` to Home.open (aura device open --relay) on each device, and then on each guardian",
     );
@@ -92,15 +92,16 @@ class RelayMove {
   }
 
   /**
-   * Copies the document logs to the new relay. This precedes the announcement, so that an
-   * interrupted move leaves no document behind.
+   * Copies the document logs to the new relay, before the move is announced. If the copy is
+   * incomplete, it notes on the ledger that documents remain at the old relay, so that the devices
+   * fetch them later.
    */
   async copyDocuments(url: string): Promise<void> {
     const open = this.#open;
     const from = this.#relay.place().url;
     if (url === from || this.#relay.client.logs?.() === undefined) return;
     const keys = await availableKeys(open, this.#signal);
-    const isCopied = await this.#connected([from, url], async (source, target, errors) => {
+    const isCopied = await this.#withConnections([from, url], async (source, target, errors) => {
       const old = source.logs?.();
       const next = target.logs?.();
       if (old === undefined || next === undefined) return false;
@@ -112,12 +113,13 @@ class RelayMove {
           (error: unknown) => errors.push(error),
         )
         .finally(() => open.notify());
-      const isOver = (): boolean => copy.isWhole !== undefined || target.logs?.() === undefined;
-      while (!isOver()) {
+      const hasCopyEnded = (): boolean =>
+        copy.isWhole !== undefined || target.logs?.() === undefined;
+      while (!hasCopyEnded()) {
         if (errors.length > 0) throw errors[0];
         const { steps } = copy;
         await this.#wait(
-          () => isOver() || errors.length > 0 || copy.steps > steps,
+          () => hasCopyEnded() || errors.length > 0 || copy.steps > steps,
           "the new relay did not confirm the move, or the current one did not deliver the documents",
           "Check that both are running, and call moveRelay again",
         );
@@ -137,15 +139,15 @@ class RelayMove {
     const { accountChannel } = relay;
     const { moves } = accountChannel;
     const { arrival, departure } = moves.announce(from, url, this.#open.time.epoch());
-    await this.#store(url, moves.channel, arrival, "new");
+    await this.#appendAndConfirm(url, moves.channel, arrival, "new");
     if (url !== from) {
       // Record the move even if the relay does not confirm the announcement, which may still take
       // effect.
-      await this.#store(from, moves.channel, departure, "current").finally(() => {
+      await this.#appendAndConfirm(from, moves.channel, departure, "current").finally(() => {
         if (!this.#open.isClosed) moveNotes.write(this.#open, { epoch: this.#open.time.epoch() });
       });
-      // Leave the membership votes at the old relay, whose mailbox nobody will refill. They go
-      // second so that they cannot use up the quota before the announcement.
+      // Also post the membership votes at the old relay, where no device will post events again.
+      // They follow the announcement, so that they cannot use up the quota that it needs.
       accountChannel.board.postMembership();
     }
     // Stop waiting if the documents have filled the new relay's quota. That is reported to
@@ -154,24 +156,24 @@ class RelayMove {
     await this.#wait(
       () =>
         relay.place().url === url &&
-        this.#hasRead() &&
+        this.#hasReadRelay() &&
         (relay.accountChannel.storedSets.isComplete || isFull()),
       "the move was announced, but the new relay stopped answering or another change came first",
       "Call moveRelay again",
     );
-    let isRetired = false;
+    let isOldMailboxRetired = false;
     relay.accountChannel.mailboxes.retireAutomerge().then(
-      () => (isRetired = true),
+      () => (isOldMailboxRetired = true),
       () => undefined,
     );
     await this.#wait(
-      () => isRetired || isFull(),
+      () => isOldMailboxRetired || isFull(),
       "the account has moved, but the new relay stopped answering",
       "Call moveRelay again",
     );
   }
 
-  #hasRead(): boolean {
+  #hasReadRelay(): boolean {
     return !["disconnected", "loading"].includes(this.#relay.accountChannel.state);
   }
 
@@ -179,15 +181,20 @@ class RelayMove {
    * Appends a message at a relay, and confirms it by reading it back on a second connection,
    * because an Automerge sync server acknowledges nothing.
    */
-  async #store(url: string, channel: string, message: Uint8Array, which: string): Promise<void> {
+  async #appendAndConfirm(
+    url: string,
+    channel: string,
+    message: Uint8Array,
+    relayLabel: string,
+  ): Promise<void> {
     const seen: Uint8Array[] = [];
     const isStored = (): boolean => seen.some((each) => equalBytes(each, message));
-    await this.#connected([url, url], async (writer, reader, errors) => {
+    await this.#withConnections([url, url], async (writer, reader, errors) => {
       reader.log(channel).read((messages) => seen.push(...messages));
       writer.log(channel).append(message);
       await this.#wait(
         () => isStored() || errors.length > 0,
-        `the ${which} relay did not confirm the move`,
+        `the ${relayLabel} relay did not confirm the move`,
         "Check that it is running, and call moveRelay again",
       );
       if (!isStored()) throw errors[0];
@@ -198,7 +205,7 @@ class RelayMove {
    * Runs `work` with a new connection to each of the two URLs, and an array that collects the
    * connections' errors.
    */
-  async #connected<Result>(
+  async #withConnections<Result>(
     [one, other]: readonly [string, string],
     work: (one: NegotiatedClient, other: NegotiatedClient, errors: unknown[]) => Promise<Result>,
   ): Promise<Result> {
@@ -213,6 +220,10 @@ class RelayMove {
     }
   }
 
+  /**
+   * Waits for the condition. Throws `Timeout`, with `what` and `todo` as its message, after
+   * `STEP_WAIT`. Also throws if the call is cancelled or the device closes.
+   */
   async #wait(condition: () => boolean, what: string, todo: string): Promise<void> {
     const open = this.#open;
     const deadline = open.time.epoch() + STEP_WAIT;

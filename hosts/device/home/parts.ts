@@ -22,7 +22,7 @@ import { CHANNEL_KEY_BYTES } from "../transport/place.ts";
 import { DeviceNetwork } from "../network/network.ts";
 import { connectRelay } from "../network/relay.ts";
 import type { RelayConnection } from "../network/relay.ts";
-import { readAccount, saveAccount, storeOf, upgradeAccount } from "./folder.ts";
+import { readAccount, saveAccount, openKeyStore, upgradeAccount } from "./folder.ts";
 import type { AccountRecord } from "./folder.ts";
 import type { HomeOptions } from "./options.ts";
 import { closeTimeoutMs } from "./options.ts";
@@ -110,7 +110,7 @@ export async function openStorage(
   const disk = await openDisk(folder, onError, { ifOpen, signal, ...listener });
   closers.unshift(disk.close);
   const { files } = disk;
-  const store = storeOf(options, files);
+  const store = openKeyStore(options, files);
   let account = readAccount(store, folder);
   const { id, roster } = account;
   const device = keptDevice(store, id, random);

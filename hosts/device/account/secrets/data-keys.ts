@@ -1,6 +1,9 @@
 /**
- * This device's data keys, the symmetric keys that encrypt the account's data. They are stored
- * locally as well as on the ledger, because removing a device can retract its records.
+ * This device's data keys, the symmetric keys that encrypt the account's data. Each is *announced*
+ * in a `NewDataKey` note, and *escrowed*: encrypted to a threshold key that guardians can recover.
+ * A data key is *current* until a device is removed or that threshold key is replaced.
+ * The keys are stored locally as well as on the ledger, because removing a device can retract its
+ * records.
  */
 import { labelled, toHex } from "../../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../../runtime/value/cbor.ts";
@@ -39,6 +42,10 @@ interface Handover {
 }
 
 const announcements = list(record({ id: text(), generation: text() }));
+/**
+ * Encodes all data keys, and the announcements of the current ones, for a device that this one has
+ * invited.
+ */
 const handover = record<Handover>({ keys: list(bytes(32)), current: announcements });
 
 const INTERIM = "interim ";
@@ -61,10 +68,10 @@ export class DataKeys {
   readonly #context: AccountContext;
   #keys: readonly DataKey[] | undefined;
   /**
-   * The announcements of current keys that the inviter handed over. They count until the ledger has
-   * some.
+   * The announcements of current keys that the inviter handed over. They stand in for the ledger's
+   * until it announces a key of the current generation.
    */
-  #handed: Handover["current"] = [];
+  #inviterAnnouncements: Handover["current"] = [];
 
   constructor(context: AccountContext) {
     this.#context = context;
@@ -78,13 +85,14 @@ export class DataKeys {
     const handed =
       file &&
       (await loadValues(erasable, HANDED_FILE, storedHanded, damaged).catch(() => undefined));
-    this.#handed = handed?.current ?? [];
+    this.#inviterAnnouncements = handed?.current ?? [];
     return (this.#keys ??= file?.keys.map(withKeyId) ?? []);
   }
 
   /**
-   * Returns the ids of the data keys that neither a removed device nor the thief of a replaced key
-   * can know.
+   * Returns the ids of the data keys that may encrypt new data: those generated since the last
+   * removal, except any that were escrowed to a replaced threshold key. That exception applies only
+   * once `rotationBlockers` is empty.
    */
   currentIds(kind: KeyKind = "regular"): readonly string[] {
     const exposed = this.rotationBlockers().length > 0 ? [] : this.#idsEscrowedToReplacedKey(kind);
@@ -117,16 +125,16 @@ export class DataKeys {
 
   /** Returns the ids of the data keys that a remaining device generated after the last removal. */
   #idsSinceLastRemoval(kind: KeyKind): readonly string[] {
-    const current = this.#generation(kind);
+    const current = this.#generationLabel(kind);
     const idsIn = (all: Handover["current"]): readonly string[] =>
       all.filter(({ generation }) => generation === current).map(({ id }) => id);
     const ids = idsIn(readRecords(this.#context, "NewDataKey").filter((one) => one.isByVoter));
-    return ids.length > 0 ? ids : idsIn(this.#handed);
+    return ids.length > 0 ? ids : idsIn(this.#inviterAnnouncements);
   }
 
   async handover(): Promise<Uint8Array> {
     const keys = (await this.all()).map(({ key }) => key);
-    const generation = this.#generation("regular");
+    const generation = this.#generationLabel("regular");
     return encode({ keys, current: this.currentIds().map((id) => ({ id, generation })) });
   }
 
@@ -138,11 +146,15 @@ export class DataKeys {
     return among(this.currentIds()) ?? among(this.currentIds("interim"));
   }
 
+  /** Generates a data key, stores it, and announces it on the ledger. */
   async generate(kind: KeyKind): Promise<DataKey> {
-    const made = withKeyId(this.#context.device.random(32));
-    await this.add(made.id, made.key);
-    writeRecord(this.#context, "NewDataKey", { id: made.id, generation: this.#generation(kind) });
-    return made;
+    const generated = withKeyId(this.#context.device.random(32));
+    await this.add(generated.id, generated.key);
+    writeRecord(this.#context, "NewDataKey", {
+      id: generated.id,
+      generation: this.#generationLabel(kind),
+    });
+    return generated;
   }
 
   /** Stores a data key, unless it is already stored or does not hash to `id`. */
@@ -163,7 +175,7 @@ export class DataKeys {
    * Returns a label for the set of devices removed so far. A data key that was announced under
    * another label predates a removal, so a removed device may know it.
    */
-  #generation(kind: KeyKind): string {
+  #generationLabel(kind: KeyKind): string {
     const { former } = this.#context.ledger.state.constitution;
     const removed = former.filter((one) => one.kind === "device").map(({ id }) => id);
     const hash = toHex(labelled("aura/data-key/generation/v1", ...removed.toSorted()));

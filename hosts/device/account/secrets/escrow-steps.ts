@@ -23,7 +23,10 @@ import type { Escrow } from "./escrow.ts";
 import { recipientKeys, sealTo, unseal } from "./recipients.ts";
 import { readRecords, secretNotes, writeRecord } from "../secret-records.ts";
 
-/** One piece of local work. Running it records its result, so that it is not returned again. */
+/**
+ * One piece of local work, such as publishing an escrow. Running it records its result, so that
+ * `EscrowSteps` does not return it again.
+ */
 export type Step = () => Awaitable<unknown>;
 
 const escrows = secretNotes.EscrowedDataKey;
@@ -37,11 +40,13 @@ export function isRecoverableWith(context: KeyContext, dataKeyId: string): boole
   const { ledger, packages, recoverySet } = context;
   const held = ledger.state.constitution.keys.flatMap(({ keyset }) => packages.held(keyset) ?? []);
   const current = held.filter((shared) => packages.isOfCurrentKey(shared));
-  const own = recoverySet.trusted(escrows).filter(({ payload }) => payload.id === dataKeyId);
+  const escrowsOfKey = recoverySet
+    .trusted(escrows)
+    .filter(({ payload }) => payload.id === dataKeyId);
   // A recovery restores every current key that the guardians hold. If they hold only replaced keys,
   // it restores one of those, so check all of them.
   return (current.length > 0 ? current : held).every(({ groupKey }) =>
-    own.some(({ payload }) => equalBytes(payload.groupKey, groupKey)),
+    escrowsOfKey.some(({ payload }) => equalBytes(payload.groupKey, groupKey)),
   );
 }
 
@@ -58,12 +63,12 @@ export class EscrowSteps {
    */
   readonly #expected = new Map<string, Escrow>();
   /** Caches whether each escrow's proof is valid, by the hash of its note. */
-  readonly #wellFormed = new Map<string, boolean>();
+  readonly #proofValidity = new Map<string, boolean>();
   /**
    * Identifies the sets of decryption shares that have already been combined, so that a failed set
    * is not tried again.
    */
-  readonly #tried = new Set<string>();
+  readonly #triedShareSets = new Set<string>();
 
   constructor(context: KeyContext, keys: DataKeys) {
     this.#context = context;
@@ -106,9 +111,9 @@ export class EscrowSteps {
       const escrow = getOrMake(this.#expected, id + toHex(groupKey), () =>
         createEscrow(id, key, groupKey),
       );
-      const isSame = (other: Escrow): boolean =>
+      const isExpectedEscrow = (other: Escrow): boolean =>
         other.id === id && ESCROW_FIELDS.every((field) => equalBytes(other[field], escrow[field]));
-      return published.some(isSame)
+      return published.some(isExpectedEscrow)
         ? []
         : [() => writeRecord(this.#context, "EscrowedDataKey", escrow)];
     });
@@ -127,7 +132,10 @@ export class EscrowSteps {
     for (const { note } of keptNotes(ledger, escrows)) {
       const escrow = note.payload;
       const share = held.has(escrow.id) ? undefined : await this.#shareFor(escrow);
-      if (share !== undefined && getOrMake(this.#wellFormed, note.hash, () => isWellFormed(escrow)))
+      if (
+        share !== undefined &&
+        getOrMake(this.#proofValidity, note.hash, () => isWellFormed(escrow))
+      )
         steps.push(...this.#stepsToOpen(escrow, share));
     }
     return steps;
@@ -175,9 +183,9 @@ export class EscrowSteps {
           values.push({ identifier: memberNumber(publicPackage, author), element });
       }
       await this.#keys.add(escrow.id, openEscrow(escrow, values, threshold));
-      this.#tried.add(attempt);
+      this.#triedShareSets.add(attempt);
     };
-    if (received.length + 1 >= threshold && !this.#tried.has(attempt)) return [combine];
+    if (received.length + 1 >= threshold && !this.#triedShareSets.has(attempt)) return [combine];
     return [...recipientKeys(context)]
       .filter(
         ([id]) =>

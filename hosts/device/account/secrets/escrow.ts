@@ -1,4 +1,8 @@
-/** Threshold hashed ElGamal: one device escrows a data key to a group key, and `threshold` shares open it. */
+/**
+ * Encrypts a data key (a symmetric key of the account) so that a recovery can restore it. The
+ * result is an *escrow*, in threshold hashed ElGamal: one device encrypts to a threshold key's
+ * public key, the *group key*, and `threshold` share holders decrypt together.
+ */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { combine } from "../../../../protocols/evaluation.ts";
 import type { PartialValue } from "../../../../protocols/evaluation.ts";
@@ -26,7 +30,7 @@ export function createEscrow(id: string, key: Uint8Array, groupKey: Uint8Array):
   const ephemeral = times(baseElement, factor);
   const secret = hkdf(times(groupKey, factor), LABEL, ephemeral, 32);
   const escrow = { id, groupKey, ephemeral, sealed: sealAtRest(key, secret, groupKey, random) };
-  return { ...escrow, proof: proveFactor(factor, statementOf(escrow), random) };
+  return { ...escrow, proof: proveFactor(factor, proofStatement(escrow), random) };
 }
 
 /**
@@ -35,7 +39,7 @@ export function createEscrow(id: string, key: Uint8Array, groupKey: Uint8Array):
  * approval.
  */
 export function isWellFormed(escrow: Escrow): boolean {
-  return provesFactor(statementOf(escrow), escrow.proof);
+  return provesFactor(proofStatement(escrow), escrow.proof);
 }
 
 /** Computes this device's partial decryption of an escrow. Check `isWellFormed` first. */
@@ -61,6 +65,11 @@ export function openEscrow(
   }
 }
 
-function statementOf({ id, groupKey, ephemeral, sealed }: Omit<Escrow, "proof">): FactorStatement {
+function proofStatement({
+  id,
+  groupKey,
+  ephemeral,
+  sealed,
+}: Omit<Escrow, "proof">): FactorStatement {
   return { base: baseElement, product: ephemeral, occasion: labelled(LABEL, id, groupKey, sealed) };
 }

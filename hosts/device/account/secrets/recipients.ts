@@ -19,7 +19,7 @@ export function recipientKeys(context: AccountContext): ReadonlyMap<string, Uint
 }
 
 export async function publishRecipientKey(context: AccountContext): Promise<void> {
-  writeRecord(context, "RecipientKey", { key: await sealingKeyOf(secretOf(context)) });
+  writeRecord(context, "RecipientKey", { key: await sealingKeyOf(recipientSecret(context)) });
 }
 
 /**
@@ -37,20 +37,24 @@ export async function sealTo(
   return (await sealing.catch(ignoreInvalid)) ?? new Uint8Array();
 }
 
+/**
+ * Decrypts the output of `sealTo` with this device's key. Returns `undefined` if the ciphertext is
+ * invalid, or was made for another `subject`.
+ */
 export function unseal(
   context: AccountContext,
   subject: string,
   sealed: Uint8Array,
 ): Promise<Uint8Array | undefined> {
   const aad = lengthPrefixed(context.ledger.account, subject);
-  return open(secretOf(context), { info, aad, sealed }).catch(ignoreInvalid);
+  return open(recipientSecret(context), { info, aad, sealed }).catch(ignoreInvalid);
 }
 
 /**
  * Derives this device's HPKE secret from its signing key, so that every backup of the device has
  * it.
  */
-function secretOf({ device }: AccountContext): Uint8Array {
+function recipientSecret({ device }: AccountContext): Uint8Array {
   return hkdf(device.signing.secretKey, "aura/recipient-key/v1", device.id, 32);
 }
 

@@ -15,6 +15,7 @@ export const ABANDON_AFTER_BYTES: number = 1024 * 1024;
 
 interface Upload {
   readonly contents: Uint8Array[];
+  /** The value of `Assembly`'s byte offset after this upload's latest piece. */
   lastAt: number;
 }
 
@@ -31,11 +32,18 @@ export class Assembly {
     return this.#uploads.size === 0;
   }
 
+  /**
+   * Returns true if the upload with this `uploadKey` has begun, and is neither complete nor
+   * abandoned.
+   */
   isOpen(upload: string): boolean {
     return this.#uploads.has(upload);
   }
 
-  /** Adds the next piece of the log. Returns the upload's bytes if this piece completes it. */
+  /**
+   * Adds the next piece of the log. Returns the upload's bytes if this piece completes it. A piece
+   * that is out of order or cannot be decompressed discards its upload.
+   */
   add(piece: Piece): Uint8Array | undefined {
     const name = uploadKey(piece);
     const upload = this.#uploads.get(name) ?? { contents: [], lastAt: 0 };

@@ -1,7 +1,8 @@
 /**
- * Decides whose messages are valid at the current read position in a document log. A removed device
- * keeps the log's key and can still post to it, so the remaining devices post a *fence*, a marker
- * that names the removed device. Its messages count only before that fence.
+ * Decides whose messages are valid at the current read position in a document log, the relay's list
+ * of document changes under one data key. A removed device keeps that key and can still post to the
+ * log, so the remaining devices post a *fence*, a marker that names the removed device. Its
+ * messages count only before that fence.
  */
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
 import type { Constitution } from "../../../../runtime/index.ts";
@@ -15,12 +16,17 @@ import type { LogPosition } from "./journal.ts";
 export interface AuthorsOptions {
   readonly open: OpenDevice;
   readonly key: DataKey;
+  /**
+   * The saved read position, with the fences seen so far. Without one, the log is read from its
+   * start.
+   */
   readonly position: LogPosition | undefined;
   /** Returns true if no device will ever post this removed device's fence in this log. */
   readonly lacksFence?: (id: string) => boolean;
   /**
-   * Returns true if the relay may have lost everything before the given device's fence. That fence
-   * is then not remembered, since it says nothing about a log that is later restored.
+   * Returns true if the relay may have lost its database before this removed device's fence was
+   * posted. The fence is then not saved: if the old log is restored later, the device's honest
+   * messages in it must still count.
    */
   readonly isBlank?: (id: string) => boolean;
 }
@@ -46,43 +52,53 @@ export class LogAuthors {
   readonly #options: AuthorsOptions;
   readonly #isFence: (message: Uint8Array) => boolean;
   /** The devices whose fence precedes the current read position. */
-  readonly #passed: Set<string>;
+  readonly #fencedBeforeCursor: Set<string>;
   /**
    * The devices whose fence was seen in an earlier read of the log, perhaps before the relay's
    * database was replaced.
    */
-  #remembered: readonly string[];
+  #fencedInEarlierRead: readonly string[];
   /**
    * The hash of the constitution under which a message had an unknown author. After a change of
    * membership, that author may be known.
    */
-  #unknownAuthorAt: string | undefined;
+  #constitutionAtUnknownAuthor: string | undefined;
 
   constructor(options: AuthorsOptions) {
     const { cursor = "", fenced = [] } = options.position ?? {};
     this.#options = options;
     this.#isFence = fenceTest(options.key);
-    this.#remembered = fenced;
-    this.#passed = new Set(cursor === "" ? [] : fenced);
+    this.#fencedInEarlierRead = fenced;
+    this.#fencedBeforeCursor = new Set(cursor === "" ? [] : fenced);
   }
 
-  /** The devices whose fences are to be saved with the read position. */
+  /** The ids of the devices whose fences have been seen, to be saved with the read position. */
   get fenced(): readonly string[] {
-    const added = [...this.#passed].filter((id) => !this.#remembered.includes(id));
-    return [...this.#remembered, ...added.filter((id) => this.#options.isBlank?.(id) !== true)];
+    const added = [...this.#fencedBeforeCursor].filter(
+      (id) => !this.#fencedInEarlierRead.includes(id),
+    );
+    return [
+      ...this.#fencedInEarlierRead,
+      ...added.filter((id) => this.#options.isBlank?.(id) !== true),
+    ];
   }
 
-  /** True if a later read can resume from this position with only the saved `fenced` list. */
+  /**
+   * True if a later read can resume here from the saved `fenced` list alone. That requires the list
+   * to be exactly the fences before this position, and no message to have been skipped for an
+   * unknown author.
+   */
   get canResume(): boolean {
     const { fenced } = this;
-    const isSame =
-      fenced.length === this.#passed.size && fenced.every((id) => this.#passed.has(id));
-    return isSame && this.#unknownAuthorAt === undefined;
+    const matchesCursor =
+      fenced.length === this.#fencedBeforeCursor.size &&
+      fenced.every((id) => this.#fencedBeforeCursor.has(id));
+    return matchesCursor && this.#constitutionAtUnknownAuthor === undefined;
   }
 
   /** True if a fence precedes the read position. An unknown author may then be a removed device. */
   get isBehindFence(): boolean {
-    return this.#passed.size > 0;
+    return this.#fencedBeforeCursor.size > 0;
   }
 
   /**
@@ -90,10 +106,15 @@ export class LogAuthors {
    * the log again may accept it.
    */
   get mayKnowSkippedAuthor(): boolean {
-    return (this.#unknownAuthorAt ?? this.#constitution.hash) !== this.#constitution.hash;
+    return (
+      (this.#constitutionAtUnknownAuthor ?? this.#constitution.hash) !== this.#constitution.hash
+    );
   }
 
-  /** True if a fence names this device, and the wait for the removal's votes is over. */
+  /**
+   * True if a fence names this device, so that it has apparently been removed, and reading is not
+   * paused for the removal's votes.
+   */
   get shutsOutDevice(): boolean {
     return this.#hasSeenFence(this.#options.open.device.id) && !this.isPaused;
   }
@@ -104,7 +125,7 @@ export class LogAuthors {
    */
   get isPaused(): boolean {
     if (this.#options.open.time.epoch() >= this.pausedUntil) return false;
-    return this.#constitution.voters.some(({ id }) => this.#passed.has(id));
+    return this.#constitution.voters.some(({ id }) => this.#fencedBeforeCursor.has(id));
   }
 
   /** Records the devices that a fence names. Returns false if the message is not a fence. */
@@ -117,7 +138,7 @@ export class LogAuthors {
       for (let at = TAG_BYTES; at < message.length; at += TAG_BYTES) {
         if (!equalBytes(message.subarray(at, at + TAG_BYTES), tag)) continue;
         if (!this.#hasSeenFence(id)) this.pausedUntil = open.time.epoch() + VOTES_WAIT;
-        this.#passed.add(id);
+        this.#fencedBeforeCursor.add(id);
       }
     }
     return true;
@@ -137,24 +158,35 @@ export class LogAuthors {
     if (voter !== undefined) return isSignedBy(voter.signingKey) ? "counts" : "ignored";
     const removed = former.find(({ id }) => id === author);
     if (removed === undefined && !this.isBehindFence) {
-      this.#unknownAuthorAt = hash;
+      this.#constitutionAtUnknownAuthor = hash;
       return "unverified";
     }
-    if (removed?.kind !== "device" || this.#passed.has(author) || !isSignedBy(removed.signingKey))
+    if (
+      removed?.kind !== "device" ||
+      this.#fencedBeforeCursor.has(author) ||
+      !isSignedBy(removed.signingKey)
+    )
       return "ignored";
-    const mayBeLate = this.#hasSeenFence(author) || this.#options.lacksFence?.(author) === true;
-    return mayBeLate || isRetired(this.#options.open, this.#options.key) ? "unverified" : "counts";
+    const mayFollowRemoval =
+      this.#hasSeenFence(author) || this.#options.lacksFence?.(author) === true;
+    return mayFollowRemoval || isRetired(this.#options.open, this.#options.key)
+      ? "unverified"
+      : "counts";
   }
 
   /** Resets the state for reading the log again from its start. */
   restart(): void {
-    this.#remembered = this.fenced;
-    this.#passed.clear();
+    this.#fencedInEarlierRead = this.fenced;
+    this.#fencedBeforeCursor.clear();
     this.forgetStrangers();
   }
 
+  /**
+   * Forgets that a message had an unknown author, so that a change of members causes no second
+   * read.
+   */
   forgetStrangers(): void {
-    this.#unknownAuthorAt = undefined;
+    this.#constitutionAtUnknownAuthor = undefined;
   }
 
   get #constitution(): Constitution {
@@ -162,6 +194,6 @@ export class LogAuthors {
   }
 
   #hasSeenFence(id: string): boolean {
-    return this.#passed.has(id) || this.#remembered.includes(id);
+    return this.#fencedBeforeCursor.has(id) || this.#fencedInEarlierRead.includes(id);
   }
 }

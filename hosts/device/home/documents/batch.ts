@@ -1,4 +1,7 @@
-/** The contents of one upload to a document log: a batch of document parts. */
+/**
+ * The contents of one upload to a document log, the relay's list of an account's document changes.
+ * A *batch* is a list of *parts*, each a chunk of one document's Automerge changes.
+ */
 import { fits, integer, list, optional, record } from "../../../../runtime/schema.ts";
 import { documentPart } from "./part.ts";
 import type { DocumentPart } from "./part.ts";
@@ -7,16 +10,17 @@ import { tryDecoding } from "./sealed.ts";
 export interface Batch {
   readonly parts: readonly DocumentPart[];
   /**
-   * The log's size in bytes after a truncation. The author announces it because readers that were
-   * already past the deleted part do not notice.
+   * The log's size in bytes after the author has deleted its start. Readers that were already past
+   * the deleted messages would not otherwise notice that the log has shrunk.
    */
   readonly remaining?: number | undefined;
 }
 
 /**
- * A value of `remaining` which says that the author is rewriting the log in place until its next
- * batch with `remaining`, so other devices hold back. If the author runs version 0.3, documents may
- * be missing from the log meanwhile. Version 0.2 ignores it.
+ * A special value of `remaining`, which announces that the author is rewriting the log in place to
+ * free quota. Other devices post nothing until the author's next batch with `remaining`. If the
+ * author runs version 0.3, documents may be missing from the log meanwhile. Version 0.2 ignores
+ * this value.
  */
 export const EVICTING: number = Number.MAX_SAFE_INTEGER;
 

@@ -1,6 +1,7 @@
 /**
- * Copies the document logs to another relay message by message, so that each log stays under its
- * data key and its fences (removal markers) keep their positions.
+ * Copies an account's document logs, one for each data key, to another relay. It copies the
+ * encrypted messages one by one, which preserves their order. That matters because a *fence*, the
+ * marker of a device's removal, invalidates only that device's later messages.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { sha256, toHex } from "../../../../runtime/crypto/hash.ts";
@@ -9,7 +10,7 @@ import type { DataKey } from "../../account/secrets/data-keys.ts";
 import { documentChannel, fenceTest } from "./fences.ts";
 import { readToEnd } from "./read-to-end.ts";
 
-interface Copying {
+interface CopyOptions {
   readonly keys: readonly DataKey[];
   readonly from: LogClient;
   readonly to: LogClient;
@@ -20,7 +21,7 @@ interface Copying {
  * Copies the log of each data key. If the new relay's quota is too small, it deletes the partial
  * copy to leave space for the account's own messages, and returns false.
  */
-export async function copyLogs({ keys, from, to, onProgress }: Copying): Promise<boolean> {
+export async function copyLogs({ keys, from, to, onProgress }: CopyOptions): Promise<boolean> {
   const read = async (logs: LogClient, channel: string): Promise<readonly Uint8Array[]> =>
     (await readToEnd(logs, channel, onProgress)).flatMap(({ messages }) => messages);
   const created: string[] = [];
@@ -32,9 +33,9 @@ export async function copyLogs({ keys, from, to, onProgress }: Copying): Promise
       if (messages.length === 0) continue;
       // Skip messages that the target already has. The two URLs may lead to the same relay, and an
       // earlier call may have copied some.
-      const held = new Set((await read(to, channel)).map(nameOf));
-      if (held.size === 0) created.push(channel);
-      for (const message of messages.filter((one) => !held.has(nameOf(one)))) {
+      const hashesAtTarget = new Set((await read(to, channel)).map(messageHash));
+      if (hashesAtTarget.size === 0) created.push(channel);
+      for (const message of messages.filter((one) => !hashesAtTarget.has(messageHash(one)))) {
         await to.append(channel, message, isFence(message) ? "permanent" : "until-truncated");
         onProgress();
       }
@@ -48,6 +49,6 @@ export async function copyLogs({ keys, from, to, onProgress }: Copying): Promise
   }
 }
 
-function nameOf(message: Uint8Array): string {
+function messageHash(message: Uint8Array): string {
   return toHex(sha256(message));
 }

@@ -21,7 +21,11 @@ import { uncopiedRelays } from "./uncopied-relays.ts";
 
 /** Epochs for which an edit must stay unsent before it appears in the account's status. */
 const SHOW_AFTER = 2;
-const PREVIOUS = "previous relay";
+/**
+ * The subject of the pending entry for documents that may remain at a relay that the account has
+ * left.
+ */
+const PREVIOUS_RELAY = "previous relay";
 
 interface SyncStatus {
   readonly pending: readonly PendingWork[];
@@ -43,20 +47,29 @@ export class DocumentCustody {
   readonly #open: OpenDevice;
   #sync: DocumentSync | undefined;
   #syncStatus: SyncStatus = { pending: [], isAtRisk: false };
-  #isUnreadable = false;
+  /** True once syncing has failed to start, so that `#tryStarting` does not try again. */
+  #hasFailedToStart = false;
+  /** The epoch from which the unsent changes appear in the status. Absent if there are none. */
   #showAt: number | undefined;
 
   constructor(open: OpenDevice) {
     this.#open = open;
   }
 
+  /**
+   * Returns the documents' pending work. Documents that were left at a previous relay count as
+   * pending and at risk.
+   */
   status(): SyncStatus {
     const sync = this.#sync;
     const { pending, isAtRisk } = this.#syncStatus;
     const isUncopied = uncopiedRelays(this.#open).length > 0;
     if (!isUncopied || pending.length > 0) return { pending, isAtRisk: isAtRisk || isUncopied };
     const waitingFor = sync?.keys.holders ?? voterIds(this.#open);
-    return { pending: [{ kind: "documents", subject: PREVIOUS, waitingFor }], isAtRisk: true };
+    return {
+      pending: [{ kind: "documents", subject: PREVIOUS_RELAY, waitingFor }],
+      isAtRisk: true,
+    };
   }
 
   /**
@@ -66,20 +79,20 @@ export class DocumentCustody {
   watch(): void {
     const open = this.#open;
     const { disk } = open.storage;
-    const look = (): void => {
+    const startIfRelaysToRead = (): void => {
       if (this.#sync !== undefined || open.isClosed || !voterIds(open).includes(open.device.id))
         return;
       if (relaysToRead(open).length > 0) this.#tryStarting();
     };
     postFences(open);
     open.beforeLeaving = (leaving) => this.beforeLeaving(leaving);
-    open.watch(look);
+    open.watch(startIfRelaysToRead);
     const stop = open.ledger.subscribe(
       (event) => secretNotes.UncopiedRelay.matches(event) && open.notify(),
       { session: SECRETS_SESSION },
     );
     open.onClose(async () => stop());
-    look();
+    startIfRelaysToRead();
     if (hasJournal(disk.files, open.options.folder)) this.#tryStarting();
   }
 
@@ -104,12 +117,12 @@ export class DocumentCustody {
     if (sync === undefined) return;
     await sync.editors?.collect();
     const refusal = sync.stepNow();
-    const isStuck = (): boolean =>
+    const cannotSend = (): boolean =>
       refusal() !== undefined ||
       (!sync.keys.isComplete && !sync.keys.isAwaited && sync.library.unsent().length === 0);
-    if (!(await sync.whileProgressing(() => sync.hasRead || isStuck(), { signal }))) return;
+    if (!(await sync.whileProgressing(() => sync.hasRead || cannotSend(), { signal }))) return;
     const isSent = sync.sentCheck();
-    await sync.whileProgressing(() => isSent() || isStuck(), { signal });
+    await sync.whileProgressing(() => isSent() || cannotSend(), { signal });
   }
 
   /**
@@ -133,14 +146,18 @@ export class DocumentCustody {
     }
   }
 
+  /**
+   * Waits until all changes are sent, or syncing is blocked altogether. Throws if the call is
+   * cancelled, the device closes, or the relay refuses the changes for lack of quota.
+   */
   async #requireSent(sync: DocumentSync, signal: AbortSignal | undefined): Promise<void> {
     const open = this.#open;
     const refusal = sync.stepNow();
-    const isOver = (): boolean =>
+    const mayStopWaiting = (): boolean =>
       sync.library.unsent().length === 0 ||
       (sync.obstacles.error ?? refusal()) !== undefined ||
       sync.isClosed;
-    await waitUntil(isOver, { watch: sync.steps.watch, signal });
+    await waitUntil(mayStopWaiting, { watch: sync.steps.watch, signal });
     open.requireOpen();
     if (signal?.aborted === true)
       throw open.aborted("Cancelled", "the call was cancelled", "This device is still a member");
@@ -160,11 +177,13 @@ export class DocumentCustody {
    */
   #tryStarting(): void {
     try {
-      if (!this.#isUnreadable) this.start();
+      if (!this.#hasFailedToStart) this.start();
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#isUnreadable = true;
-      this.#publish([{ kind: "documents", subject: "sync", waitingFor: [], error: error.message }]);
+      this.#hasFailedToStart = true;
+      this.#setStatus([
+        { kind: "documents", subject: "sync", waitingFor: [], error: error.message },
+      ]);
     }
   }
 
@@ -175,33 +194,33 @@ export class DocumentCustody {
   #updateStatus(sync: DocumentSync): void {
     const { library, logs, former, keys, obstacles, error } = sync;
     if (sync.isClosed) return;
-    if (!obstacles.isDevice) return this.#publish([]);
+    if (!obstacles.isDevice) return this.#setStatus([]);
     const now = this.#open.time.epoch();
     const hasUnsent = library.unsent().length > 0;
-    const hasNoLogs = !obstacles.mayRead && library.documents.size > 0;
+    const cannotReadLogs = !obstacles.mayRead && library.documents.size > 0;
     const isEvicting = logs.current?.isEvictedByOther === true;
-    const isAtRisk = isEvicting || (hasUnsent && logs.mayHaveLost) || hasNoLogs;
+    const isAtRisk = isEvicting || (hasUnsent && logs.mayHaveLost) || cannotReadLogs;
     this.#showAt = hasUnsent ? (this.#showAt ?? now + SHOW_AFTER) : undefined;
-    const isLate = now >= (this.#showAt ?? Infinity);
-    if (hasUnsent && !isLate) sync.alarm.set(this.#showAt);
-    const isUnanswered =
+    const isUnsentTooLong = now >= (this.#showAt ?? Infinity);
+    if (hasUnsent && !isUnsentTooLong) sync.alarm.set(this.#showAt);
+    const isFormerRelaySilent =
       former.isUnanswered && (sync.editors !== undefined || library.documents.size > 0);
     const isShown =
       isAtRisk ||
-      isUnanswered ||
+      isFormerRelaySilent ||
       sync.hasSkipped ||
-      isLate ||
+      isUnsentTooLong ||
       (obstacles.mayRead && error !== undefined);
     const work = {
       kind: "documents",
-      subject: hasUnsent ? "unsent changes" : former.isUnanswered ? PREVIOUS : "sync",
+      subject: hasUnsent ? "unsent changes" : former.isUnanswered ? PREVIOUS_RELAY : "sync",
       waitingFor: keys.holders,
       ...present({ error: error?.message }),
     };
-    this.#publish(isShown ? [work] : [], isAtRisk);
+    this.#setStatus(isShown ? [work] : [], isAtRisk);
   }
 
-  #publish(pending: readonly PendingWork[], isAtRisk: boolean = false): void {
+  #setStatus(pending: readonly PendingWork[], isAtRisk: boolean = false): void {
     const before = JSON.stringify(this.#syncStatus);
     this.#syncStatus = { pending, isAtRisk };
     if (JSON.stringify(this.#syncStatus) !== before) this.#open.activity.notify();

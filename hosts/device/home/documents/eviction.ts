@@ -1,10 +1,12 @@
 /**
  * Frees quota at the relay by rewriting the document logs in place (an *eviction*), when there is
- * no space for a second copy. A log is handled one *segment* at a time, a page of messages that the
- * relay can delete. The segment's changes are posted again at the end of the current log, using the
- * relay's *headroom* (a small allowance above the quota), and only then is the segment deleted. No
- * change is ever missing from the relay, so an eviction can stop at any point, and any device can
- * restart it.
+ * no space for a second copy. Each data key has a log, and only the *current* key's log is written
+ * to.
+ *
+ * A log is handled one *segment* at a time, a page of messages that the relay can delete. The
+ * segment's changes are posted again at the end of the current log, using the relay's *headroom* (a
+ * small allowance above the quota), and only then is the segment deleted. No change is ever missing
+ * from the relay, so an eviction can stop at any point, and any device can restart it.
  */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
@@ -24,7 +26,11 @@ interface EvictionOptions {
   readonly library: DocumentLibrary;
   /** The log of the current data key, to which the changes are posted again. */
   readonly current: DocumentLog;
+  /** The logs of the other data keys. */
   readonly old: readonly DocumentLog[];
+  /**
+   * Returns false once the eviction must stop, because the current log has been closed or replaced.
+   */
   readonly mayContinue: () => boolean;
   /**
    * Returns true if a recovery would obtain the current log's data key. Until then, older logs must
@@ -35,18 +41,19 @@ interface EvictionOptions {
 
 export class Eviction {
   readonly #options: EvictionOptions;
-  readonly #interruptions: number;
+  /** The current log's count of reconnections and gaps when the eviction began. */
+  readonly #interruptionsAtStart: number;
   /**
    * For each document id, its parts (chunks of changes) in the segments not yet deleted, in log
    * order, each with the log that holds it.
    */
-  readonly #remaining = new Map<string, Map<Part, DocumentLog>>();
-  readonly #posted = new Set<Part>();
-  #isKeyKept = false;
+  readonly #partsAtRelay = new Map<string, Map<Part, DocumentLog>>();
+  readonly #repostedParts = new Set<Part>();
+  #isKeyRecoverable = false;
 
   constructor(options: EvictionOptions) {
     this.#options = options;
-    this.#interruptions = options.current.interruptions;
+    this.#interruptionsAtStart = options.current.interruptions;
   }
 
   /** Rewrites the logs. Returns true if it has rewritten all of them. */
@@ -70,7 +77,7 @@ export class Eviction {
       indexes.set(log, [...log.segments]);
       for (const upload of new Set(log.segments.flatMap(({ uploads }) => [...uploads])))
         for (const { id, part } of upload.counts ? upload.parts : [])
-          getOrMake(this.#remaining, id, () => new Map()).set(part, log);
+          getOrMake(this.#partsAtRelay, id, () => new Map()).set(part, log);
     }
     const tombstones = [...this.#options.library.documents.keys()]
       .filter((id) => this.#isRemoved(id))
@@ -78,12 +85,13 @@ export class Eviction {
     // A tombstone marks a document as removed. Post them all again first, so that the segments with
     // the old ones can be erased. A relay without headroom may refuse them until space has been
     // freed, so they are tried again at the end.
-    const hasTombstones = await this.#postAll(tombstones);
-    for (const [log, segments] of indexes) await this.#eraseWaste(log, segments, hasTombstones);
+    const areTombstonesPosted = await this.#postAll(tombstones);
+    for (const [log, segments] of indexes)
+      await this.#eraseWaste(log, segments, areTombstonesPosted);
     for (const [log, segments] of indexes)
       for (const segment of segments)
         if (!(await this.#repostAndDelete(log, segment))) return false;
-    return hasTombstones || this.#postAll(tombstones);
+    return areTombstonesPosted || this.#postAll(tombstones);
   }
 
   /**
@@ -93,11 +101,13 @@ export class Eviction {
   async #eraseWaste(
     log: DocumentLog,
     segments: readonly Segment[],
-    hasTombstones: boolean,
+    areTombstonesPosted: boolean,
   ): Promise<void> {
     const isWaste = ({ isOpen, parts }: Upload): boolean =>
       (!isOpen || log !== this.#options.current) &&
-      parts.every(({ id, part }) => this.#isRemoved(id) && (hasTombstones || !isTombstone(part)));
+      parts.every(
+        ({ id, part }) => this.#isRemoved(id) && (areTombstonesPosted || !isTombstone(part)),
+      );
     // Never erase the last segment, since readers' cursors point into it.
     for (const [at, { cursor, uploads }] of segments.slice(0, -1).entries())
       if ([...uploads].every(isWaste) && this.#mayDelete(log))
@@ -110,17 +120,18 @@ export class Eviction {
    */
   async #repostAndDelete(log: DocumentLog, segment: Segment): Promise<boolean> {
     const { current, isKeyKept } = this.#options;
-    const held = partsIn(segment).filter(({ id }) => !this.#isRemoved(id));
+    const liveParts = partsIn(segment).filter(({ id }) => !this.#isRemoved(id));
     if (log === current && [...segment.uploads].some(({ isOpen }) => isOpen)) return false;
-    if (log !== current && held.length > 0 && !(this.#isKeyKept ||= isKeyKept())) return false;
+    if (log !== current && liveParts.length > 0 && !(this.#isKeyRecoverable ||= isKeyKept()))
+      return false;
     const heads = new Map<string, string[]>();
-    for (const { id, part } of held) {
-      this.#remaining.get(id)?.delete(part);
+    for (const { id, part } of liveParts) {
+      this.#partsAtRelay.get(id)?.delete(part);
       getOrMake(heads, id, () => []).push(...part.heads);
     }
     const due = [...heads].flatMap(([id, hashes]) => this.#partsToRepost(log, id, hashes));
     if (!(await this.#postAll(due)) || !this.#mayDelete(log)) return false;
-    for (const { part } of due) this.#posted.add(part);
+    for (const { part } of due) this.#repostedParts.add(part);
     await log.truncate(segment.cursor);
     log.segments?.shift();
     log.bytes = Math.max(0, log.bytes - segment.bytes);
@@ -134,19 +145,22 @@ export class Eviction {
   #partsToRepost(log: DocumentLog, id: string, heads: readonly string[]): readonly DocumentPart[] {
     const { library, current } = this.#options;
     const { parts = [], detached = [] } = library.documents.get(id) ?? {};
-    const later = new Set<string>();
+    const hashesInLaterSegments = new Set<string>();
     // Count copies only in this log and the current one. Another device may be deleting the other
     // old logs in a different order.
-    for (const [part, place] of this.#remaining.get(id) ?? [])
-      if ([log, current].includes(place) && (part.isWhole || includesAll(later, part.base)))
-        for (const hash of [...part.heads, ...part.base]) later.add(hash);
-    const copied = new Set(partsUpTo(parts, later));
-    const places = heads.map((hash) => parts.findIndex((part) => part.heads.includes(hash)));
+    for (const [part, holdingLog] of this.#partsAtRelay.get(id) ?? [])
+      if (
+        [log, current].includes(holdingLog) &&
+        (part.isWhole || includesAll(hashesInLaterSegments, part.base))
+      )
+        for (const hash of [...part.heads, ...part.base]) hashesInLaterSegments.add(hash);
+    const copied = new Set(partsUpTo(parts, hashesInLaterSegments));
+    const partIndexes = heads.map((hash) => parts.findIndex((part) => part.heads.includes(hash)));
     // Parts are stored in dependency order, so a prefix suffices. A head that no part lists may be
     // inside any part, so then take all.
-    const count = places.includes(-1) ? parts.length : Math.max(...places) + 1;
+    const count = partIndexes.includes(-1) ? parts.length : Math.max(...partIndexes) + 1;
     return [...parts.slice(0, count), ...detached]
-      .filter((part) => !copied.has(part) && !this.#posted.has(part))
+      .filter((part) => !copied.has(part) && !this.#repostedParts.has(part))
       .map((part) => ({ id, part }));
   }
 
@@ -161,7 +175,9 @@ export class Eviction {
    */
   #mayDelete(log: DocumentLog): boolean {
     const { current, mayContinue } = this.#options;
-    return mayContinue() && current.interruptions === this.#interruptions && log.isFullyApplied;
+    return (
+      mayContinue() && current.interruptions === this.#interruptionsAtStart && log.isFullyApplied
+    );
   }
 
   async #postAll(all: readonly DocumentPart[]): Promise<boolean> {

@@ -1,9 +1,9 @@
 /**
- * Fences, the markers in a document log after which a removed device's messages do not count. They
- * are needed because that device keeps the old data keys and can still post to their logs, while
- * its earlier changes must stay valid.
- *
- * `Home` posts fences itself, because the device that carries out a removal need not have a `Repo`.
+ * Posts *fences*, the markers in a document log after which a removed device's messages do not
+ * count. The relay has one such log for each of the account's data keys. A removed device keeps the
+ * old keys and can still post to their logs, while its earlier changes must stay valid.
+ * `Home` posts fences itself, because the device that carries out a removal need not have an
+ * automerge-repo `Repo`.
  */
 import { equalBytes, joinBytes, toHex } from "../../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
@@ -45,7 +45,7 @@ export function fenceTest(key: DataKey): (message: Uint8Array) => boolean {
  */
 export function postFences(open: OpenDevice): void {
   const posted = new Set<string>();
-  let followed: LogClient | undefined;
+  let watchedClient: LogClient | undefined;
   let cancelRetry: (() => void) | undefined;
   const post = async (): Promise<void> => {
     const { former } = open.ledger.state.constitution;
@@ -53,16 +53,16 @@ export function postFences(open: OpenDevice): void {
     const keys = partsOf(open.account).dataKeys;
     const logs = open.relay?.client.logs?.();
     if (removed.length === 0 || open.isClosed || logs?.isConnected() !== true) return;
-    if (logs !== followed) {
-      followed = logs;
+    if (logs !== watchedClient) {
+      watchedClient = logs;
       posted.clear();
       logs.onConnect(() => {
         posted.clear();
         run();
       });
     }
-    const isNew = ({ id }: DataKey): boolean => !posted.has(id + removed.join());
-    for (const key of (await keys.all()).filter(isNew)) {
+    const lacksLatestFence = ({ id }: DataKey): boolean => !posted.has(id + removed.join());
+    for (const key of (await keys.all()).filter(lacksLatestFence)) {
       posted.add(key.id + removed.join());
       if ([...keys.currentIds(), ...keys.currentIds("interim")].includes(key.id)) continue;
       const fence = joinBytes(["", ...removed.toSorted()].map((id) => fenceTag(key, id)));

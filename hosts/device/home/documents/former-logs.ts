@@ -1,7 +1,7 @@
 /**
- * Reads the documents at the relays that the account has left. `moveRelay` copies them first, but
- * it may lack a key or the space, and another device may post meanwhile. `Home.open` with a new
- * `relay` and version 0.2 copy nothing.
+ * Reads the documents at the relays that the account has left. `moveRelay` normally copies them to
+ * the new relay, but it may lack a key or the space, and another device may post meanwhile. Nothing
+ * is copied if the relay was changed through `Home.open`, or by version 0.2.
  */
 import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
@@ -11,6 +11,10 @@ import type { VisitOptions } from "./former-visit.ts";
 import type { DocumentLog } from "./log.ts";
 import { adoptUncopied, noteFetched, uncopiedRelays } from "./uncopied-relays.ts";
 
+/**
+ * Returns the former relays whose documents remain to be read: those that a ledger note names as
+ * not copied, which have an `id`, and those on this device's own list.
+ */
 export function relaysToRead(open: OpenDevice): readonly FormerVisit["relay"][] {
   const uncopied = uncopiedRelays(open);
   const left = open.storage.formerRelays.except(open.relay?.place().url);
@@ -37,6 +41,7 @@ export class FormerLogs {
     return this.#all.flatMap(({ relay, all }) => (relay.isCopied ? [] : all));
   }
 
+  /** True while the device should wait for some former relay's documents. */
   get isReading(): boolean {
     return this.#all.some(({ isReading }) => isReading);
   }
@@ -49,6 +54,7 @@ export class FormerLogs {
     return this.#all.some(({ relay, isSilent }) => isSilent && !relay.isCopied);
   }
 
+  /** The error to show while a relay that the ledger names as not copied does not answer. */
   get error(): ProtocolError | undefined {
     if (!this.#all.some(({ relay, isSilent }) => isSilent && relay.id !== undefined))
       return undefined;
@@ -60,15 +66,16 @@ export class FormerLogs {
   }
 
   /**
-   * Starts and ends visits to match the relays that remain to be read, and updates each. Returns
-   * true if any `FormerVisit.update` does.
+   * Opens and closes connections to match the relays that remain to be read, and reads the pages
+   * that have arrived. Returns true if that added changes to the local documents.
+   * @param mayRead true if the membership is up to date, so that authors can be checked
    */
   update(mayRead: boolean): boolean {
     const due = relaysToRead(this.#options.open);
     for (const visit of this.#all)
-      if (!due.map(nameOf).includes(nameOf(visit.relay))) void this.#end(visit);
+      if (!due.map(visitKey).includes(visitKey(visit.relay))) void this.#end(visit);
     for (const relay of due)
-      getOrMake(this.#visits, nameOf(relay), () => new FormerVisit(relay, this.#options));
+      getOrMake(this.#visits, visitKey(relay), () => new FormerVisit(relay, this.#options));
     return this.#all.filter((visit) => visit.update(mayRead)).length > 0;
   }
 
@@ -105,11 +112,11 @@ export class FormerLogs {
   }
 
   #end(visit: FormerVisit): Promise<void> {
-    this.#visits.delete(nameOf(visit.relay));
+    this.#visits.delete(visitKey(visit.relay));
     return visit.close();
   }
 }
 
-function nameOf({ id, url }: FormerVisit["relay"]): string {
+function visitKey({ id, url }: FormerVisit["relay"]): string {
   return id ?? url;
 }

@@ -25,8 +25,10 @@ const GONE_AFTER = 30 * 86_400;
 
 export interface VisitOptions {
   readonly open: OpenDevice;
+  /** The device's local copy of the documents, to which the fetched changes are added. */
   readonly library: DocumentLibrary;
   readonly keys: KeyRing;
+  /** Schedules a call of `update`, at once or in the given epoch. */
   readonly wake: (epoch?: number) => void;
   readonly onPage: () => void;
 }
@@ -46,12 +48,12 @@ export class FormerVisit {
   readonly #connecting: Promise<unknown>;
   #client: NegotiatedClient | undefined;
   #hasAnswered = false;
-  #heardAt: number;
+  #lastHeardAt: number;
   /**
    * The epoch since which the account's current relay has been connected. Earlier silence may only
    * mean that this device was offline.
    */
-  #onlineAt = Infinity;
+  #onlineSince = Infinity;
   readonly #stop: (() => void) | undefined;
 
   constructor(relay: FormerVisit["relay"], options: VisitOptions) {
@@ -60,8 +62,8 @@ export class FormerVisit {
     this.relay = relay;
     this.#options = options;
     this.#positions = library.positions.logs;
-    this.#heardAt = open.time.epoch();
-    this.#stop = open.relay?.client.logs?.()?.onConnect(() => void (this.#onlineAt = Infinity));
+    this.#lastHeardAt = open.time.epoch();
+    this.#stop = open.relay?.client.logs?.()?.onConnect(() => void (this.#onlineSince = Infinity));
     this.#connecting = open.connectTo(relay.url, ignore).then((client) => {
       this.#client = client;
       client.onFallback?.(() => wake());
@@ -69,6 +71,7 @@ export class FormerVisit {
     }, ignore);
   }
 
+  /** The relay's document logs, one for each data key that this device has. */
   get all(): readonly DocumentLog[] {
     return [...this.#logs.values()];
   }
@@ -82,6 +85,10 @@ export class FormerVisit {
     return this.#client.logs?.() === undefined || this.all.every(({ isCurrent }) => isCurrent);
   }
 
+  /**
+   * True if logs remain unread and the relay has sent nothing for `FIRST_PAGE_WAIT` or
+   * `NEXT_PAGE_WAIT`. It may still come back.
+   */
   get isSilent(): boolean {
     return !this.isAtEnd && this.#now >= this.#silentAt;
   }
@@ -92,10 +99,16 @@ export class FormerVisit {
    * uncopied documents.
    */
   get isReading(): boolean {
-    const isNew = this.#now < this.relay.leftAt + FIRST_PAGE_WAIT || this.relay.id !== undefined;
-    return (isNew || this.#client?.isConnected() === true) && !this.isAtEnd && !this.isSilent;
+    const isAwaitedUnconnected =
+      this.#now < this.relay.leftAt + FIRST_PAGE_WAIT || this.relay.id !== undefined;
+    return (
+      (isAwaitedUnconnected || this.#client?.isConnected() === true) &&
+      !this.isAtEnd &&
+      !this.isSilent
+    );
   }
 
+  /** True if logs remain unread and the relay counts as gone for good: see `LAST_WAIT`. */
   get isGone(): boolean {
     return !this.isAtEnd && this.#now >= this.#goneAt;
   }
@@ -108,7 +121,7 @@ export class FormerVisit {
     const { library, wake } = this.#options;
     let isAdded = false;
     this.#openLogs();
-    if (mayRead) this.#onlineAt = Math.min(this.#onlineAt, this.#now);
+    if (mayRead) this.#onlineSince = Math.min(this.#onlineSince, this.#now);
     for (const log of mayRead ? this.all : [])
       log.read({ onPart: (one) => void (isAdded = !!library.add(one, "relay") || isAdded) });
     for (const epoch of [this.#silentAt, this.#goneAt]) if (epoch > this.#now) wake(epoch);
@@ -127,19 +140,25 @@ export class FormerVisit {
   }
 
   get #silentAt(): number {
-    return this.#heardAt + (this.#hasAnswered ? NEXT_PAGE_WAIT : FIRST_PAGE_WAIT);
+    return this.#lastHeardAt + (this.#hasAnswered ? NEXT_PAGE_WAIT : FIRST_PAGE_WAIT);
   }
 
   get #goneAt(): number {
-    return Math.max(this.#heardAt, this.#onlineAt, this.relay.leftAt + GONE_AFTER) + LAST_WAIT;
+    return (
+      Math.max(this.#lastHeardAt, this.#onlineSince, this.relay.leftAt + GONE_AFTER) + LAST_WAIT
+    );
   }
 
+  /**
+   * Opens the log of each data key that has none open yet, and reopens those that must be read
+   * again.
+   */
   #openLogs(): void {
     const { open, keys, wake } = this.#options;
     const logs = this.#client?.logs?.();
     if (logs === undefined) return;
     const onPage = (): void => {
-      this.#heardAt = this.#now;
+      this.#lastHeardAt = this.#now;
       this.#hasAnswered = true;
       this.#options.onPage();
     };
@@ -149,7 +168,7 @@ export class FormerVisit {
       const position = this.#positions[key.id];
       if (before?.needsRereading === false) continue;
       before?.close();
-      this.#heardAt = this.#now;
+      this.#lastHeardAt = this.#now;
       this.#logs.set(
         key.id,
         new DocumentLog({ open, key, logs, position, wake, onPage, lacksFence }),

@@ -9,8 +9,8 @@ import { advance, headsOf, includesAll, isTombstone, partsUpTo, sizeOf } from ".
 import type { Part } from "./part.ts";
 
 /**
- * Thresholds for requesting a snapshot. Automerge keeps all history, so a snapshot saves little
- * over a few changes, or over large ones.
+ * Thresholds for asking the application's Automerge `Repo` for a snapshot. Automerge keeps all
+ * history, so a snapshot saves little over a few changes, or over large ones.
  */
 const MIN_CHANGES = 64;
 const MAX_MEAN_CHANGE_BYTES = 32 * 1024;
@@ -26,8 +26,12 @@ const MAX_UNCONFIRMED = 256;
 export class PartHistory {
   /** The document's parts in dependency order. */
   parts: Part[] = [];
-  /** Parts whose base is missing, or is hidden inside a snapshot. Only Automerge can tell which. */
+  /**
+   * Parts that cannot be placed in `parts`, because this history does not know their base. That
+   * base is either missing or inside a snapshot, and only Automerge can tell which.
+   */
   detached: Part[] = [];
+  /** The estimated size of `parts` in bytes. */
   size = 0;
   #heads = new Set<string>();
   /**
@@ -35,13 +39,16 @@ export class PartHistory {
    * is unknown until something names it.
    */
   #known = new Set<string>();
-  #changes = 0;
+  /** The number of individually encoded changes in `parts`, which a snapshot would compress. */
+  #changeCount = 0;
   readonly #posted = new Set<Part>();
   /** Hashes of the changes that the relay has, together with all their ancestors. */
   #atRelay = new Set<string>();
   /** Parts that were read from the relay before their base, and so do not count as posted yet. */
-  #unconfirmed: Part[] = [];
-  #snapshot: Part | undefined;
+  #awaitingBaseAtRelay: Part[] = [];
+  /** The snapshot that `offer` has received and `dueSnapshot` has not returned yet. */
+  #offeredSnapshot: Part | undefined;
+  /** The value of `#changeCount` when a snapshot was last requested. */
   #changesAtRequest = 0;
 
   get heads(): readonly string[] {
@@ -79,6 +86,10 @@ export class PartHistory {
     return !this.hasUnsent || includesAll(this.#atRelay, changes);
   }
 
+  /**
+   * Returns true if this history is known to contain all these changes. False does not prove that
+   * one is absent.
+   */
   knows(changes: readonly string[]): boolean {
     return includesAll(this.#known, changes);
   }
@@ -111,7 +122,7 @@ export class PartHistory {
 
   /** Records that the relay's current log has this part. */
   confirm(part: Part): void {
-    this.#unconfirmed = [...this.#unconfirmed.slice(-MAX_UNCONFIRMED), part];
+    this.#awaitingBaseAtRelay = [...this.#awaitingBaseAtRelay.slice(-MAX_UNCONFIRMED), part];
     this.#confirmWaiting();
   }
 
@@ -119,7 +130,7 @@ export class PartHistory {
   setPosted(heads: readonly string[]): void {
     this.#posted.clear();
     this.#atRelay = new Set(heads);
-    this.#unconfirmed = [];
+    this.#awaitingBaseAtRelay = [];
     this.#markPosted();
   }
 
@@ -130,6 +141,7 @@ export class PartHistory {
     return { ...merged(parts), heads: this.heads, base: this.postedHeads, isWhole: false };
   }
 
+  /** Returns all of `parts` merged into one part that needs no base. */
   whole(): Part {
     const { parts, heads } = this;
     return { ...merged(parts), heads, base: recentHashes(parts, heads), isWhole: true };
@@ -140,40 +152,46 @@ export class PartHistory {
    * after their number has doubled.
    */
   get needsSnapshot(): boolean {
-    if (this.#snapshot !== undefined || this.#changes < 2 * this.#changesAtRequest + MIN_CHANGES)
+    if (
+      this.#offeredSnapshot !== undefined ||
+      this.#changeCount < 2 * this.#changesAtRequest + MIN_CHANGES
+    )
       return false;
-    const saved = sizeOf(this.parts.slice(0, 1).filter(({ changes }) => changes === 0));
-    const added = this.size - saved;
-    const mayShrink = added < this.#changes * MAX_MEAN_CHANGE_BYTES || this.#hasCopies();
-    return (mayShrink && added >= Math.max(saved, MIN_BYTES)) || this.parts.length >= MAX_PARTS;
+    const snapshotSize = sizeOf(this.parts.slice(0, 1).filter(({ changes }) => changes === 0));
+    const added = this.size - snapshotSize;
+    const mayShrink =
+      added < this.#changeCount * MAX_MEAN_CHANGE_BYTES || this.#hasSecondWholePart();
+    return (
+      (mayShrink && added >= Math.max(snapshotSize, MIN_BYTES)) || this.parts.length >= MAX_PARTS
+    );
   }
 
   noteSnapshotRequest(): void {
-    this.#changesAtRequest = this.#changes;
+    this.#changesAtRequest = this.#changeCount;
   }
 
   /** Holds a snapshot, whose heads this history knows, until `dueSnapshot` returns it. */
   offer(snapshot: Part): void {
-    this.#snapshot = snapshot;
+    this.#offeredSnapshot = snapshot;
   }
 
   /**
-   * Returns the snapshot to apply now, if any. It is held back while it would turn a small pending
-   * upload into a large one.
+   * Returns the snapshot to apply now, if any. A snapshot that covers unsent changes would have to
+   * be uploaded in full, so it is held back while those changes are smaller than it.
    */
   dueSnapshot(): Part | undefined {
-    const snapshot = this.#snapshot;
+    const snapshot = this.#offeredSnapshot;
     // Automerge 2 provides no snapshots. Joining the parts into one at least bounds the cost of
     // each edit.
     if (snapshot === undefined)
       return this.parts.length >= 2 * MAX_PARTS && !this.hasUnsent ? this.whole() : undefined;
     const unsent = this.#coveredBy(snapshot).filter((part) => !this.#posted.has(part));
     if (unsent.length > 0 && sizeOf(unsent) < snapshot.data.length) return undefined;
-    this.#snapshot = undefined;
+    this.#offeredSnapshot = undefined;
     return snapshot;
   }
 
-  #hasCopies(): boolean {
+  #hasSecondWholePart(): boolean {
     return this.parts.slice(1).some(({ isWhole }) => isWhole);
   }
 
@@ -193,7 +211,7 @@ export class PartHistory {
     this.parts.push(part);
     this.size += sizeOf([part]);
     // Count a second whole copy of the document as enough changes to trigger a snapshot.
-    this.#changes += part.changes + (part.isWhole && this.parts.length > 1 ? MIN_CHANGES : 0);
+    this.#changeCount += part.changes + (part.isWhole && this.parts.length > 1 ? MIN_CHANGES : 0);
     advance(this.#heads, part);
     for (const hash of [...part.heads, ...part.base]) this.#known.add(hash);
     if (includesAll(this.#atRelay, part.heads)) this.#markPosted();
@@ -215,7 +233,7 @@ export class PartHistory {
     const base = [...new Set([...anchors.slice(0, RECENT_HASHES), ...recent])];
     this.parts = [];
     this.size = 0;
-    this.#changes = 0;
+    this.#changeCount = 0;
     this.#changesAtRequest = 0;
     this.#heads = new Set();
     this.#known = new Set();
@@ -223,9 +241,9 @@ export class PartHistory {
     for (const part of [{ ...whole, base }, ...rest]) this.#append(part);
     if (this.isRemoved) {
       this.detached = [];
-      this.#unconfirmed = [];
+      this.#awaitingBaseAtRelay = [];
     }
-    this.#snapshot = undefined;
+    this.#offeredSnapshot = undefined;
     this.#posted.clear();
     this.#atRelay = new Set([...atRelay].filter((hash) => this.#known.has(hash)));
     this.#markPosted();
@@ -250,11 +268,11 @@ export class PartHistory {
    */
   #confirmWaiting(): void {
     for (;;) {
-      const next = this.#unconfirmed.find(
+      const next = this.#awaitingBaseAtRelay.find(
         ({ isWhole, base }) => isWhole || includesAll(this.#atRelay, base),
       );
       if (next === undefined) return;
-      this.#unconfirmed = this.#unconfirmed.filter((part) => part !== next);
+      this.#awaitingBaseAtRelay = this.#awaitingBaseAtRelay.filter((part) => part !== next);
       for (const hash of [...next.heads, ...next.base]) this.#atRelay.add(hash);
       this.#markPosted();
     }

@@ -1,6 +1,7 @@
 /**
- * The append-only file in which a device stores its documents: a sequence of length-prefixed,
- * encrypted records.
+ * The file in which a device stores its documents, and how far it has read the relay's *logs* of
+ * document changes (one for each data key). It is a sequence of length-prefixed, encrypted records,
+ * which grows by appending and is occasionally replaced as a whole.
  */
 import { joinBytes, lengthPrefixed, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
@@ -46,23 +47,29 @@ export interface Positions {
 }
 
 export interface JournalRecord {
-  /** The document parts added since the previous record, in the order in which to apply them. */
+  /**
+   * The parts (chunks of a document's Automerge changes) added since the previous record, in the
+   * order in which to apply them.
+   */
   readonly added: readonly AddedPart[];
   /**
-   * For each document where they have changed, the heads that the relay's current log has up to the
-   * cursor.
+   * By document id, the latest changes that the relay is known to have. A document is listed only
+   * if they may have changed since the previous record.
    */
   readonly posted: Readonly<Record<string, readonly string[]>>;
   readonly positions?: Positions | undefined;
 }
 
 export interface AddedPart {
+  /**
+   * The part's source: the application's Automerge `Repo` on this device, or a log at the relay.
+   */
   readonly from: "repo" | "relay";
   readonly document: DocumentPart;
 }
 
 const FILE = "documents";
-const SEALED = utf8ToBytes("AURV\x01");
+const SEALED_MAGIC = utf8ToBytes("AURV\x01");
 const AAD = utf8ToBytes("aura/documents/journal/v1");
 
 const logPosition = record<LogPosition>({
@@ -122,7 +129,7 @@ export class DocumentJournal {
     let at = 0;
     while (at + 4 <= file.length) {
       const end = at + 4 + view.getUint32(at);
-      const one = this.#open(file.subarray(at + 4, end));
+      const one = this.#decryptRecord(file.subarray(at + 4, end));
       read.push(one);
       // After a bad record, search for the next one, since its length prefix may be damaged too.
       at = one === undefined ? nextRecord(file, at + 1) : end;
@@ -141,7 +148,7 @@ export class DocumentJournal {
    * @throws ProtocolError `Storage`
    */
   append(added: JournalRecord): void {
-    const bytes = this.#seal(added);
+    const bytes = this.#encryptRecord(added);
     const before = this.size ?? 0;
     this.#write(before + bytes.length, () => this.#file.append(bytes));
   }
@@ -151,7 +158,7 @@ export class DocumentJournal {
    * @throws ProtocolError `Storage`
    */
   replace(records: readonly JournalRecord[]): void {
-    const bytes = joinBytes(records.map((one) => this.#seal(one)));
+    const bytes = joinBytes(records.map((one) => this.#encryptRecord(one)));
     this.#write(bytes.length, () => this.#file.replace(bytes));
   }
 
@@ -161,13 +168,13 @@ export class DocumentJournal {
     this.size = size;
   }
 
-  #seal({ added, posted, positions }: JournalRecord): Uint8Array {
+  #encryptRecord({ added, posted, positions }: JournalRecord): Uint8Array {
     const fields = { version: FORMAT, added, posted };
     const plain = encode(positions === undefined ? fields : { ...fields, positions });
     return lengthPrefixed(sealAtRest(plain, this.#key, AAD, this.#device.random));
   }
 
-  #open(sealed: Uint8Array): JournalRecord | undefined {
+  #decryptRecord(sealed: Uint8Array): JournalRecord | undefined {
     refuseNewerSealed(this.path, sealed);
     const value = tryDecoding(tryOpening(sealed, this.#key, AAD));
     refuseNewer(this.path, value);
@@ -181,10 +188,11 @@ export class DocumentJournal {
  */
 function nextRecord(file: Uint8Array, from: number): number {
   for (let at = from; at < file.length; at += 1)
-    if (SEALED.every((byte, offset) => file[at + 4 + offset] === byte)) return at;
+    if (SEALED_MAGIC.every((byte, offset) => file[at + 4 + offset] === byte)) return at;
   return file.length;
 }
 
+/** Returns true if an intact record follows an unreadable one, which a crash cannot cause. */
 function hasHole(records: readonly (JournalRecord | undefined)[]): boolean {
   const first = records.indexOf(undefined);
   return first >= 0 && records.slice(first).some((one) => one !== undefined);

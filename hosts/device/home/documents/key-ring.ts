@@ -24,6 +24,7 @@ const KEY_WAIT = 30;
 const FIRST_KEY_WAIT = 5;
 
 export class KeyRing {
+  /** The data keys that this device has, as last loaded. */
   all: readonly DataKey[] = [];
   /** The ids of the data keys that may encrypt documents now. No removed device has them. */
   currentIds: readonly string[] = [];
@@ -32,14 +33,16 @@ export class KeyRing {
   readonly close: () => void;
   readonly #open: OpenDevice;
   readonly #wake: (epoch?: number) => void;
+  /** The number of loads started, so that a load can tell that a later one has overtaken it. */
   #loads = 0;
   /** The ids of the data keys that the ledger mentions and this device lacks, joined by commas. */
-  #missing = "";
+  #missingIds = "";
   /** True if a missing key will arrive eventually, from another device or after a resharing. */
-  #isExpected = true;
+  #expectsMoreKeys = true;
   /** The number of data keys that the ledger had announced when the keys were last loaded. */
-  #announced = 0;
+  #announcedCount = 0;
   #missingSince = -Infinity;
+  /** The epoch of the next attempt to generate an interim key. */
   #interimAt: number | undefined;
 
   /** @param wake schedules a sync step, at once or in the given epoch */
@@ -52,7 +55,7 @@ export class KeyRing {
       this.currentIds = this.#usableIds();
       // Stop expecting keys if the load fails. The account itself reports a damaged key file.
       this.#load().catch(() => {
-        this.#announced = Infinity;
+        this.#announcedCount = Infinity;
         wake();
       });
     };
@@ -63,26 +66,29 @@ export class KeyRing {
 
   /** True if the device has every data key that another device or a recovery can give it. */
   get isComplete(): boolean {
-    return !this.#isExpected && !this.isAwaited;
+    return !this.#expectsMoreKeys && !this.isAwaited;
   }
 
   /**
-   * True if a data key is missing, and has not been for longer than one usually takes to arrive.
+   * True while the device should wait for a data key: the ledger has announced one since the last
+   * load, or one has been missing for less than `KEY_WAIT`. In the second case, reading this
+   * schedules a wake-up for the end of the wait.
    */
   get isAwaited(): boolean {
     // The last load may predate an announcement, as when a new device reads the whole ledger and
     // its own empty log at once.
-    if (readRecords(partsOf(this.#open.account), "NewDataKey").length > this.#announced)
+    if (readRecords(partsOf(this.#open.account), "NewDataKey").length > this.#announcedCount)
       return true;
     const due = this.#missingSince + KEY_WAIT;
-    if (this.#missing === "" || this.#open.time.epoch() >= due) return false;
+    if (this.#missingIds === "" || this.#open.time.epoch() >= due) return false;
     this.#wake(due);
     return true;
   }
 
   /**
-   * Generates an interim data key if the account's keys do not arrive in time, so that edits can be
-   * saved. An inviter of version 0.3 hands over no keys, and the other devices may be offline.
+   * Generates a stand-in (*interim*) data key if this device has no key and the account's keys do
+   * not arrive in time, so that edits can be saved. An inviter of version 0.3 hands over no keys,
+   * and the other devices may be offline.
    */
   requireOne(): void {
     const { account, time } = this.#open;
@@ -121,7 +127,7 @@ export class KeyRing {
     const held = new Set(this.all.map(({ id }) => id));
     const voters = voterIds(context);
     const announced = readRecords(context, "NewDataKey");
-    const elsewhere = [
+    const heldByOthers = [
       ...announced
         .filter(({ isByVoter }) => isByVoter)
         .map(({ id, author }) => ({ id, to: author })),
@@ -132,7 +138,7 @@ export class KeyRing {
       readRecords(context, "EscrowedDataKey").filter(({ id }) => !held.has(id)),
     );
     if (load !== this.#loads) return;
-    this.#announced = announced.length;
+    this.#announcedCount = announced.length;
     // After a recovery, an escrowed data key can be opened only once its threshold key has been
     // reshared, which can take days.
     const awaitsResharing = ledger.state.constitution.keys.some(
@@ -140,12 +146,14 @@ export class KeyRing {
         escrowed.some((one) => equalBytes(one.groupKey, groupKey)) &&
         dueSharing(context, keyset) !== undefined,
     );
-    const missing = [...new Set([...elsewhere, ...escrowed].map(({ id }) => id))].join();
-    if (this.#isExpected && elsewhere.length === 0) this.#missingSince = time.epoch();
-    this.#isExpected = elsewhere.length > 0 || awaitsResharing;
-    this.holders = voters.filter((id) => id !== device.id && elsewhere.some(({ to }) => to === id));
-    if (missing !== this.#missing) {
-      this.#missing = missing;
+    const missing = [...new Set([...heldByOthers, ...escrowed].map(({ id }) => id))].join();
+    if (this.#expectsMoreKeys && heldByOthers.length === 0) this.#missingSince = time.epoch();
+    this.#expectsMoreKeys = heldByOthers.length > 0 || awaitsResharing;
+    this.holders = voters.filter(
+      (id) => id !== device.id && heldByOthers.some(({ to }) => to === id),
+    );
+    if (missing !== this.#missingIds) {
+      this.#missingIds = missing;
       this.#missingSince = time.epoch();
     }
     this.#wake();
@@ -153,8 +161,8 @@ export class KeyRing {
 }
 
 /**
- * Returns the escrows that can still be opened, omitting those encrypted to a key that was lost
- * with its devices.
+ * Returns the escrows (data keys encrypted to a threshold key) that can still be opened, omitting
+ * those whose threshold key was lost with its devices.
  */
 async function openableEscrows(
   context: KeyContext,
@@ -177,8 +185,8 @@ export async function availableKeys(
   const { time } = open;
   const ring = new KeyRing(open, (epoch) => epoch ?? changes.notify());
   const deadline = { time, epoch: time.epoch() + KEY_WAIT + 1 };
-  const isOver = (): boolean => ring.isComplete || open.isClosed;
-  await waitUntil(isOver, { watch: changes.watch, deadline, signal });
+  const mayStopWaiting = (): boolean => ring.isComplete || open.isClosed;
+  await waitUntil(mayStopWaiting, { watch: changes.watch, deadline, signal });
   ring.close();
   return { all: ring.all, isComplete: ring.isComplete };
 }

@@ -1,7 +1,7 @@
 /**
  * A device's local copy of all its account's documents, as *parts* (chunks of Automerge changes),
- * with a record of which parts are *posted* to the relay. It is saved in an append-only file, the
- * journal, so that documents survive a restart, a full quota or a lost relay.
+ * with a record of which parts are *posted*, meaning that the relay has them. It is saved in a
+ * file, the *journal*, so that documents survive a restart, a full quota or a lost relay.
  */
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import { PartHistory } from "./history.ts";
@@ -22,15 +22,15 @@ export class DocumentLibrary {
   /** The read positions in the relay's logs, as last saved. */
   positions: Positions = { logs: {}, current: "" };
   readonly #journal: DocumentJournal;
-  #added: AddedPart[] = [];
+  #unsavedParts: AddedPart[] = [];
   /** The ids of the documents whose posted heads may differ from those in the journal. */
-  readonly #moved = new Set<string>();
-  readonly #changed = new Set<string>();
+  readonly #idsWithNewPostedHeads = new Set<string>();
+  readonly #idsWithNewParts = new Set<string>();
   /** The ids of the documents that have changed since the last `compact`. */
-  readonly #touched = new Set<string>();
+  readonly #idsToCompact = new Set<string>();
   readonly #unsent = new Set<string>();
   #size = 0;
-  #held: readonly string[] | undefined;
+  #heldIdsCache: readonly string[] | undefined;
 
   constructor(journal: DocumentJournal) {
     const { records, isDamaged } = journal.read();
@@ -56,7 +56,7 @@ export class DocumentLibrary {
    * added or removed.
    */
   get held(): readonly string[] {
-    return (this.#held ??= [...this.documents]
+    return (this.#heldIdsCache ??= [...this.documents]
       .filter(([, { isHeld }]) => isHeld)
       .map(([id]) => id));
   }
@@ -67,9 +67,10 @@ export class DocumentLibrary {
 
   /** True if some part has not been written to the journal yet. */
   get hasUnsaved(): boolean {
-    return this.#added.length > 0;
+    return this.#unsavedParts.length > 0;
   }
 
+  /** Returns the ids of the documents that have a part which is not posted. */
   unsent(): readonly string[] {
     return [...this.#unsent];
   }
@@ -78,8 +79,8 @@ export class DocumentLibrary {
   add(document: DocumentPart, from: AddedPart["from"]): Part | undefined {
     if (!this.#update(document.id, (one) => one.add(document.part, from === "repo")))
       return undefined;
-    this.#added.push({ from, document });
-    this.#changed.add(document.id);
+    this.#unsavedParts.push({ from, document });
+    this.#idsWithNewParts.add(document.id);
     return document.part.isWhole ? this.#history(document.id).parts[0] : document.part;
   }
 
@@ -91,31 +92,31 @@ export class DocumentLibrary {
   /** Records that the relay's current log has the part. */
   confirm({ id, part }: DocumentPart): void {
     this.#update(id, (one) => one.confirm(part));
-    this.#moved.add(id);
+    this.#idsWithNewPostedHeads.add(id);
   }
 
   /** Marks every part as not posted, because the relay's log is new or has lost messages. */
   forgetPosted(): void {
     for (const id of this.documents.keys()) {
       this.#update(id, (one) => one.setPosted([]));
-      this.#moved.add(id);
+      this.#idsWithNewPostedHeads.add(id);
     }
   }
 
   /** Returns the ids of the documents that have gained a part since the last call. */
   takeChanged(): readonly string[] {
-    const changed = [...this.#changed];
-    this.#changed.clear();
+    const changed = [...this.#idsWithNewParts];
+    this.#idsWithNewParts.clear();
     return changed;
   }
 
   /** Replaces parts by the snapshots that the `Repo` has made of them. */
   compact(): void {
-    for (const id of this.#touched) {
+    for (const id of this.#idsToCompact) {
       const part = this.#history(id).dueSnapshot();
       if (part !== undefined) this.add({ id, part }, "repo");
     }
-    this.#touched.clear();
+    this.#idsToCompact.clear();
   }
 
   /**
@@ -128,14 +129,20 @@ export class DocumentLibrary {
     const { size } = this.#journal;
     if (size === undefined || size > 2 * this.size + JOURNAL_SLACK_BYTES) this.#rewrite(positions);
     else {
-      const posted = this.#posted(positions === undefined ? [] : this.#moved);
-      this.#journal.append({ added: this.#added, posted, positions });
-      if (positions !== undefined) this.#moved.clear();
+      const posted = this.#postedHeadsById(
+        positions === undefined ? [] : this.#idsWithNewPostedHeads,
+      );
+      this.#journal.append({ added: this.#unsavedParts, posted, positions });
+      if (positions !== undefined) this.#idsWithNewPostedHeads.clear();
     }
-    this.#added = [];
+    this.#unsavedParts = [];
     this.positions = positions ?? this.positions;
   }
 
+  /**
+   * Replaces the journal with the library's current state. Without `positions`, it records nothing
+   * as posted and every log as unread, so that a restart reads the relay again.
+   */
   #rewrite(positions: Positions | undefined): void {
     const all = [...this.documents].map(([id, { parts, detached }]): JournalRecord => {
       const from = (origin: AddedPart["from"]) => (part: Part) => ({
@@ -144,14 +151,14 @@ export class DocumentLibrary {
       });
       return { added: [...parts.map(from("repo")), ...detached.map(from("relay"))], posted: {} };
     });
-    const posted = this.#posted(positions === undefined ? [] : this.documents.keys());
+    const posted = this.#postedHeadsById(positions === undefined ? [] : this.documents.keys());
     const last = { added: [], posted, positions: positions ?? rewindPositions(this.positions) };
     this.#journal.replace([...all, last]);
-    if (positions !== undefined) this.#moved.clear();
-    else for (const id of this.documents.keys()) this.#moved.add(id);
+    if (positions !== undefined) this.#idsWithNewPostedHeads.clear();
+    else for (const id of this.documents.keys()) this.#idsWithNewPostedHeads.add(id);
   }
 
-  #posted(ids: Iterable<string>): JournalRecord["posted"] {
+  #postedHeadsById(ids: Iterable<string>): JournalRecord["posted"] {
     return Object.fromEntries([...ids].map((id) => [id, this.#history(id).postedHeads]));
   }
 
@@ -160,10 +167,10 @@ export class DocumentLibrary {
     const { totalSize, isHeld } = history;
     const result = change(history);
     this.#size += history.totalSize - totalSize;
-    if (history.isHeld !== isHeld) this.#held = undefined;
+    if (history.isHeld !== isHeld) this.#heldIdsCache = undefined;
     if (history.hasUnsent) this.#unsent.add(id);
     else this.#unsent.delete(id);
-    this.#touched.add(id);
+    this.#idsToCompact.add(id);
     return result;
   }
 

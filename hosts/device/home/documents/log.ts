@@ -1,8 +1,8 @@
 /**
- * Reads and writes one document log: the encrypted, append-only list of messages that the relay
- * stores for one data key. A device posts a *batch* of document changes as one *upload*, cut into
- * signed *pieces* of one message each. Reading verifies each piece's author, reassembles the
- * batches, and passes on their document parts.
+ * Reads and writes one document log: the encrypted messages that the relay stores for one data key.
+ * Devices append to it, and delete superseded messages. A device posts a *batch* of *parts* (chunks
+ * of Automerge changes) as one *upload*, cut into signed *pieces* of one message each. Reading
+ * verifies each piece's author, reassembles the batches, and passes on their parts.
  */
 import type { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { equalBytes } from "../../../../runtime/crypto/hash.ts";
@@ -29,10 +29,15 @@ export interface DocumentLogOptions extends AuthorsOptions {
   readonly logs: LogClient;
   /** Schedules a call of `read`, at once or in the given epoch. */
   readonly wake: (epoch?: number) => void;
+  /** Called whenever a page of messages arrives, as a sign of progress. */
   readonly onPage: () => void;
 }
 
 export interface LogReader {
+  /**
+   * Called if the relay did not know the cursor. The log is then read again from its start, and may
+   * have lost messages.
+   */
   readonly onGap?: () => void;
   readonly onPart: (document: DocumentPart) => void;
 }
@@ -98,10 +103,10 @@ export class DocumentLog {
    * False during the first read from the log's start to its end. A truncation or eviction that is
    * announced in that part of the log is history, and must not be acted on.
    */
-  #hasReadBefore: boolean;
+  #isPastFirstRead: boolean;
   #unverifiedAssembly = new Assembly();
   /** True if a message from a later release was skipped, and may be valid. */
-  #hasSkipped = false;
+  #hasSkippedNewerFormat = false;
   #ownUpload: OwnUpload | undefined;
   #isClosed = false;
 
@@ -112,11 +117,11 @@ export class DocumentLog {
     this.logs = logs;
     this.cursor = position?.cursor ?? "";
     this.bytes = position?.bytes ?? 0;
-    this.#hasReadBefore = this.cursor !== "";
+    this.#isPastFirstRead = this.cursor !== "";
     this.#authors = new LogAuthors(options);
     this.#codec = new PieceCodec(key, open.device);
     this.#stop = [
-      logs.onConnect(() => this.#interrupt()),
+      logs.onConnect(() => this.#onReconnect()),
       logs.read(this.#codec.channel, this.cursor, (page) => {
         this.#pages.push(page);
         this.#isAtEnd = page.isCurrent;
@@ -136,7 +141,7 @@ export class DocumentLog {
    * deleting them loses nothing.
    */
   get isFullyApplied(): boolean {
-    return this.unverified.length === 0 && !this.#hasSkipped;
+    return this.unverified.length === 0 && !this.#hasSkippedNewerFormat;
   }
 
   /**
@@ -202,7 +207,7 @@ export class DocumentLog {
       }
       this.#pages.shift();
       this.cursor = page.cursor;
-      this.#hasReadBefore ||= page.isCurrent;
+      this.#isPastFirstRead ||= page.isCurrent;
     }
     this.#progress.notify();
   }
@@ -238,41 +243,44 @@ export class DocumentLog {
       );
     }
     const { interruptions } = this;
-    const isOver = (): boolean =>
+    const mayStopWaiting = (): boolean =>
       own.isRead !== undefined || this.#isClosed || interruptions !== this.interruptions;
-    await waitUntil(isOver, this.#progress);
+    await waitUntil(mayStopWaiting, this.#progress);
     return own.isRead === true;
   }
 
+  /** Deletes the log's messages up to the cursor at the relay. */
   truncate(cursor: string): Promise<void> {
     return this.#unlessClosed(this.logs.truncate(this.#codec.channel, cursor));
   }
 
+  /** Deletes a range of the log's messages at the relay. */
   erase(range: LogRange): Promise<void> {
     return this.#unlessClosed(this.logs.erase(this.#codec.channel, range));
   }
 
   /**
-   * Downloads the log again to compute `segments`. They stay absent if the download has messages
-   * that `read` may not have seen.
+   * Downloads the log again to compute `segments`. They stay absent unless the download ends
+   * exactly at the cursor that `read` has reached, since a message that was never applied must not
+   * be deleted.
    */
   async index(): Promise<void> {
     if (this.segments?.at(-1)?.cursor === this.cursor) return;
-    const keep = async (pages: readonly LogPage[]): Promise<void> => {
+    const storeSegments = async (pages: readonly LogPage[]): Promise<void> => {
       // Verify authors from a blank state, as a device that a recovery adds would.
       const authors = new LogAuthors({ ...this.#options, position: undefined });
       const segments = segmentsOf(pages, this.#codec, authors, this.#options.open.device.id);
       const bytes = segments.reduce((sum, one) => sum + one.bytes, 0);
-      const isRead = (): boolean => bytes === 0 || this.cursor === segments.at(-1)?.cursor;
-      await waitUntil(() => isRead() || this.isCurrent || this.#isClosed, this.#progress);
-      if (isRead()) {
+      const hasReadAsFar = (): boolean => bytes === 0 || this.cursor === segments.at(-1)?.cursor;
+      await waitUntil(() => hasReadAsFar() || this.isCurrent || this.#isClosed, this.#progress);
+      if (hasReadAsFar()) {
         this.segments = segments;
         this.bytes = bytes;
       }
     };
     this.segments = undefined;
     const pages = readToEnd(this.logs, this.#codec.channel, this.#options.onPage);
-    await this.#unlessClosed(pages.then(keep));
+    await this.#unlessClosed(pages.then(storeSegments));
   }
 
   close(): void {
@@ -294,7 +302,7 @@ export class DocumentLog {
     await Promise.race([request, closed]).finally(unwatch);
   }
 
-  #interrupt(): void {
+  #onReconnect(): void {
     this.#isAtEnd = false;
     this.interruptions += 1;
     this.#progress.notify();
@@ -306,9 +314,9 @@ export class DocumentLog {
     this.bytes = 0;
     this.unverified = [];
     this.segments = undefined;
-    this.#hasSkipped = false;
+    this.#hasSkippedNewerFormat = false;
     this.outdated = undefined;
-    this.#hasReadBefore = false;
+    this.#isPastFirstRead = false;
     this.isEvictedByOther = false;
     this.#authors.restart();
     this.interruptions += 1;
@@ -324,7 +332,7 @@ export class DocumentLog {
     const opened = this.#decryptPiece(message);
     this.bytes += storedSize(message);
     if (opened.kind === "newer" && !authors.isBehindFence) {
-      this.#hasSkipped = true;
+      this.#hasSkippedNewerFormat = true;
       if (authors.fenced.length === 0)
         this.outdated ??= newerFormat("a document at the relay", opened.version);
     }
@@ -358,10 +366,10 @@ export class DocumentLog {
     const batch = decodeBatch(bytes);
     if (batch === undefined) return undefined;
     if (batch.remaining !== undefined && piece.author !== device.id)
-      this.isEvictedByOther = batch.remaining === EVICTING && this.#hasReadBefore;
+      this.isEvictedByOther = batch.remaining === EVICTING && this.#isPastFirstRead;
     // A batch with `remaining` follows a truncation, so another device may have resolved the
     // unverified changes and deleted them. Read the log again to see whether any are left.
-    if (batch.remaining !== undefined && this.unverified.length > 0 && this.#hasReadBefore) {
+    if (batch.remaining !== undefined && this.unverified.length > 0 && this.#isPastFirstRead) {
       this.close();
       this.#options.wake();
     }

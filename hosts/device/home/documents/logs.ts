@@ -42,22 +42,24 @@ export class DocumentLogs {
    */
   mayHaveLost: boolean;
   /**
-   * After `replaceKey`, the old logs stay until the guardians can recover the current key, which may take months. What
-   * they hold counts as posted meanwhile, so that the account needs no space for a second copy.
+   * True while the documents stay in the logs of earlier keys, and count as posted there. After
+   * `replaceKey`, the guardians may be unable to recover the current key for months. The old logs
+   * must stay until then, and posting everything again would need space for a second copy.
    */
   keepsOld: boolean;
   readonly #options: LogsOptions;
-  readonly #open: OpenDevice;
+  readonly #openDevice: OpenDevice;
   readonly #library: DocumentLibrary;
   readonly #logs = new Map<string, DocumentLog>();
   #currentId: string;
-  #hasReadOthers = false;
+  /** True once some log has had a change by another device. */
+  #hasSeenOtherAuthor = false;
   #isEvicting = false;
 
   constructor(options: LogsOptions) {
     const { open, library } = options;
     this.#options = options;
-    this.#open = open;
+    this.#openDevice = open;
     this.#library = library;
     this.mayHaveLost = library.unsent().length > 0;
     this.#currentId = library.positions.current.replace(KEEPS_OLD_SUFFIX, "");
@@ -81,10 +83,14 @@ export class DocumentLogs {
    * relay.
    */
   get isCurrent(): boolean {
-    if (this.#open.relay?.mayHaveMoved() === true) return false;
-    return this.current !== undefined && this.all.every(({ isCurrent }) => isCurrent);
+    if (this.#openDevice.relay?.mayHaveMoved() === true) return false;
+    return (
+      this.current !== undefined &&
+      this.all.every(({ isCurrent: countsAsPosted }) => countsAsPosted)
+    );
   }
 
+  /** The error to report if some log has a message that only a later release can read. */
   get outdated(): ProtocolError | undefined {
     return this.all.find(({ outdated }) => outdated !== undefined)?.outdated;
   }
@@ -94,7 +100,7 @@ export class DocumentLogs {
    * that the relay knows of.
    */
   get knowsMembers(): boolean {
-    const { relay, account } = this.#open;
+    const { relay, account } = this.#openDevice;
     return (
       relay?.isBehind() === false &&
       partsOf(account).outcomes.unfollowedRemoval() === undefined &&
@@ -108,7 +114,7 @@ export class DocumentLogs {
    * then go out on the next connection, encrypted under a key that the removed device has.
    */
   confirmMembers(): boolean {
-    return this.knowsMembers && partsOf(this.#open.account).backlog?.isUnread() !== true;
+    return this.knowsMembers && partsOf(this.#openDevice.account).backlog?.isUnread() !== true;
   }
 
   /** The read positions to save, or `undefined` while reading could not resume at the cursors. */
@@ -126,14 +132,15 @@ export class DocumentLogs {
       .filter((one) => currentIds.includes(one))
       .toSorted();
     const keptOld = this.keepsOld;
-    if (id !== undefined) this.keepsOld = this.#canRelyOnOld(id);
-    const isNew = id !== undefined && !this.keepsOld && (keptOld || id !== this.#currentId);
+    if (id !== undefined) this.keepsOld = this.#shouldKeepOldLogs(id);
+    const mustRepostAll = id !== undefined && !this.keepsOld && (keptOld || id !== this.#currentId);
     this.#currentId = id ?? this.#currentId;
-    for (const key of keys) this.#openLog(key, isNew && key.id === id);
+    for (const key of keys) this.#openLog(key, mustRepostAll && key.id === id);
     this.current = id === undefined ? undefined : this.#logs.get(id);
-    if (isNew) this.#startSurvey();
+    if (mustRepostAll) this.#startSurvey();
     if (this.knowsMembers) for (const log of this.all) this.#read(log);
-    if (this.all.some(({ lastForeignAt }) => lastForeignAt > -Infinity)) this.#hasReadOthers = true;
+    if (this.all.some(({ lastForeignAt }) => lastForeignAt > -Infinity))
+      this.#hasSeenOtherAuthor = true;
     this.mayHaveLost &&= this.#library.unsent().length > 0;
   }
 
@@ -148,7 +155,7 @@ export class DocumentLogs {
    * messages would show neither the log's size nor that a removed document's tombstone is missing.
    */
   async evict(current: DocumentLog, isKeyKept: () => boolean): Promise<boolean> {
-    const open = this.#open;
+    const open = this.#openDevice;
     const library = this.#library;
     const { old } = this;
     const mayContinue = (): boolean => this.current === current;
@@ -179,15 +186,15 @@ export class DocumentLogs {
    * obtain the key `id`. Returns false if an old log has a fence (the marker of a device's
    * removal), since the removed device could delete that log.
    */
-  #canRelyOnOld(id: string): boolean {
-    if (isRecoverableWith(partsOf(this.#open.account), id)) return false;
+  #shouldKeepOldLogs(id: string): boolean {
+    if (isRecoverableWith(partsOf(this.#openDevice.account), id)) return false;
     const positions = Object.values(this.#positions().logs);
     return positions.every(({ bytes, fenced }) => bytes === 0 || fenced.length === 0);
   }
 
   #positions(): Positions {
-    // Omit logs that have never had a message, since a saved empty cursor would start a needless
-    // comparison with the relay after a restart.
+    // Omit logs that have never had a message. After a restart, a saved empty cursor would mark
+    // every change as not posted.
     const used = this.all.filter(
       ({ key, cursor }) => cursor !== "" || key.id in this.#library.positions.logs,
     );
@@ -201,7 +208,7 @@ export class DocumentLogs {
    * read again. Reading the current log from its start resets the record of what is posted.
    */
   #openLog(key: DataKey, isFromStart: boolean): void {
-    const { relay } = this.#open;
+    const { relay } = this.#openDevice;
     const logs = relay?.client.logs?.();
     const before = this.#logs.get(key.id);
     if (logs === undefined || (before?.logs === logs && !before.needsRereading && !isFromStart))
@@ -226,14 +233,14 @@ export class DocumentLogs {
    * which may only mean that the relay's database was lost.
    */
   #mayHaveLostDatabase(lost: string): boolean {
-    const { recoveries } = partsOf(this.#open.account);
-    const { id } = this.#open.device;
+    const { recoveries } = partsOf(this.#openDevice.account);
+    const { id } = this.#openDevice.device;
     const isRecovered = (): boolean =>
       recoveries.sessions
         .all()
         .map((one) => recoveries.request(one))
         .some(({ add, remove }) => add.includes(id) && remove.includes(lost));
-    return !this.#hasReadOthers && this.old.every(({ bytes }) => bytes === 0) && isRecovered();
+    return !this.#hasSeenOtherAuthor && this.old.every(({ bytes }) => bytes === 0) && isRecovered();
   }
 
   /**
@@ -241,19 +248,23 @@ export class DocumentLogs {
    * log, or `keepsOld` is true.
    */
   #read(log: DocumentLog): void {
-    const isCurrent = log.key.id === this.#currentId || this.keepsOld;
+    const countsAsPosted = log.key.id === this.#currentId || this.keepsOld;
     log.read({
       onGap: () => {
         this.mayHaveLost = true;
-        if (isCurrent) this.#startSurvey();
+        if (countsAsPosted) this.#startSurvey();
       },
       onPart: (document) => {
         this.#library.add(document, "relay");
-        if (isCurrent) this.#library.confirm(document);
+        if (countsAsPosted) this.#library.confirm(document);
       },
     });
   }
 
+  /**
+   * Marks all changes as not posted, so that reading the log shows again which of them the relay
+   * has.
+   */
   #startSurvey(): void {
     this.isSurveying ||= this.#library.documents.size > 0 || this.#logs.size > 1;
     this.#library.forgetPosted();

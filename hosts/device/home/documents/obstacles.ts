@@ -32,13 +32,13 @@ const OBSTACLES = {
   ],
 } as const;
 
-type Kind = keyof typeof OBSTACLES;
+type ObstacleKind = keyof typeof OBSTACLES;
 
 export class Obstacles {
   readonly #open: OpenDevice;
   readonly #logs: DocumentLogs;
   /** Caches one error object for each kind of obstacle, so that it is reported once. */
-  readonly #errors = new Map<Kind, ProtocolError>();
+  readonly #errors = new Map<ObstacleKind, ProtocolError>();
   #isRemoved: boolean;
 
   constructor(open: OpenDevice, logs: DocumentLogs) {
@@ -53,10 +53,17 @@ export class Obstacles {
     return !this.#isRemoved && this.#certainObstacle() !== "guardian";
   }
 
+  /**
+   * True unless this device is removed or a guardian, or the account has no relay with document
+   * logs.
+   */
   get mayRead(): boolean {
     return this.#certainObstacle() === undefined;
   }
 
+  /**
+   * The error for the current obstacle, whether certain or only suspected. Absent if there is none.
+   */
   get error(): ProtocolError | undefined {
     const kind = this.#certainObstacle() ?? this.#suspectedObstacle();
     if (kind === undefined) return undefined;
@@ -70,13 +77,13 @@ export class Obstacles {
    * Returns an obstacle that is likely but not proven. It is reported, but the device keeps
    * reading, since the events that explain it may still arrive.
    */
-  #suspectedObstacle(): Kind | undefined {
+  #suspectedObstacle(): ObstacleKind | undefined {
     if (partsOf(this.#open.account).outcomes.unfollowedRemoval() === "diverged") return "diverged";
     if (devicesAhead(this.#open).length > 0) return "leftBehind";
     return this.#logs.current?.shutsOutDevice === true ? "removed" : undefined;
   }
 
-  #certainObstacle(): Kind | undefined {
+  #certainObstacle(): ObstacleKind | undefined {
     const { ledger, device, relay } = this.#open;
     if (this.#isRemoved) return "removed";
     if (ledger.state.member(device.id)?.kind === "guardian") return "guardian";

@@ -27,11 +27,11 @@ export interface DocumentPart {
 }
 
 /** The head of a tombstone. No real change has this hash. */
-const REMOVED = "0".repeat(64);
+const TOMBSTONE_HEAD = "0".repeat(64);
 
 /** Replaces the history of a document that was deleted from the account. */
 export const TOMBSTONE: Part = {
-  heads: [REMOVED],
+  heads: [TOMBSTONE_HEAD],
   base: [],
   isWhole: true,
   changes: 0,
@@ -39,7 +39,7 @@ export const TOMBSTONE: Part = {
 };
 
 export function isTombstone(part: Part | undefined): boolean {
-  return part?.heads[0] === REMOVED;
+  return part?.heads[0] === TOMBSTONE_HEAD;
 }
 
 export const hashes: Schema<readonly string[]> = list(text({ matches: /^[0-9a-f]{64}$/ }));
@@ -72,6 +72,7 @@ export function headsOf(parts: readonly Part[]): readonly string[] {
   return [...heads];
 }
 
+/** Updates `heads` in place to the heads after the part is applied. */
 export function advance(heads: Set<string>, part: Part): void {
   for (const hash of part.base) heads.delete(hash);
   for (const hash of part.heads) heads.add(hash);
@@ -82,8 +83,8 @@ export function includesAll(set: ReadonlySet<string>, members: readonly string[]
 }
 
 /**
- * Returns the parts that a replica with these changes must have too, found by following each part's
- * base.
+ * Returns the parts that hold these changes and their ancestors, found by following each part's
+ * `base`. `parts` must be in dependency order.
  */
 export function partsUpTo(parts: readonly Part[], changes: Iterable<string>): readonly Part[] {
   const held = new Set(changes);

@@ -1,6 +1,7 @@
 /**
- * Encodes the messages of a document log. A batch is cut into pieces, and each piece is compressed,
- * signed and encrypted.
+ * Encodes the messages of a document log, the relay's list of an account's document changes. A
+ * *batch*, the changes that a device uploads at once, is cut into *pieces*. Each piece is
+ * compressed, signed and encrypted as one message.
  */
 import { deflateSync, inflateSync } from "fflate";
 import { concatBytes, labelled, toHex, utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
@@ -21,6 +22,7 @@ import { tryDecoding, tryOpening } from "./sealed.ts";
  */
 export const PIECE_BYTES: number = 256 * 1024;
 const SIGNATURE_BYTES = 64;
+/** The overhead that each message counts against the relay's quota, besides its length. */
 const ROW_BYTES = 200;
 /** A large piece is compressed only if a sample of this size shrinks by a tenth. */
 const SAMPLE_BYTES = 4096;
@@ -37,6 +39,7 @@ export interface Piece {
   /** A random id that all pieces of one batch share. */
   readonly upload: string;
   readonly index: number;
+  /** The number of pieces in the batch. */
   readonly count: number;
   /** The length before compression. `data` is compressed if it is shorter than this. */
   readonly length: number;
@@ -48,6 +51,10 @@ export interface SealedPiece {
   readonly piece: Piece;
 }
 
+/**
+ * A decrypted message: a piece whose signature is not checked yet, a message in a later release's
+ * format, or an invalid one.
+ */
 export type OpenedPiece =
   | {
       readonly kind: "piece";
@@ -80,6 +87,7 @@ export class PieceCodec {
     this.#aad = utf8ToBytes(this.channel);
   }
 
+  /** Returns a random id for the pieces of one batch. */
   newUpload(): string {
     return toHex(this.#device.random(4));
   }

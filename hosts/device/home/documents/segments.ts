@@ -1,6 +1,8 @@
 /**
- * Indexes which documents each segment of a log holds. A segment is one page of messages, since the
- * relay deletes only between page cursors.
+ * Indexes which documents each segment of a relay's document log holds, so that a device can tell
+ * what deleting a segment would lose. A *segment* is one page of messages, since the relay deletes
+ * only between page cursors. Each message is one *piece* of an upload, and an upload holds *parts*,
+ * chunks of a document's changes.
  */
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { LogPage } from "../../../wire/log-client.ts";
@@ -57,7 +59,8 @@ export function segmentsOf(
   const segments = pages.map(({ cursor, messages }) => {
     const start: Segment = { cursor, bytes: 0, uploads: new Set() };
     for (const message of messages) {
-      // Process fences in order, since a fence invalidates only the pieces that follow it.
+      // Process removal markers (fences) in order, since one invalidates only the pieces that
+      // follow it.
       if (authors.readFence(message)) continue;
       const opened = codec.open(message);
       start.bytes += storedSize(message);

@@ -32,7 +32,9 @@ const SAVE_INTERVAL = 5;
  * use the platform's clock, not epochs.
  */
 const CONNECT_WAIT = 3;
+/** Seconds without a page from the relay after which `whileProgressing` stops waiting. */
 const STALL_WAIT = 60;
+/** The longest time that closing waits for the last changes to upload. */
 const CLOSE_WAIT_MS = 3000;
 
 /** The sync loop's interface to the application's `Repo`s. */
@@ -44,6 +46,7 @@ export interface Editors {
    * Automerge can do.
    */
   readonly reconcile: (id: string) => void;
+  /** Asks a `Repo` which of some changes a document already has. */
   readonly ask: Ask;
   readonly close: () => void;
 }
@@ -52,12 +55,15 @@ export class DocumentSync {
   readonly library: DocumentLibrary;
   readonly keys: KeyRing;
   readonly logs: DocumentLogs;
+  /** The readers of the relays that the account has left. */
   readonly former: FormerLogs;
   readonly uploader: Uploader;
   readonly obstacles: Obstacles;
+  /** The timer that runs the next iteration of the sync loop. */
   readonly alarm: Alarm;
   /** Notified after each iteration of the sync loop, and on closing. */
   readonly steps: Notifier = new Notifier();
+  /** The application's `Repo`s. Absent if it has none. */
   editors: Editors | undefined;
   diskError: ProtocolError | undefined;
   isClosed = false;
@@ -89,10 +95,10 @@ export class DocumentSync {
     this.obstacles = new Obstacles(open, logs);
     this.uploader = new Uploader({ open, library, logs, wake, reconcile });
     this.#unverified = new UnverifiedChanges(open, library, wake);
-    if (library.wasDamaged) open.options.onError(damaged(open, journal.path));
+    if (library.wasDamaged) open.options.onError(damagedJournalError(open, journal.path));
     open.watch(() => wake());
-    // Step without a timer, since the relay's confirmation is valid for only a second, and a hidden
-    // tab's timers take longer.
+    // Run at once when the relay confirms that no events are unread. That confirmation permits
+    // posting for only a second, and a hidden tab's timers take longer.
     partsOf(open.account).backlog?.watch(() => alarm.ringNow());
     open.onClose(() => this.#close());
     wake();
@@ -113,8 +119,10 @@ export class DocumentSync {
 
   /** True if the library had all the account's documents when the device was last connected. */
   get isCurrent(): boolean {
-    const isWhole = this.keys.isComplete && !this.hasSkipped;
-    return this.hasRead && isWhole && (this.former.error ?? this.obstacles.error) === undefined;
+    const hasEverything = this.keys.isComplete && !this.hasSkipped;
+    return (
+      this.hasRead && hasEverything && (this.former.error ?? this.obstacles.error) === undefined
+    );
   }
 
   /** An error that keeps changes from being saved or sent, whatever the relay would answer. */
@@ -152,18 +160,24 @@ export class DocumentSync {
   }
 
   /**
-   * Returns a test for whether the relay has all changes that the library has now. The test also
-   * waits for a log rewrite that follows them, or a program that flushes and closes would never
-   * finish one.
+   * Returns a test for whether the relay has all changes that the library has now. If the upload
+   * task that sent them goes on to compact the log, the test waits for that too. Otherwise a
+   * program that always flushes and closes would never finish a compaction.
    */
   sentCheck(): () => boolean {
     const { uploader } = this;
-    const due = [...this.library.documents.values()].map((one) => [one, one.heads] as const);
-    let sentIn: number | undefined;
+    const headsToSend = [...this.library.documents.values()].map(
+      (one) => [one, one.heads] as const,
+    );
+    let tasksFinishedWhenSent: number | undefined;
     return () => {
-      const isPosted = this.logs.isCurrent && due.every(([one, heads]) => one.hasPosted(heads));
-      sentIn = isPosted ? (sentIn ?? uploader.finished) : undefined;
-      return sentIn !== undefined && (!uploader.isBusy || uploader.finished > sentIn);
+      const isPosted =
+        this.logs.isCurrent && headsToSend.every(([one, heads]) => one.hasPosted(heads));
+      tasksFinishedWhenSent = isPosted ? (tasksFinishedWhenSent ?? uploader.finished) : undefined;
+      return (
+        tasksFinishedWhenSent !== undefined &&
+        (!uploader.isBusy || uploader.finished > tasksFinishedWhenSent)
+      );
     };
   }
 
@@ -177,7 +191,7 @@ export class DocumentSync {
   ): Promise<boolean> {
     const time = inSeconds(this.#open.clock);
     const start = this.#seconds;
-    const isOver = (): boolean =>
+    const mayStopWaiting = (): boolean =>
       condition() ||
       this.isClosed ||
       signal?.aborted === true ||
@@ -185,13 +199,17 @@ export class DocumentSync {
       this.#isOffline ||
       this.#seconds >= Math.max(start, this.#lastPageAt) + STALL_WAIT;
     // Poll every second, since nothing notifies of a lost connection.
-    while (!isOver()) {
+    while (!mayStopWaiting()) {
       const deadline = { time, epoch: time.epoch() + 1 };
-      await waitUntil(isOver, { watch: this.steps.watch, deadline, signal });
+      await waitUntil(mayStopWaiting, { watch: this.steps.watch, deadline, signal });
     }
     return condition();
   }
 
+  /**
+   * Applies or discards, as the user has decided, the changes whose author is a removed or unknown
+   * device.
+   */
   resolveUnverified(isAccepted: boolean): void {
     for (const document of this.#logsToVerify.flatMap((log) => log.takeUnverified()))
       if (isAccepted) this.library.add(document, "relay");
@@ -248,8 +266,9 @@ export class DocumentSync {
     // Create no journal for an account without documents, since the file would make every start
     // begin syncing.
     if (library.documents.size === 0 && this.editors === undefined) return;
-    const hasMoved = positions && !equalBytes(encode(positions), encode(library.positions));
-    if (!library.hasUnsaved && hasMoved !== true) return;
+    const havePositionsChanged =
+      positions && !equalBytes(encode(positions), encode(library.positions));
+    if (!library.hasUnsaved && havePositionsChanged !== true) return;
     const isUrgent = library.hasUnsaved && this.diskError === undefined;
     if (!isUrgent && now < this.#nextSave) return this.alarm.set(this.#nextSave);
     this.#nextSave = now + SAVE_INTERVAL;
@@ -279,12 +298,13 @@ export class DocumentSync {
     try {
       await editors?.collect();
       const refusal = this.stepNow();
-      const isOver = (): boolean =>
+      const mayStopWaiting = (): boolean =>
         (library.unsent().length === 0 && !uploader.isBusy) ||
         (this.obstacles.error ?? refusal()) !== undefined ||
         this.#isOffline;
       const deadline = { time: clock, epoch: clock.epoch() + CLOSE_WAIT_MS };
-      if (editors !== undefined) await waitUntil(isOver, { watch: this.steps.watch, deadline });
+      if (editors !== undefined)
+        await waitUntil(mayStopWaiting, { watch: this.steps.watch, deadline });
       this.#nextSave = -Infinity;
       this.#save();
     } finally {
@@ -298,7 +318,7 @@ export class DocumentSync {
   }
 }
 
-function damaged(open: OpenDevice, path: string): ProtocolError {
+function damagedJournalError(open: OpenDevice, path: string): ProtocolError {
   return open.error(
     "Storage",
     `part of ${path} is damaged`,

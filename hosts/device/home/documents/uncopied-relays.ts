@@ -31,12 +31,14 @@ export function noteUncopied({ account, device, time }: OpenDevice, relay: Relay
   });
 }
 
+/** Records that the documents have been fetched from the relay of this `UncopiedRelay` note. */
 export function noteFetched({ account }: OpenDevice, id: string): void {
   writeRecord(partsOf(account), "FetchedRelay", { id });
 }
 
+/** Returns the relays, other than the current one, whose documents no device has fetched yet. */
 export function uncopiedRelays({ account, relay, time }: OpenDevice): readonly UncopiedRelay[] {
-  return openNotes(partsOf(account)).flatMap(({ id, sealed, leftAt, removed }) => {
+  return unfetchedNotes(partsOf(account)).flatMap(({ id, sealed, leftAt, removed }) => {
     const opened = relay?.accountChannel.board.relayChannel.open(sealed);
     const url = opened && new TextDecoder().decode(opened);
     if (url === undefined || url === relay?.place().url) return [];
@@ -50,18 +52,23 @@ export function uncopiedRelays({ account, relay, time }: OpenDevice): readonly U
  * only members' notes.
  */
 export function adoptUncopied({ account }: OpenDevice): void {
-  for (const { id, sealed, leftAt, removed, isByVoter } of openNotes(partsOf(account)))
+  for (const { id, sealed, leftAt, removed, isByVoter } of unfetchedNotes(partsOf(account)))
     if (!isByVoter) writeRecord(partsOf(account), "UncopiedRelay", { id, sealed, leftAt, removed });
 }
 
-function openNotes(
+/**
+ * Returns the `UncopiedRelay` notes that no `FetchedRelay` note answers, one for each id. A current
+ * voter's note wins over a removed device's.
+ */
+function unfetchedNotes(
   context: AccountContext,
 ): readonly (SecretRecords["UncopiedRelay"] & { readonly isByVoter: boolean })[] {
   const notes = readRecords(context, "UncopiedRelay")
     .filter(({ id }) => readRecords(context, "FetchedRelay").every((one) => one.id !== id))
     .toSorted((a, b) => Number(a.isByVoter) - Number(b.isByVoter))
-    // Ignore a removed author's `removed` list, with which its thief could claim that the old relay
-    // has a fence against it.
+    // Readers assume that the old relay marks where each device in `removed` lost its right to
+    // post. Ignore a removed author's list, since its thief could add the device to make forged
+    // changes look honest.
     .map((note) => (note.isByVoter ? note : { ...note, removed: [] }));
   return [...new Map(notes.map((note) => [note.id, note])).values()];
 }

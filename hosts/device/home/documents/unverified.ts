@@ -17,16 +17,23 @@ import type { DocumentPart } from "./part.ts";
  */
 const REPORT_AFTER = 15;
 
-/** Asks a `Repo` which of these changes the document has. Returns false if there is none to ask. */
+/**
+ * Asks the application's Automerge `Repo` which of these changes the document has. The answer comes
+ * later. Returns false if there is no `Repo` to ask.
+ */
 export type Ask = (id: string, changes: readonly string[]) => boolean;
 
 export class UnverifiedChanges {
+  /**
+   * The error that asks the user to accept or discard the changes. It is set once they have
+   * remained for `REPORT_AFTER`.
+   */
   error: ProtocolError | undefined;
   readonly #open: OpenDevice;
   readonly #library: DocumentLibrary;
   readonly #wake: (epoch?: number) => void;
   readonly #asked = new WeakSet<DocumentPart>();
-  #couldAsk = false;
+  #hadRepo = false;
   #reportAt: number | undefined;
 
   constructor(open: OpenDevice, library: DocumentLibrary, wake: (epoch?: number) => void) {
@@ -41,20 +48,20 @@ export class UnverifiedChanges {
    */
   update(logs: readonly DocumentLog[], ask: Ask | undefined): void {
     for (const log of logs) log.unverified = this.#withoutKnownParts(log.unverified);
-    const left = logs.flatMap(({ unverified }) => unverified);
-    if (left.length === 0) {
+    const unresolved = logs.flatMap(({ unverified }) => unverified);
+    if (unresolved.length === 0) {
       this.error = undefined;
       this.#reportAt = undefined;
       return;
     }
     if (!logs.every(({ isCurrent }) => isCurrent)) return;
     // Restart the wait when a `Repo` appears, so that it has time to recognise the changes.
-    if (ask !== undefined && !this.#couldAsk) {
+    if (ask !== undefined && !this.#hadRepo) {
       this.error = undefined;
       this.#reportAt = undefined;
     }
-    this.#couldAsk = ask !== undefined;
-    if (ask !== undefined) this.#ask(left, ask);
+    this.#hadRepo = ask !== undefined;
+    if (ask !== undefined) this.#ask(unresolved, ask);
     const now = this.#open.time.epoch();
     this.#reportAt ??= now + REPORT_AFTER;
     if (now < this.#reportAt) return this.#wake(this.#reportAt);
@@ -87,9 +94,10 @@ export class UnverifiedChanges {
    * Asks the `Repo` whether it already has the changes, since only Automerge can look inside a
    * snapshot.
    */
-  #ask(left: readonly DocumentPart[], ask: Ask): void {
+  #ask(unresolved: readonly DocumentPart[], ask: Ask): void {
     const byId = new Map<string, DocumentPart[]>();
-    for (const one of left) if (!this.#asked.has(one)) getOrMake(byId, one.id, () => []).push(one);
+    for (const one of unresolved)
+      if (!this.#asked.has(one)) getOrMake(byId, one.id, () => []).push(one);
     for (const [id, documents] of byId) {
       const changes = documents.flatMap(({ part }) => part.heads);
       if (ask(id, changes)) for (const one of documents) this.#asked.add(one);

@@ -1,8 +1,11 @@
 /**
- * Posts the document changes that the relay lacks to the current data key's log, and deletes
- * superseded messages to stay within the relay's quota. It frees space in four ways:
+ * Posts the document changes that the relay lacks. The relay has one log for each data key. Changes
+ * go to the *current* key's log, and the *old* logs are those of the other keys. A key's *escrow*
+ * is the copy of it that a recovery can decrypt.
+ *
+ * To stay within the relay's quota, this also deletes superseded messages in four ways:
  * - A *rewrite* posts every document whole, and deletes everything before that.
- * - *Retiring* deletes an old key's log once the current log has its documents.
+ * - *Retiring* deletes an old log once the current log has its documents.
  * - *Trimming* deletes the start of an old log while its documents are still being moved.
  * - An *eviction* rewrites the logs in place, page by page, when the quota is full.
  */
@@ -31,15 +34,23 @@ const SLACK_BYTES = 32 * 1024;
  * still be used.
  */
 const SMALL_BATCH_BYTES = 4096;
-const EVICTION_ATTEMPTS = 3;
-/** The longest backoff after a failed task. This constant and the next two are in epochs. */
-const MAX_RETRY = 30;
 /**
- * When a device has to find out again what the relay lacks (a *survey*), the other online devices
- * probably do too, and would post the same changes. Each therefore waits this much longer than the
- * previous one.
+ * After this many failed evictions in a row, the next waits for a new connection or for the
+ * documents to shrink.
+ */
+const EVICTION_ATTEMPTS = 3;
+/** The longest backoff after a failed task, in epochs. */
+const MAX_BACKOFF = 30;
+/**
+ * Epochs that each online device waits longer than the previous one before it posts after a
+ * *survey*, in which a device finds out again what the relay lacks. The others probably survey too,
+ * and would post the same changes.
  */
 const STAGGER_EPOCHS = 2;
+/**
+ * The most epochs that this device waits for another one's upload after a survey, or for the next
+ * message of another's eviction.
+ */
 const MAX_HOLD = 60;
 
 export interface UploaderOptions {
@@ -57,16 +68,22 @@ export class Uploader {
   error: ProtocolError | undefined;
   /** Counts the quota refusals that freeing space did not resolve. */
   refusals = 0;
+  /** True while an upload task is running. */
   isBusy = false;
   /** The number of upload tasks that have ended, with or without success. */
   finished = 0;
   readonly #options: UploaderOptions;
   #notBefore = -Infinity;
   #failures = 0;
-  #hold: { readonly end: number; pieces: number } | undefined;
   /**
-   * The documents' size at the last eviction (in-place rewrite). Until the relay has everything,
-   * another one gains nothing unless they have shrunk.
+   * The delay after a survey: its latest `end`, and the number of other devices' messages
+   * (`pieces`) at the last check. It is extended while that number grows in the middle of an
+   * upload.
+   */
+  #surveyDelay: { readonly end: number; pieces: number } | undefined;
+  /**
+   * The documents' size at the last eviction. Until the relay has all changes, another eviction
+   * gains nothing unless the documents have shrunk since.
    */
   #sizeAtEviction = Infinity;
   #failedEvictions = 0;
@@ -75,11 +92,11 @@ export class Uploader {
    * True if the detached parts (changes whose predecessors this device lacks) must be posted again.
    * The library does not track which of them the relay has, so all are posted after a survey.
    */
-  #owesDetached = false;
+  #mustRepostDetached = false;
   /** True if the relay has refused a batch since space was last freed. */
-  #isFull = false;
+  #isQuotaFull = false;
   /** The size of the log after a rewrite that failed. The next one waits until the log has grown. */
-  #failedRewriteAt = -Infinity;
+  #logSizeAtFailedRewrite = -Infinity;
 
   constructor(options: UploaderOptions) {
     this.#options = options;
@@ -99,7 +116,7 @@ export class Uploader {
     const log = logs.current;
     if (this.error !== undefined && library.unsent().length === 0) {
       this.error = undefined;
-      this.#isFull = false;
+      this.#isQuotaFull = false;
     }
     if (this.isBusy || log === undefined || !this.#mayPost(log)) return;
     if (log.isEvictedByOther) {
@@ -128,6 +145,10 @@ export class Uploader {
     return (await this.#trimOldLogs()) || (this.#mayEvict() && this.#evict());
   }
 
+  /**
+   * Returns true if this is the current log, all logs and the membership are up to date, and this
+   * device is neither removed nor catching up after a restore.
+   */
   #mayPost(log: DocumentLog): boolean {
     const { open, logs } = this.#options;
     const isReady = logs.current === log && logs.isCurrent && logs.knowsMembers;
@@ -146,19 +167,19 @@ export class Uploader {
       const { voters } = open.ledger.state.constitution;
       const online = onlineMembers(partsOf(open.account));
       const rank = voters.filter(({ id }) => id < open.device.id && online.includes(id)).length;
-      this.#hold = { end: now + MAX_HOLD, pieces: log.foreignPieces };
+      this.#surveyDelay = { end: now + MAX_HOLD, pieces: log.foreignPieces };
       this.#notBefore = now + 1 + STAGGER_EPOCHS * rank;
       for (const id of unsent)
         if (library.documents.get(id)?.postedHeads.length !== 0) reconcile(id);
     }
-    this.#owesDetached ||= logs.isSurveying && this.#detachedParts().length > 0;
+    this.#mustRepostDetached ||= logs.isSurveying && this.#detachedParts().length > 0;
     logs.isSurveying = false;
-    const hold = this.#hold;
+    const hold = this.#surveyDelay;
     if (hold === undefined || now < this.#notBefore) return;
     const isOtherPosting = !log.isBetweenUploads && log.foreignPieces > hold.pieces;
     hold.pieces = log.foreignPieces;
     if (isOtherPosting && now < hold.end) this.#notBefore = now + STAGGER_EPOCHS;
-    else this.#hold = undefined;
+    else this.#surveyDelay = undefined;
   }
 
   /** Returns the most urgent upload task, if any. A task resolves with true if it succeeded. */
@@ -169,7 +190,7 @@ export class Uploader {
     if (library.unsent().length > 0)
       return async () => (await this.#postUnsent(log)) && this.#rewriteIfBloated(log);
     if (open.isClosed) return undefined;
-    if (this.#owesDetached) return () => this.#postDetached(log);
+    if (this.#mustRepostDetached) return () => this.#postDetached(log);
     if (log.hadUnverified && this.#mayTruncate(log)) return () => this.#rewrite(log);
     const old = logs.old.find(({ bytes, isFullyApplied }) => bytes > 0 && isFullyApplied);
     if (old !== undefined && this.#mayRetire()) return () => this.#retireOldLog(old, log);
@@ -190,14 +211,14 @@ export class Uploader {
     } catch (error) {
       const code = error instanceof ProtocolError ? error.code : undefined;
       if (error instanceof ProtocolError && code === "Storage") {
-        this.#isFull = !(await this.#makeSpace().catch(() => false));
-        if (!this.#isFull) return;
+        this.#isQuotaFull = !(await this.#makeSpace().catch(() => false));
+        if (!this.#isQuotaFull) return;
         if (this.#options.library.unsent().length > 0)
           this.error ??= overQuotaError(open, error, this.#awaitsGuardians());
         this.refusals += 1;
       } else if (code !== "Aborted") open.options.onError(error);
     }
-    this.#notBefore = open.time.epoch() + backoff(this.#failures, { first: 1, max: MAX_RETRY });
+    this.#notBefore = open.time.epoch() + backoff(this.#failures, { first: 1, max: MAX_BACKOFF });
     this.#failures += 1;
   }
 
@@ -209,7 +230,7 @@ export class Uploader {
    */
   async #postUnsent(log: DocumentLog): Promise<boolean> {
     const { open, library, logs } = this.#options;
-    const isMoving = !logs.keepsOld && logs.old.some(({ bytes }) => bytes > 0);
+    const isLeavingOldLog = !logs.keepsOld && logs.old.some(({ bytes }) => bytes > 0);
     const indexed = logs.old.flatMap(({ segments = [] }) =>
       segments.flatMap(partsIn).map(({ id }) => id),
     );
@@ -217,10 +238,10 @@ export class Uploader {
       const history = library.documents.get(id);
       return history?.hasUnsent === true ? { id, history, size: history.unsentSize } : [];
     });
-    if (!isMoving || this.#isFull) unsent.sort((a, b) => a.size - b.size);
-    const limit = this.#isFull ? SMALL_BATCH_BYTES : PIECE_BYTES;
+    if (!isLeavingOldLog || this.#isQuotaFull) unsent.sort((a, b) => a.size - b.size);
+    const limit = this.#isQuotaFull ? SMALL_BATCH_BYTES : PIECE_BYTES;
     const [first = []] = batches(unsent, Infinity, limit, ({ size }) => size);
-    const waiting = (this.#isFull ? [] : unsent.slice(first.length)).filter(
+    const waiting = (this.#isQuotaFull ? [] : unsent.slice(first.length)).filter(
       ({ id, history }) => !log.announced.has(id) && history.postedHeads.length === 0,
     );
     const parts = first.map(({ id, history }) => ({ id, part: history.unsent() }));
@@ -255,11 +276,15 @@ export class Uploader {
       await old.truncate(gone.at(-1)?.cursor ?? "");
       old.bytes = Math.max(0, old.bytes - gone.reduce((sum, { bytes }) => sum + bytes, 0));
       isTrimmed = true;
-      this.#isFull = false;
+      this.#isQuotaFull = false;
     }
     return isTrimmed;
   }
 
+  /**
+   * Rewrites the log if it has grown to more than twice the documents' size. Returns false only if
+   * a rewrite was tried and failed.
+   */
   async #rewriteIfBloated(log: DocumentLog): Promise<boolean> {
     const { open, library } = this.#options;
     const { bytes } = log;
@@ -267,7 +292,7 @@ export class Uploader {
     const isBloated = bytes > 2 * size + SLACK_BYTES;
     // While closing, start only a small rewrite, since an interrupted one just adds to the log.
     const hasTime = !open.isClosed || size <= PIECE_BYTES;
-    const isDue = isBloated && hasTime && bytes >= this.#failedRewriteAt + SLACK_BYTES;
+    const isDue = isBloated && hasTime && bytes >= this.#logSizeAtFailedRewrite + SLACK_BYTES;
     return !isDue || !this.#mayTruncate(log) || this.#rewrite(log);
   }
 
@@ -284,8 +309,8 @@ export class Uploader {
       .filter(([, { parts }]) => parts.length > 0)
       .map(([id, history]) => ({ id, part: history.whole() }));
     const posting = this.#postAll(log, [...wholes, ...this.#detachedParts()]);
-    if (!(await posting.finally(() => (this.#failedRewriteAt = log.bytes)))) return false;
-    this.#failedRewriteAt = -Infinity;
+    if (!(await posting.finally(() => (this.#logSizeAtFailedRewrite = log.bytes)))) return false;
+    this.#logSizeAtFailedRewrite = -Infinity;
     await log.truncate(cursor);
     return log.post({ parts: [], remaining: Math.max(0, log.bytes - bytes) });
   }
@@ -321,9 +346,9 @@ export class Uploader {
     if (log.isEvictedByOther || this.#sizeAtEviction < size + SLACK_BYTES) return false;
     const total = logs.all.reduce((sum, { bytes }) => sum + bytes, 0);
     if (total > log.bytes) return size <= total + SLACK_BYTES;
-    const isBrief = library.postedSize <= PIECE_BYTES;
-    const isAsked = [...library.documents.values()].some(({ isRemoved }) => isRemoved);
-    return log.bytes >= size + SLACK_BYTES && (isBrief || isAsked);
+    const fitsOneMessage = library.postedSize <= PIECE_BYTES;
+    const hasRemovedDocuments = [...library.documents.values()].some(({ isRemoved }) => isRemoved);
+    return log.bytes >= size + SLACK_BYTES && (fitsOneMessage || hasRemovedDocuments);
   }
 
   /** Runs an eviction. Returns true if one was attempted, even if it did not finish. */
@@ -368,8 +393,8 @@ export class Uploader {
   }
 
   /**
-   * Returns true if the logs of old keys are not needed for a recovery, because it would obtain the
-   * current key.
+   * Returns true if the old logs are empty, or a recovery would obtain the current key. An escrow
+   * that the relay has refused for lack of quota counts, unlike in `#isKeyEscrowed`.
    */
   #mayDropOldKeys(): boolean {
     const { open, logs } = this.#options;
@@ -391,8 +416,8 @@ export class Uploader {
   }
 
   async #postDetached(log: DocumentLog): Promise<boolean> {
-    this.#owesDetached = !(await this.#postAll(log, this.#detachedParts()));
-    return !this.#owesDetached;
+    this.#mustRepostDetached = !(await this.#postAll(log, this.#detachedParts()));
+    return !this.#mustRepostDetached;
   }
 
   #detachedParts(): readonly DocumentPart[] {

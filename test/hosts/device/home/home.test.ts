@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { readAccount, storeOf } from "../../../../hosts/device/home/folder.ts";
+import { readAccount, openKeyStore } from "../../../../hosts/device/home/folder.ts";
 import { closeAll } from "../../../../hosts/device/home/parts.ts";
 import { Home, createAccount, hasAccount, joinAccount } from "../../../../hosts/device/index.ts";
 import { startRelay } from "../../../../hosts/relay/server.ts";
@@ -77,7 +77,7 @@ it("two of three go on without a device that is lost, on their holder's word", a
   await expect(phone.adopt(old)).rejects.toThrow(/undoes a removal/);
   // They leave the relay channel that the lost device knows.
   const leftBy = (id: string) =>
-    readAccount(storeOf({ folder: `${root}/${id}` }, nodeFiles), id).place?.left;
+    readAccount(openKeyStore({ folder: `${root}/${id}` }, nodeFiles), id).place?.left;
   await expect.poll(() => ["laptop", "phone"].map(leftBy)).toEqual([1, 1]);
   expect(phone.constitution.voters.map(({ id }) => id)).toEqual(["laptop", "phone"]);
   await vi.waitFor(() => expect(laptop.network.connected).toEqual(["phone"]), 30_000);

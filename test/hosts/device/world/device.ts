@@ -1,5 +1,5 @@
 /** One simulated machine with its disk, clock, network and user. */
-import { storeOf } from "../../../../hosts/device/home/folder.ts";
+import { openKeyStore } from "../../../../hosts/device/home/folder.ts";
 import { PLATFORM } from "../../../../hosts/device/home/platform.ts";
 import type { Platform } from "../../../../hosts/device/home/platform.ts";
 import type {
@@ -100,7 +100,7 @@ export class SimulatedHome {
       () => undefined,
     );
     return new KeptShares(
-      storeOf({ folder: "/aura", ...present({ passphrase }) }, files).erasable,
+      openKeyStore({ folder: "/aura", ...present({ passphrase }) }, files).erasable,
     ).all();
   }
 
