@@ -16,6 +16,7 @@ export interface StorePart {
   readonly name: string;
   /** An SQL condition that is true if the object exists. */
   readonly isThere: string;
+  /** SQL that creates the object. */
   readonly make: string;
   /** True if the store would fail or give wrong answers without the object. */
   readonly isNeeded: boolean;
@@ -77,11 +78,12 @@ export function indexParts({ name, key, indexes = [] }: Table): StorePart[] {
     `EXISTS (SELECT FROM pg_index WHERE indrelid = ${oidOf(name)} AND indisvalid AND ${shape})`;
   const parts = indexes.map((index) => {
     // A partial unique index that was recreated without its `WHERE` clause would reject valid rows.
-    const tooStrict = index.isUnique && index.where !== undefined ? uniqueOn(index.on) : "false";
-    const stale = `indexrelid = ${oidOf(index.name)} OR ${tooStrict}`;
+    const fullUniqueIndex =
+      index.isUnique && index.where !== undefined ? uniqueOn(index.on) : "false";
+    const stale = `indexrelid = ${oidOf(index.name)} OR ${fullUniqueIndex}`;
     return {
       name: `the index ${index.name}`,
-      isThere: `${exists(shapeOf(index))} AND NOT ${exists(tooStrict)}`,
+      isThere: `${exists(matchesDefinition(index))} AND NOT ${exists(fullUniqueIndex)}`,
       make: `${dropIndexes(name, stale)}; ${createIndex(name, index)}`,
       isNeeded: index.isUnique === true,
     };
@@ -100,7 +102,7 @@ export function indexParts({ name, key, indexes = [] }: Table): StorePart[] {
  * Returns a condition on `pg_index` that matches an index by its definition, because a migration
  * tool may rename it or drop its `WHERE` clause.
  */
-function shapeOf({ on, where, isUnique }: TableIndex): string {
+function matchesDefinition({ on, where, isUnique }: TableIndex): string {
   return `indisunique = ${isUnique === true} AND (indpred IS NULL) = ${where === undefined}
     AND strpos(replace(pg_get_indexdef(indexrelid), '"', ''), '(${on})') > 0`;
 }
@@ -126,7 +128,10 @@ function dropIndexes(table: string, condition: string): string {
     WHERE indrelid = ${oidOf(table)} AND (${condition}) LOOP EXECUTE _drop; END LOOP; END $drop$`;
 }
 
-/** Returns the part for a table's comment, which records how the store's schema was chosen. */
+/**
+ * Returns the part for a table's comment. `mark` is the comment's text, which records whether the
+ * store uses the default schema or one of its own.
+ */
 export function markPart({ name }: Table, mark: string): StorePart {
   return {
     name: `the comment on ${name}`,
@@ -150,6 +155,7 @@ export interface DeleteTrigger {
   readonly table: string;
   /** The trigger's granularity clause, such as "FOR EACH ROW". */
   readonly each: string;
+  /** The PL/pgSQL statements that the trigger runs after a deletion. */
   readonly body: string;
   /** SQL that cleans up after the deletions made while the trigger was missing. */
   readonly catchUp: string;

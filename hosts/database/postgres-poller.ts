@@ -1,7 +1,7 @@
 /**
- * Polls the versions of the sessions or channels that this process follows. Where `LISTEN` works,
- * polling only catches writes whose process died before notifying. Elsewhere it is how all writes
- * are noticed.
+ * Notices other processes' writes by polling the version, a number that changes with each write, of
+ * every session or relay channel that this process follows. Where `LISTEN` works, polling only
+ * catches writes whose process died before notifying. Elsewhere it is how all writes are noticed.
  */
 import { Notifier } from "../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
@@ -14,6 +14,7 @@ import { waitUntil } from "../../runtime/time/wait-until.ts";
 export type WatchedKey = readonly [owner: string, name: string];
 
 export interface Watch {
+  /** Returns the items to poll. It is called anew for each full round. */
   readonly keys: () => Iterable<WatchedKey>;
   /**
    * An SQL expression for the version of the item `watched.owner`, `watched.name`. Null counts as
@@ -27,19 +28,22 @@ export interface Watch {
 interface PollerOptions extends Watch {
   readonly clock: TimeSource;
   readonly query: (text: string, values: unknown[]) => Promise<readonly { versions: number[] }[]>;
+  /** Returns true while `LISTEN` works, so that polling can be slow. */
   readonly isNotified: () => boolean;
 }
 
+/** The polling intervals: just after a write, after a quiet period, and while `LISTEN` works. */
 const BUSY_MS = 10;
 const IDLE_MS = 100;
 const NOTIFIED_MS = 1000;
 /**
- * The maximum polling rates, which space out full rounds when there are many keys. Recently written
- * keys are also polled between those rounds.
+ * The maximum polling rates, without and with a working `LISTEN`. They space out the full rounds,
+ * which poll every key. Recently written keys are also polled between those rounds.
  */
 const KEYS_PER_MS = { polling: 10, notified: 4 };
+/** How long a key counts as recently written. */
 const ACTIVE_MS = 2000;
-const STATEMENT_KEYS = 2000;
+const KEYS_PER_STATEMENT = 2000;
 
 /**
  * Returns the delay until the next poll. It grows with the time since the last write, because a
@@ -52,9 +56,11 @@ export function pollDelay(quietMs: number): number {
 export class VersionPoller {
   readonly #options: PollerOptions;
   readonly #changes = new Notifier();
+  /** The recently written keys, each with the time of its last write. */
   readonly #active = new Map<string, { readonly key: WatchedKey; readonly at: number }>();
+  /** The last version read for each key, for noticing writes while `LISTEN` does not work. */
   #versions = new Map<string, number>();
-  #activeAt = -Infinity;
+  #lastWriteAt = -Infinity;
   #nextFullRound = 0;
   #isClosed = false;
 
@@ -63,11 +69,14 @@ export class VersionPoller {
     void this.#run();
   }
 
-  /** Marks a key as just written, so that it is polled more often for a while. */
+  /**
+   * Marks a key as just written, so that it is polled more often for a while. Does nothing while
+   * `LISTEN` works.
+   */
   touch(key: WatchedKey): void {
     if (this.#options.isNotified()) return;
-    this.#activeAt = this.#options.clock.epoch();
-    this.#active.set(key.join(" "), { key, at: this.#activeAt });
+    this.#lastWriteAt = this.#options.clock.epoch();
+    this.#active.set(key.join(" "), { key, at: this.#lastWriteAt });
     this.#changes.notify();
   }
 
@@ -78,15 +87,15 @@ export class VersionPoller {
 
   async #run(): Promise<void> {
     const { clock, isNotified } = this.#options;
-    for (let rest = 0; ;) {
-      const activeAt = this.#activeAt;
+    for (let minDelayMs = 0; ;) {
+      const lastWriteAt = this.#lastWriteAt;
       const now = clock.epoch();
-      const delay = isNotified() ? NOTIFIED_MS : pollDelay(now - activeAt);
-      await this.#wait(now + delay, () => this.#activeAt !== activeAt);
-      await this.#wait(now + Math.max(BUSY_MS, rest), () => false);
+      const delay = isNotified() ? NOTIFIED_MS : pollDelay(now - lastWriteAt);
+      await this.#wait(now + delay, () => this.#lastWriteAt !== lastWriteAt);
+      await this.#wait(now + Math.max(BUSY_MS, minDelayMs), () => false);
       if (this.#isClosed) return;
       // Ignore a failed poll and back off. The store's other calls will report the failure.
-      rest = await this.#round().catch(() => NOTIFIED_MS);
+      minDelayMs = await this.#round().catch(() => NOTIFIED_MS);
     }
   }
 
@@ -98,15 +107,15 @@ export class VersionPoller {
     const { clock, isNotified, keys } = this.#options;
     const now = clock.epoch();
     for (const [id, { at }] of this.#active) if (at < now - ACTIVE_MS) this.#active.delete(id);
-    const isFull = now >= this.#nextFullRound;
-    const due = isFull ? [...keys()] : [...this.#active.values()].map(({ key }) => key);
+    const isFullRound = now >= this.#nextFullRound;
+    const due = isFullRound ? [...keys()] : [...this.#active.values()].map(({ key }) => key);
     const before = this.#versions;
-    if (isFull) {
+    if (isFullRound) {
       this.#versions = new Map();
       this.#nextFullRound = now + due.length / KEYS_PER_MS[isNotified() ? "notified" : "polling"];
     }
-    for (let at = 0; at < due.length; at += STATEMENT_KEYS)
-      await this.#read(due.slice(at, at + STATEMENT_KEYS), before);
+    for (let at = 0; at < due.length; at += KEYS_PER_STATEMENT)
+      await this.#read(due.slice(at, at + KEYS_PER_STATEMENT), before);
     return Math.ceil(Math.min(due.length, this.#active.size) / KEYS_PER_MS.polling);
   }
 

@@ -2,12 +2,14 @@
  * A PostgreSQL connection pool with a deadline on every call.
  *
  * The server cancels a slow statement before the client's deadline, so a missed deadline means that
- * the connection is dead. The other connections usually are too, so the whole pool is replaced.
+ * the connection is dead. The other connections usually are too, so the whole pool is replaced by a
+ * new *generation*.
  *
- * The server may not have noticed, so the new pool's first connection terminates the old sessions.
- * That frees their locks and slots, and keeps a delayed statement from running later. Sessions
- * behind a pooler are spared because they are shared, and those waiting for a standby because
- * terminating them would expose their unconfirmed rows.
+ * The server may still keep the dead connections' sessions, so the new generation first terminates
+ * them. That frees their locks and connection slots, and keeps a delayed statement from running
+ * later. Two kinds are spared: sessions behind a pooler such as PgBouncer, which other clients
+ * share, and sessions whose commit waits for a standby, whose unreplicated rows would become
+ * visible.
  */
 import { Socket } from "node:net";
 import { Client, DatabaseError, Pool } from "pg";
@@ -52,8 +54,13 @@ const POOL_SIZE = 6;
  * name server.
  */
 const CONNECT_MS = 6000;
-const GOODBYE_MS = 1000;
+/** How long `close` lets the connections end cleanly before it destroys their sockets. */
+const CLOSE_GRACE_MS = 1000;
 
+/**
+ * Terminates the sessions of pool `$1` whose generation is below `$2`, except the process ids in
+ * `$3`.
+ */
 const END_OLD_SESSIONS = `
   SELECT pg_terminate_backend(pid) FROM pg_locks
   WHERE locktype = 'advisory' AND objsubid = 2 AND classid::bigint = $1 AND objid::bigint < $2
@@ -62,11 +69,18 @@ const END_OLD_SESSIONS = `
 const END_ATTEMPTS = 20;
 const END_PAUSE_MS = 25;
 /**
- * The SQLSTATEs after which a connection can be reused. After any other, such as a read-only
- * server, it is replaced, because a new one may reach another server.
+ * The SQLSTATEs after which a connection can be reused: cancelled statement, lock not available,
+ * deadlock and full disk. After any other, such as a read-only server, the connection is replaced,
+ * because a new one may reach another server.
  */
-const HARMLESS: ReadonlySet<string | undefined> = new Set(["57014", "55P03", "40P01", "53100"]);
+const REUSABLE_AFTER: ReadonlySet<string | undefined> = new Set([
+  "57014",
+  "55P03",
+  "40P01",
+  "53100",
+]);
 
+/** One connection that the caller has to itself until it calls `discard`. */
 export interface PostgresSession {
   /**
    * Runs a statement. On a direct connection, a statement with `values` is prepared once and
@@ -91,6 +105,7 @@ interface Generation {
   readonly sockets: Set<Socket>;
   /** The reject function of each call in progress. */
   readonly calls: Set<(error: Error) => void>;
+  /** Resolves once the attempt to terminate the earlier generations' sessions is over. */
   ready: Promise<void>;
 }
 
@@ -133,8 +148,10 @@ export class PostgresPool {
 
   /**
    * Runs a statement on a pooled connection and returns its rows.
-   * @param certainty `write` is for a statement whose result is acknowledged only if it changed or
-   * locked a row, so that its own commit proves durability
+   * @param certainty whether the result must survive a failover to a standby. A `hint` need not.
+   * For `durable`, the call waits until the standby has everything that the statement saw. `write`
+   * is for a statement whose result matters only if it changed or locked a row, so that its own
+   * commit waits for the standby
    */
   async query<Row extends object>(
     text: string,
@@ -142,7 +159,7 @@ export class PostgresPool {
     certainty: Certainty | "write" = "hint",
   ): Promise<readonly Row[]> {
     const [generation, client] = await this.#connect();
-    let isGood = true;
+    let isReusable = true;
     try {
       const standby =
         certainty === "hint"
@@ -161,11 +178,13 @@ export class PostgresPool {
       this.#standby.expire(client);
       throw this.errors.with(UNCONFIRMED);
     } catch (error) {
-      isGood =
-        error instanceof DatabaseError ? HARMLESS.has(error.code) : generation === this.#current;
+      isReusable =
+        error instanceof DatabaseError
+          ? REUSABLE_AFTER.has(error.code)
+          : generation === this.#current;
       throw this.errors.of(error);
     } finally {
-      client.release(!isGood);
+      client.release(!isReusable);
     }
   }
 
@@ -211,7 +230,7 @@ export class PostgresPool {
     const closed = [...generation.sockets].map(
       (socket) => new Promise((resolve) => socket.once("close", resolve)),
     );
-    const cancel = this.#after(GOODBYE_MS, () => destroy(generation));
+    const cancel = this.#after(CLOSE_GRACE_MS, () => destroy(generation));
     await Promise.all(closed);
     cancel();
   }
@@ -223,7 +242,7 @@ export class PostgresPool {
       await generation.ready;
       for (;;) {
         const client = await this.#acquire(generation);
-        if (!this.#isStale(client)) return [generation, client];
+        if (!this.#hasIdledOut(client)) return [generation, client];
         client.release(true);
       }
     } catch (error) {
@@ -232,10 +251,11 @@ export class PostgresPool {
   }
 
   /**
-   * Returns true if a connection has outlived the pool's idle timeout, which happens if the process
-   * was suspended. The server may have closed it without the socket showing that yet.
+   * Returns true if a connection has been unused for longer than the pool's idle timeout, which
+   * happens if the process was suspended. The server may have closed it without the socket showing
+   * that yet.
    */
-  #isStale(client: ClientBase): boolean {
+  #hasIdledOut(client: ClientBase): boolean {
     return this.#clock.epoch() - (this.#usedAt.get(client) ?? Infinity) > IDLE_MS;
   }
 
@@ -330,7 +350,7 @@ export class PostgresPool {
     values?: readonly unknown[],
     followUp?: FollowUp,
   ): Promise<readonly Row[]> {
-    const wasStale = this.#isStale(client);
+    const hadIdledOut = this.#hasIdledOut(client);
     this.#usedAt.set(client, this.#clock.epoch());
     const isPooled = this.#behindPooler.has(client);
     const name = isPooled
@@ -345,26 +365,26 @@ export class PostgresPool {
           : client.query<Row>(query);
       return (await this.#withDeadline(generation, result, DEADLINE_MS)).rows;
     } catch (error) {
-      // Replace the pool after a missed deadline or a lost connection, unless that connection was
-      // stale and so says nothing about the others.
-      const isOwnFault =
-        error instanceof DatabaseError || (wasStale && !(error instanceof ProtocolError));
-      if (!isOwnFault) this.#abandon(generation, this.errors.of(error));
+      // A timeout or lost connection means that the pool is dead. An SQL error does not, nor does
+      // the loss of a connection that had been idle for too long.
+      const isLocalFailure =
+        error instanceof DatabaseError || (hadIdledOut && !(error instanceof ProtocolError));
+      if (!isLocalFailure) this.#abandon(generation, this.errors.of(error));
       throw error;
     }
   }
 
   /** Rejects if `work` exceeds its time limit, or its generation is stopped first. */
   #withDeadline<T>({ calls }: Generation, work: Promise<T>, milliseconds: number): Promise<T> {
-    const done: (() => unknown)[] = [];
+    const cleanups: (() => unknown)[] = [];
     return new Promise<T>((resolve, reject) => {
       calls.add(reject);
-      done.push(
+      cleanups.push(
         () => calls.delete(reject),
         this.#after(milliseconds, () => reject(this.errors.silent(this.#standby.lastState))),
       );
       work.then(resolve, reject);
-    }).finally(() => done.forEach((each) => each()));
+    }).finally(() => cleanups.forEach((each) => each()));
   }
 
   /**

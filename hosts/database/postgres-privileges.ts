@@ -39,14 +39,18 @@ const PARENTS = `
   SELECT pg_get_userbyid(roleid) AS name FROM pg_auth_members
   WHERE pg_get_userbyid(member) = $1 AND pg_has_role(roleid, $2::name, 'USAGE')`;
 
+/**
+ * One row of `ACCESS`: the web role `role` can use `table` through the privileges of `grantee`,
+ * which may be that role itself. `user` is the store's own user.
+ */
 interface Access {
   readonly role: string;
   readonly table: string;
   readonly user: string;
   readonly grantee: string;
   /**
-   * True if the grantee must keep its privileges, so the fix is to revoke the web role's membership
-   * in it instead.
+   * True if the grantee must keep its privileges, because it is the table's owner, the store's user
+   * or a built-in role. The fix is then to revoke the web role's membership in the grantee.
    */
   readonly isNeeded: boolean;
 }
@@ -75,13 +79,13 @@ export async function findExposure(
   const found = await pool.query<Access>(ACCESS, [schema, tables.map(({ name }) => name)]);
   if (found.length === 0) return undefined;
   const grants = found.filter(({ isNeeded, role, grantee }) => !isNeeded || role === grantee);
-  const on = listOf(grants, ({ table }) => `${escapeIdentifier(schema)}.${table}`);
+  const on = joinDistinct(grants, ({ table }) => `${escapeIdentifier(schema)}.${table}`);
   const statements = new Set(
     grants.flatMap(({ user }) => [
       // Grant to the store's own user first, since its only access may be through the grants that
       // are revoked.
       `GRANT SELECT, INSERT, UPDATE, DELETE ON ${on} TO ${quoted(user)}`,
-      `REVOKE ALL ON ${on} FROM ${listOf(grants, ({ grantee }) => quoted(grantee))} CASCADE`,
+      `REVOKE ALL ON ${on} FROM ${joinDistinct(grants, ({ grantee }) => quoted(grantee))} CASCADE`,
     ]),
   );
   for (const { role, grantee } of found.filter(({ isNeeded }) => isNeeded)) {
@@ -91,12 +95,12 @@ export async function findExposure(
     for (const { name } of parents) statements.add(`REVOKE ${quoted(name)} FROM ${quoted(role)}`);
   }
   return {
-    what: `${listOf(found, ({ table }) => table)} can be read or changed with the privileges of ${listOf(found, ({ role }) => quoted(role))}, which a web API such as PostgREST gives to its visitors`,
+    what: `${joinDistinct(found, ({ table }) => table)} can be read or changed with the privileges of ${joinDistinct(found, ({ role }) => quoted(role))}, which a web API such as PostgREST gives to its visitors`,
     todo: `As the tables' owner, run \`${[...statements].join("; ")}\`. ${afterwards}`,
   };
 }
 
-function listOf(found: readonly Access[], textOf: (access: Access) => string): string {
+function joinDistinct(found: readonly Access[], textOf: (access: Access) => string): string {
   return [...new Set(found.map(textOf))].join(", ");
 }
 

@@ -12,9 +12,10 @@ import { createTable } from "./tables.ts";
 import type { Table } from "./tables.ts";
 
 /**
- * Table comments that record how a store's schema was chosen, and survive `TRUNCATE` and dumps.
- * Tables of version 0.2 have none. A store in the default schema keeps 0.2's notification channels,
- * because 0.2 processes may share it.
+ * The *marks*: table comments that record whether a store is in the default schema or in one of its
+ * own, named by the URL. They survive `TRUNCATE` and dumps. Tables of version 0.2 have none. A
+ * store in the default schema keeps 0.2's notification channels, because 0.2 processes may share
+ * it.
  */
 export const MARKS = {
   default: "aura-choreography: default schema",
@@ -22,6 +23,7 @@ export const MARKS = {
 } as const;
 
 export interface StoreTables {
+  /** The table that holds the store's format version. */
   readonly settings: Table;
   /** All of the store's tables, including `settings`. */
   readonly tables: readonly Table[];
@@ -33,19 +35,26 @@ export interface StoreTables {
   readonly searchesPath: boolean;
 }
 
+/** The schema chosen for a store. */
 export interface StorePlace {
   readonly schema: string;
   /** The search path for the store's statements. */
   readonly path: string;
+  /**
+   * True if the search path alone would lead to this schema, without the URL's `schema` parameter.
+   */
   readonly isDefault: boolean;
   readonly warning?: ProtocolError;
 }
 
+/** The store's tables that exist in one schema. */
 interface FoundTables {
   readonly schema: string;
   readonly names: readonly string[];
   readonly mark: string | null;
+  /** True if the connected user may read at least one of the tables. */
   readonly isReadable: boolean;
+  /** True if the connected user owns all of the tables. */
   readonly isOwned: boolean;
 }
 
@@ -63,6 +72,7 @@ const PATH = `
     SELECT set_config(name, CASE WHEN $1 THEN setting ELSE reset_val END, true) AS path
     FROM pg_settings WHERE name = 'search_path' OFFSET 0) chosen`;
 
+/** Looks for the store's tables in every schema of the database. */
 export function findTables(
   database: Pick<PostgresSession, "query">,
   { tables }: StoreTables,
@@ -84,31 +94,35 @@ export async function locateStore(
   const named = parameters.getAll("schema").at(-1) ?? "";
   const hasPath = parameters.get("options")?.includes("search_path") === true;
   const found = await findTables(pool, store);
-  const usual = await defaultPlace(pool, store, found, hasPath);
+  const byDefault = await defaultPlace(pool, store, found, hasPath);
   if (named === "") {
-    if (usual !== undefined) return usual;
+    if (byDefault !== undefined) return byDefault;
     throw pool.errors.with({
       what: "its search path has no schema that the user may use",
       todo: "Grant the user USAGE and CREATE on its schema, or name one with ?schema= in the URL",
     });
   }
   const hasTables = found.some(({ schema }) => schema === named);
-  if (usual !== undefined && markAt(usual, found) === "old" && !hasTables)
-    return { ...usual, warning: ignoredSchema(named, usual.schema, store) };
+  if (byDefault !== undefined && markAt(byDefault, found) === "old" && !hasTables)
+    return { ...byDefault, warning: ignoredSchemaWarning(named, byDefault.schema, store) };
   // PostgreSQL truncates names to 63 bytes, so two longer names could refer to the same schema.
   if (Buffer.byteLength(named) > 63 || /^pg_|^\$user$|\0/.test(named))
     throw pool.errors.with({
       what: "the URL's schema is not a valid name",
       todo: "Use at most 63 bytes, and neither $user nor the prefix pg_",
     });
-  return { schema: named, path: escapeIdentifier(named), isDefault: named === usual?.schema };
+  return { schema: named, path: escapeIdentifier(named), isDefault: named === byDefault?.schema };
 }
 
 /**
- * Finds the store's schema from the search path. Behind a pooler, the session's current path can
- * differ from its initial one. The change may be intended (the pooler's `connect_query`) or left
- * over from the application (in transaction mode). If that is unclear, existing tables decide, with
- * a warning.
+ * Finds the store's schema from the search path, or returns `undefined` if the path has no usable
+ * schema.
+ *
+ * Behind a pooler, the session's current path can differ from its initial one. The change may be
+ * intended (the pooler's `connect_query`) or left over from another client (in transaction mode).
+ * The current path is trusted if the URL sets it or the session is not shared. Otherwise the
+ * initial path is used, with a warning, unless existing tables show that the store is on the
+ * current one.
  * @param hasPath true if the URL sets the search path, which a pooler may also apply after the
  * session begins
  */
@@ -136,14 +150,18 @@ async function defaultPlace(
     return { schema, path: `${escapeIdentifier(schema)}, ${row.path}`, isDefault: true };
   };
   const current = await onPath(true);
-  const first = await onPath(false);
-  if (current === undefined || current.schema === first?.schema) return first;
-  if (first === undefined || hasPath || (await hasOwnSession(pool))) return current;
+  const initial = await onPath(false);
+  if (current === undefined || current.schema === initial?.schema) return initial;
+  if (initial === undefined || hasPath || (await hasOwnSession(pool))) return current;
   const mark = markAt(current, found);
-  const isFirstNew = [MARKS.default, MARKS.own].some((each) => each === markAt(first, found));
+  const isInitialMarked = [MARKS.default, MARKS.own].some(
+    (each) => each === markAt(initial, found),
+  );
   const [used, other] =
-    mark === MARKS.default || (mark === "old" && !isFirstNew) ? [current, first] : [first, current];
-  return { ...used, warning: unclearPath(used.schema, other.schema) };
+    mark === MARKS.default || (mark === "old" && !isInitialMarked)
+      ? [current, initial]
+      : [initial, current];
+  return { ...used, warning: ambiguousPathWarning(used.schema, other.schema) };
 }
 
 /**
@@ -155,6 +173,10 @@ function markAt({ schema }: StorePlace, found: readonly FoundTables[]): string |
   return tables && (tables.mark ?? "old");
 }
 
+/**
+ * Returns true if a connection seems to have its server session to itself, so that no other client
+ * can have changed its settings.
+ */
 async function hasOwnSession(pool: PostgresPool): Promise<boolean> {
   const session = await pool.session();
   try {
@@ -164,7 +186,7 @@ async function hasOwnSession(pool: PostgresPool): Promise<boolean> {
   }
 }
 
-function unclearPath(used: string, other: string): ProtocolError {
+function ambiguousPathWarning(used: string, other: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
     what: `the pooler's sessions have search paths that lead to the schemas ${escapeIdentifier(used)} and ${escapeIdentifier(other)}. The store is in the first, which other deployments may share`,
@@ -172,7 +194,7 @@ function unclearPath(used: string, other: string): ProtocolError {
   });
 }
 
-function ignoredSchema(
+function ignoredSchemaWarning(
   named: string,
   used: string,
   { tables, settings, trigger }: StoreTables,

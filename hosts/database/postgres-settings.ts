@@ -7,6 +7,7 @@ import { escapeLiteral } from "pg";
 import type { Client, QueryConfig, QueryResult } from "pg";
 import { DEADLINE_MS } from "./connection.ts";
 
+/** How long the pool keeps an unused connection open. */
 export const IDLE_MS = 10_000;
 export const BACKEND = "SELECT pg_backend_pid() AS pid";
 /** An SQL expression that keeps its transaction's commit from waiting for the disk. */
@@ -25,12 +26,14 @@ export type Query = <Row extends object>(text: string) => Promise<readonly Row[]
  */
 export type FollowUp = (query: Query) => Promise<unknown>;
 
+/** The settings that differ from one store to another. */
 export interface OwnSettings {
   /**
    * The `application_name`. It is not sent as a startup parameter, because PgBouncer would pass it
    * on to the next client that has no name.
    */
   readonly application: string;
+  /** The `search_path`, once the store's schema is known. */
   readonly path?: string;
 }
 
@@ -63,6 +66,7 @@ export function sessionSettings(own: OwnSettings): string {
     ) AS wanted(name, value) USING (name)`;
 }
 
+/** Returns SQL that begins a transaction and applies the settings to that transaction only. */
 export function beginWithSettings(own: OwnSettings): string {
   return `BEGIN ISOLATION LEVEL READ COMMITTED;
     SELECT count(set_config(name, value, true)) FROM (VALUES ${settingRows(own)}) AS wanted(name, value)`;

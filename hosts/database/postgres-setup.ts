@@ -1,6 +1,7 @@
 /**
- * Creates a PostgreSQL store, or the parts that it lacks. A complete store is only read here, so
- * its user needs no privilege to create anything.
+ * Creates a PostgreSQL store, or the parts (tables, indexes, functions) that it lacks, and checks
+ * existing tables for lost rows. A complete store is only read here, so its user needs no privilege
+ * to create anything.
  */
 import { escapeIdentifier, escapeLiteral } from "pg";
 import { ProtocolError } from "../../dsl/errors/errors.ts";
@@ -26,6 +27,7 @@ import type { StorePlace, StoreTables } from "./postgres-schema.ts";
 interface Loss extends Fault {
   /** An SQL condition that is true if the loss has happened. */
   readonly when: string;
+  /** True if the store must refuse to open. Otherwise the loss is reported as a warning. */
   readonly isFatal?: boolean;
   /**
    * SQL that makes the remaining rows consistent. It must delete nothing, because a restore may be
@@ -46,11 +48,14 @@ interface ExistingTables {
   readonly hasRows: (table: string, where?: string) => string;
 }
 
+/** Describes one kind of store, the relay's or the server's, for `setUpStore`. */
 export interface StoreLayout extends StoreTables {
   /** The key of the advisory lock under which version 0.2 creates its tables. */
   readonly lock: number;
+  /** SQL that reads the store's format version. `insertVersion` writes it in a new store. */
   readonly selectVersion: string;
   readonly insertVersion: string;
+  /** Throws if the row that `selectVersion` returned is from a newer format. */
   readonly refuseNewer: (stored: unknown) => void;
   readonly trigger: DeleteTrigger;
   /**
@@ -58,6 +63,7 @@ export interface StoreLayout extends StoreTables {
    * rollbacks.
    */
   readonly oldWrite: StorePart;
+  /** Returns the kinds of data loss to check for. */
   readonly losses: (remains: ExistingTables) => readonly Loss[];
   /** Advice on what to do about the store's secrets if others may have read its tables. */
   readonly afterExposure: string;
@@ -86,22 +92,27 @@ class StoreSetup {
   readonly #pool: PostgresPool;
   readonly #layout: StoreLayout;
   readonly #place: StorePlace;
-  readonly #quoted: string;
-  readonly #hash: string;
+  readonly #quotedSchema: string;
+  /**
+   * A hash of the schema's name. Outside the default schema, it is the advisory lock's key and the
+   * suffix of the notification channels.
+   */
+  readonly #schemaHash: string;
   readonly #warnings: ProtocolError[];
 
   constructor(pool: PostgresPool, layout: StoreLayout, place: StorePlace) {
     this.#pool = pool;
     this.#layout = layout;
     this.#place = place;
-    this.#quoted = escapeIdentifier(place.schema);
-    this.#hash = sha256Hex(utf8ToBytes(place.schema)).slice(0, 12);
+    this.#quotedSchema = escapeIdentifier(place.schema);
+    this.#schemaHash = sha256Hex(utf8ToBytes(place.schema)).slice(0, 12);
     this.#warnings = place.warning === undefined ? [] : [place.warning];
   }
 
   /**
    * Checks the existing tables' version and contents, creates the missing parts, and collects
-   * warnings for the operator.
+   * warnings for the operator. A new store's tables get a *mark*, a table comment that says whether
+   * the store is in the default schema or in its own.
    */
   async run(): Promise<ReadyStore> {
     const { settings, tables, trigger, oldWrite, selectVersion, insertVersion } = this.#layout;
@@ -117,13 +128,13 @@ class StoreSetup {
       ...triggerParts(trigger),
       oldWrite,
     ];
-    const missing = await this.#select(parts, ({ isThere }) => `NOT (${isThere})`);
+    const missing = await this.#filterBySql(parts, ({ isThere }) => `NOT (${isThere})`);
     // Tables moved here from the default schema also count as new. They lack `oldWrite`, so no
     // process of version 0.2 can use them.
     const isNew = names.length === 0 || (!isDefault && missing.includes(oldWrite));
-    const wanted = isNew ? MARKS[isDefault ? "default" : "own"] : mark;
-    const unmarked = tables.filter(({ name }) => wanted !== mark || !names.includes(name));
-    if (wanted !== null) missing.push(...unmarked.map((table) => markPart(table, wanted)));
+    const wantedMark = isNew ? MARKS[isDefault ? "default" : "own"] : mark;
+    const unmarked = tables.filter(({ name }) => wantedMark !== mark || !names.includes(name));
+    if (wantedMark !== null) missing.push(...unmarked.map((table) => markPart(table, wantedMark)));
     if (!hasVersion) {
       const name = `the version in ${settings.name}`;
       missing.push({
@@ -139,10 +150,12 @@ class StoreSetup {
     await this.#checkVersion();
     const exposure = await findExposure(this.#pool, schema, tables, this.#layout.afterExposure);
     if (exposure !== undefined) this.#warn(exposure);
-    const suffix = ((await this.#find()).mark ?? wanted) === MARKS.own ? `_${this.#hash}` : "";
+    const suffix =
+      ((await this.#find()).mark ?? wantedMark) === MARKS.own ? `_${this.#schemaHash}` : "";
     return { suffix, warnings: this.#warnings };
   }
 
+  /** Returns the names of the store's tables that exist in its schema, and their mark. */
   async #find(): Promise<{ readonly names: readonly string[]; readonly mark: string | null }> {
     const found = await findTables(this.#pool, this.#layout);
     return found.find(({ schema }) => schema === this.#place.schema) ?? { names: [], mark: null };
@@ -153,7 +166,10 @@ class StoreSetup {
     const { settings, selectVersion, refuseNewer } = this.#layout;
     // Qualify the table name. The search path skips a schema that the user may not use, which would
     // give a misleading error about a missing table.
-    const qualified = selectVersion.replace(settings.name, (name) => `${this.#quoted}.${name}`);
+    const qualified = selectVersion.replace(
+      settings.name,
+      (name) => `${this.#quotedSchema}.${name}`,
+    );
     const [stored] = await this.#pool.query(qualified);
     refuseNewer(stored);
     return stored !== undefined;
@@ -161,17 +177,17 @@ class StoreSetup {
 
   /** Detects missing columns and lost rows. Throws for a fatal loss, and warns of any other. */
   async #checkRows(names: readonly string[]): Promise<void> {
-    const schema = this.#quoted;
+    const schema = this.#quotedSchema;
     const exists = (table: string): boolean => names.includes(table);
     const hasRows = (table: string, where = "true"): string =>
       exists(table) ? `EXISTS (SELECT FROM ${schema}.${table} WHERE ${where})` : "false";
     // Reference every column, so that a missing one fails with an error that names it.
-    await this.#select(this.#layout.tables, ({ name, columns }) => {
+    await this.#filterBySql(this.#layout.tables, ({ name, columns }) => {
       const all = columns.replaceAll(/(\w+)[^,]*/g, `${name}.$1`);
       return hasRows(name, `false AND ROW(${all}) IS NULL`);
     });
     const losses = this.#layout.losses({ schema, exists, hasRows });
-    for (const loss of await this.#select(losses, ({ when }) => when)) {
+    for (const loss of await this.#filterBySql(losses, ({ when }) => when)) {
       if (loss.isFatal === true) throw this.#pool.errors.with(loss);
       if (loss.adjust !== undefined) await this.#underLock(`${loss.adjust};`);
       this.#warn(loss);
@@ -179,7 +195,10 @@ class StoreSetup {
   }
 
   /** Returns the items whose SQL condition is true, using one query. */
-  async #select<Item>(items: readonly Item[], condition: (item: Item) => string): Promise<Item[]> {
+  async #filterBySql<Item>(
+    items: readonly Item[],
+    condition: (item: Item) => string,
+  ): Promise<Item[]> {
     const [row] = await this.#pool.query<{ holds: boolean[] }>(
       `SELECT to_json(ARRAY[${items.map(condition).join()}]) AS holds`,
     );
@@ -192,14 +211,15 @@ class StoreSetup {
   }
 
   /**
-   * Creates the parts one at a time, to find out which cannot be created. This also serves as a
-   * retry after a race with a process that uses another lock.
+   * Creates the parts one at a time, to find out which cannot be created. Throws if the store needs
+   * that part, and otherwise warns, except for `oldWrite`. This also serves as a retry after a race
+   * with a process that uses another lock.
    */
   async #makeEach(parts: readonly StorePart[]): Promise<void> {
     for (const part of parts)
       await this.#make([part]).catch((error: unknown) => {
         const { what, todo } = this.#pool.errors.faultOf(error);
-        const sql = `BEGIN; SET LOCAL search_path = ${this.#quoted}; ${part.make.replaceAll(/\n\s*/g, " ")}; COMMIT`;
+        const sql = `BEGIN; SET LOCAL search_path = ${this.#quotedSchema}; ${part.make.replaceAll(/\n\s*/g, " ")}; COMMIT`;
         const fault = {
           what: `${part.name} is missing, and could not be created: ${what}`,
           todo: `${todo}. A start as the owner of the database and its tables creates it, and so does \`${sql}\``,
@@ -214,13 +234,13 @@ class StoreSetup {
    * paused process holds no lock.
    */
   async #underLock(statements: string): Promise<void> {
-    const lock = this.#place.isDefault ? this.#layout.lock : Number.parseInt(this.#hash, 16);
+    const lock = this.#place.isDefault ? this.#layout.lock : Number.parseInt(this.#schemaHash, 16);
     const block = `BEGIN PERFORM pg_advisory_xact_lock(${lock}); ${statements} END`;
     await this.#pool.query(`DO ${escapeLiteral(block)}`);
   }
 
   #warn({ what, todo }: Fault): void {
-    const where = `in the database's schema ${this.#quoted}`;
+    const where = `in the database's schema ${this.#quotedSchema}`;
     this.#warnings.push(new ProtocolError({ code: "Storage", what: `${where}, ${what}`, todo }));
   }
 }

@@ -15,6 +15,8 @@ import type { Query } from "./postgres-settings.ts";
 
 /**
  * The replication state of a server.
+ * - `none`: no synchronous standby is configured.
+ * - `synchronous`: commits wait for a standby.
  * - `stalled`: an earlier commit has missed its deadline, and is still waiting for the standby.
  * - `recovery`: the server can commit nothing. It may be a demoted primary, with commits that its
  *   successor lacks.

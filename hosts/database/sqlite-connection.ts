@@ -28,8 +28,9 @@ export type Statement = readonly [
  */
 export interface SqliteConnection {
   /**
-   * False for an in-process connection, because libsql keeps its files open after closing, and a
-   * new connection would share its stale WAL index.
+   * True if the database can be opened again after this connection closes. It is false for an
+   * in-process connection, because libsql keeps its files open after closing, and a new connection
+   * would share its stale WAL index.
    */
   readonly canReopen: boolean;
   readonly isOpen: () => boolean;
@@ -44,8 +45,16 @@ export interface SqliteConnection {
 }
 
 const results = v.array(v.unknown());
+/**
+ * Holds the one child process, which all loaded copies of this package share. `"none"` means that
+ * SQLite runs in this process.
+ */
 const shared = acrossCopies<{ child?: SqliteProcess | "none" }>("sqlite-process.1", {});
 
+/**
+ * Opens a connection with these SQLite URI parameters. Starts a new child process if the shared one
+ * has ended.
+ */
 export function connectSqlite(path: string, ...parameters: readonly string[]): SqliteConnection {
   const uri = sqliteUri(path, ...parameters);
   const child = (shared.child ??= firstChild());

@@ -1,5 +1,7 @@
 /**
  * A connection to a SQLite file that runs transactions, waits for locks and reclaims disk space.
+ * "The log" is SQLite's write-ahead log. "The reserve" is a file that sets disk space aside, and is
+ * deleted so that deletions still work on a full disk.
  *
  * libsql cannot reset a prepared statement. A statement that hits a lock stays active until it is
  * garbage-collected, and meanwhile later writes on the connection report success without being
@@ -49,9 +51,9 @@ import type { LogFiles } from "./sqlite-rescue.ts";
 import { DiskSpace, RESERVE_FILE_BYTES } from "./sqlite-space.ts";
 import { WriteLock } from "./sqlite-write-lock.ts";
 
-const READ = "BEGIN; PRAGMA schema_version";
-const WRITE = "BEGIN IMMEDIATE";
-const WRITES = /\b(?:INSERT|UPDATE|DELETE|REPLACE|CREATE|ALTER|DROP)\b/i;
+const BEGIN_READ = "BEGIN; PRAGMA schema_version";
+const BEGIN_WRITE = "BEGIN IMMEDIATE";
+const WRITE_KEYWORDS = /\b(?:INSERT|UPDATE|DELETE|REPLACE|CREATE|ALTER|DROP)\b/i;
 /**
  * The polling interval of a writer that waits for a lock. A bulk deletion pauses for the longer
  * `PAUSE_MS` between batches, so that the writer can get in.
@@ -71,6 +73,10 @@ const MAX_KEPT_LOG_BYTES = 8e6;
 const MIN_RECLAIMED_BYTES = 1e6;
 /** The limit on symbolic links to follow, since they can form a cycle. */
 const MAX_LINKS = 40;
+/**
+ * Selects the database's size and its unused part, in bytes. `canShrink` is 0 for a file from an
+ * earlier release, which lacks incremental auto-vacuum.
+ */
 const USAGE = `
   SELECT page_count * page_size AS total, freelist_count * page_size AS unused, auto_vacuum AS canShrink
   FROM pragma_page_count, pragma_freelist_count, pragma_page_size, pragma_auto_vacuum`;
@@ -79,8 +85,9 @@ const rows = v.array(v.unknown());
 type Usage = v.InferOutput<typeof usage>[0];
 
 /**
- * The purpose for which a database is opened. With `exclusive`, SQLite needs no WAL index file, but
- * no other connection can use the database.
+ * The purpose for which a database is opened: `serve` for the long-running process, and `manage`
+ * for a CLI command. `exclusive` is `manage` on a full disk: SQLite then needs no WAL index file,
+ * but no other connection can use the database.
  */
 export type Access = "serve" | "manage" | "exclusive";
 
@@ -90,6 +97,7 @@ export class SqliteFile {
   readonly #owner: DatabaseOwner;
   readonly #space: DiskSpace;
   readonly #writeLock: WriteLock;
+  /** The database file's device and inode when it was opened, for noticing that it was replaced. */
   readonly #identity: string;
   #sqlite: SqliteConnection;
   /**
@@ -137,11 +145,11 @@ export class SqliteFile {
 
   /** Runs one statement in a transaction of its own. Parameters are written `$1`, `$2` and so on. */
   query(sql: string, parameters: readonly unknown[] = []): Promise<unknown[]> {
-    if (WRITES.test(sql)) return this.write(() => this.all(sql, parameters));
+    if (WRITE_KEYWORDS.test(sql)) return this.write(() => this.all(sql, parameters));
     return this.#withRetries(false, () => {
       const results = this.#orRollBack(() =>
         this.batch([
-          ["exec", READ],
+          ["exec", BEGIN_READ],
           ["all", sql, parameters],
           ["exec", "COMMIT"],
         ]),
@@ -182,7 +190,7 @@ export class SqliteFile {
   }
 
   read<T>(work: () => T): Promise<T> {
-    return this.#withRetries(false, () => this.#transaction(READ, work));
+    return this.#withRetries(false, () => this.#transaction(BEGIN_READ, work));
   }
 
   /**
@@ -190,7 +198,7 @@ export class SqliteFile {
    * the reserved space.
    */
   write<T>(work: () => T): Promise<T> {
-    return this.#queueWrite(true, () => this.#transaction(WRITE, work));
+    return this.#queueWrite(true, () => this.#transaction(BEGIN_WRITE, work));
   }
 
   /**
@@ -199,7 +207,7 @@ export class SqliteFile {
    */
   grow<T>(bytes: number, work: () => T): Promise<T> {
     return this.#queueWrite(false, () => {
-      const result = this.#transaction(WRITE, () => {
+      const result = this.#transaction(BEGIN_WRITE, () => {
         if (!this.#space.canStore(bytes, () => this.#usage()))
           throw unusable(this.#owner, this.#path, noSpaceToGrow(this.#owner));
         return work();
@@ -223,11 +231,11 @@ export class SqliteFile {
 
   /**
    * Returns unused pages to the file system. Unless `isThorough`, it does so only if they make up a
-   * quarter of the file.
+   * quarter of the file. It also truncates an oversized log, and recreates the reserve.
    */
   async shrink(isThorough: boolean): Promise<void> {
     const { total, unused, canShrink } = await this.read(() => this.#usage());
-    if (unused > (isThorough ? 0 : worthReclaiming(total))) {
+    if (unused > (isThorough ? 0 : reclaimThreshold(total))) {
       if (canShrink !== 0) await this.#freePages();
       else if (total - unused <= QUICK_VACUUM_BYTES) await this.#vacuum(total - unused);
     }
@@ -236,12 +244,12 @@ export class SqliteFile {
   }
 
   /**
-   * Vacuums an earlier release's file, whatever its size, if a quarter of it is unused. Other
-   * writers wait meanwhile.
+   * Converts an earlier release's file so that it can shrink in steps, by vacuuming it whatever its
+   * size. Does so only if a quarter of the file is unused. Other writers wait meanwhile.
    */
   async convert(): Promise<void> {
     const { total, unused, canShrink } = await this.read(() => this.#usage());
-    if (canShrink === 0 && unused > worthReclaiming(total)) await this.#vacuum(total - unused);
+    if (canShrink === 0 && unused > reclaimThreshold(total)) await this.#vacuum(total - unused);
   }
 
   close(): void {
@@ -269,8 +277,8 @@ export class SqliteFile {
   }
 
   /**
-   * Rewrites the file with incremental auto-vacuum enabled. A file from an earlier release needs
-   * this once before it can shrink in steps.
+   * Rewrites the file with incremental auto-vacuum enabled, unless the disk lacks the space. A file
+   * from an earlier release needs this once before it can shrink in steps.
    */
   async #vacuum(liveBytes: number): Promise<void> {
     if (this.#space.freeBytes < 2 * liveBytes) return;
@@ -301,11 +309,11 @@ export class SqliteFile {
     const deadline = this.#clock.epoch() + DEADLINE_MS;
     const write = (): T =>
       this.#writeLock.take((isLocked) => {
-        // Checkpoint first, so that the log is overwritten from its start. It then needs no new
-        // space, and no commit depends on pages from an earlier process, which Linux does not write
-        // again if their fsync failed.
-        const isInherited = isLocked && this.#uncheckpointedBytes === Infinity;
-        if (this.#space.isLow || isInherited) this.#emptyLog();
+        // Checkpoint first in two cases. On a nearly full disk, the write can then reuse the log's
+        // space. With a log from an earlier process, the commit then does not depend on pages whose
+        // fsync may have failed, which Linux does not write again.
+        const hasInheritedLog = isLocked && this.#uncheckpointedBytes === Infinity;
+        if (this.#space.isLow || hasInheritedLog) this.#emptyLog();
         return work();
       });
     const result = this.#writes.then(() => this.#withRetries(mayUseReserve, write, deadline));
@@ -356,7 +364,7 @@ export class SqliteFile {
     if (statSync(this.#path).size === 0) this.exec("PRAGMA auto_vacuum = INCREMENTAL");
     this.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL");
     this.exec(`PRAGMA journal_size_limit = ${MAX_KEPT_LOG_BYTES}`);
-    this.#transaction(READ, () => undefined);
+    this.#transaction(BEGIN_READ, () => undefined);
     // Sync an existing log. SQLite recovers even a commit whose writer died before its fsync, and a
     // retried request would be acknowledged from that commit.
     if (this.#space.logBytes > 0) {
@@ -367,8 +375,9 @@ export class SqliteFile {
   }
 
   /**
-   * Detects that the database, its log or its index was moved, replaced or deleted, and saves the
-   * commits so far to the database file.
+   * Throws if the database file was moved, replaced or deleted. If only its log or WAL index was,
+   * this closes the connection so that the next call reopens it, and throws if that is not safe. In
+   * both cases it first tries to save the commits so far to the database file.
    */
   #checkFiles(): void {
     const path = this.#path;
@@ -398,9 +407,10 @@ export class SqliteFile {
       return value;
     });
     try {
-      if (begin === WRITE) this.#checkFiles();
+      if (begin === BEGIN_WRITE) this.#checkFiles();
     } catch (error) {
-      // Convert the error here, so that `#attempt` does not retry work that has already committed.
+      // Convert the error here, so that `#withRetries` does not retry work that has already
+      // committed.
       throw sqliteError(this.#owner, this.#path, error);
     }
     return result;
@@ -424,8 +434,8 @@ export class SqliteFile {
    * keeps its space for the next deletion.
    */
   #emptyLog(): void {
-    const isKept = this.#space.isLow && this.#space.logBytes <= MAX_KEPT_LOG_BYTES;
-    this.#checkpoint(isKept ? "PASSIVE" : "TRUNCATE");
+    const keepsLogSpace = this.#space.isLow && this.#space.logBytes <= MAX_KEPT_LOG_BYTES;
+    this.#checkpoint(keepsLogSpace ? "PASSIVE" : "TRUNCATE");
   }
 
   #checkpoint(mode: "PASSIVE" | "FULL" | "TRUNCATE"): void {
@@ -463,6 +473,6 @@ function isLink(path: string): boolean {
   }
 }
 
-function worthReclaiming(totalBytes: number): number {
+function reclaimThreshold(totalBytes: number): number {
   return Math.max(MIN_RECLAIMED_BYTES, totalBytes / 4);
 }

@@ -34,6 +34,10 @@ export async function waitForServedFiles(
   }
 }
 
+/**
+ * Returns true if a process holds the serving lock. It finds out by taking the lock and releasing
+ * it at once.
+ */
 function isServed(path: string): boolean {
   const refusal = new Error("in use");
   try {

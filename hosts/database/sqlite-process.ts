@@ -96,7 +96,14 @@ type Request = readonly [
   connection: number,
   uriOrStatements?: unknown,
 ];
-type Move = (descriptor: number, bytes: Buffer, at: number, length: number, from: null) => number;
+/** The signature that `readSync` and `writeSync` share. */
+type ReadOrWrite = (
+  descriptor: number,
+  bytes: Buffer,
+  at: number,
+  length: number,
+  from: null,
+) => number;
 
 const outcome = v.object({ value: v.optional(v.unknown()), error: v.optional(v.looseObject({})) });
 /**
@@ -161,7 +168,8 @@ export class SqliteProcess {
     return value;
   }
 
-  #transfer(move: Move, bytes: Buffer): Buffer {
+  /** Reads or writes all of `bytes`, blocking meanwhile. Throws if the child has ended. */
+  #transfer(move: ReadOrWrite, bytes: Buffer): Buffer {
     for (let at = 0; at < bytes.length;) {
       let moved = 0;
       try {

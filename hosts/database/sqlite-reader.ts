@@ -31,6 +31,10 @@ interface FileState {
   readonly stamp: string;
 }
 
+/**
+ * Returns a read-only connection. If a server starts or stops during a query, the result may be
+ * inconsistent, so the query is repeated on a new connection.
+ */
 export function sqliteReader(
   file: string,
   clock: TimeSource,
@@ -50,8 +54,9 @@ export function sqliteReader(
         const rows = open.sqlite.prepare(sql.replaceAll("$", "?")).all([...parameters]);
         if (stateOf(path).stamp === open.stamp) return rows;
       } catch (error) {
-        const isCurrent = stateOf(path).stamp === (open?.stamp ?? stamp);
-        if (isCurrent && !isTransientForReader(error)) throw sqliteError(owner, path, error);
+        const areFilesUnchanged = stateOf(path).stamp === (open?.stamp ?? stamp);
+        if (areFilesUnchanged && !isTransientForReader(error))
+          throw sqliteError(owner, path, error);
       }
       close();
       await pause(clock, RETRY_MS);

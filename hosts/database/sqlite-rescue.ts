@@ -1,6 +1,7 @@
 /**
  * Saves the commits of a SQLite connection whose files were moved or deleted. SQLite does not
- * notice that, and keeps writing to the files that it opened.
+ * notice that, and keeps writing to the files that it opened. "The log" is the write-ahead log
+ * (-wal), and "the index" is its shared-memory index (-shm).
  */
 import { renameSync, statSync, truncateSync } from "node:fs";
 import type { BigIntStats } from "node:fs";
@@ -14,7 +15,11 @@ export interface LogFiles {
   readonly index: string;
 }
 
-/** Which write-ahead log was kept after another program wrote to a second one. */
+/**
+ * The outcome when our write-ahead log was deleted and another program then wrote to a new one.
+ * Only one log can be kept: `keptOurs` discards that program's commits, and `keptTheirs` may lose
+ * ours.
+ */
 export type Conflict = "keptOurs" | "keptTheirs";
 
 const completeCheckpoint = v.tuple([v.object({ busy: v.literal(0), log: v.number() })]);
@@ -46,6 +51,7 @@ export function setLogAside(path: string): void {
 
 /**
  * Returns true if a database that replaced ours at `path` may have written to our log or its index.
+ * Checkpointing could then copy that database's pages into ours.
  */
 export function isLogTakenOver(path: string, opened: LogFiles): boolean {
   const database = statsOf(path);
@@ -57,7 +63,8 @@ export function isLogTakenOver(path: string, opened: LogFiles): boolean {
 
 /**
  * Checkpoints the commits of a connection whose log or index was deleted. Unless the result is
- * `busy`, the connection must not be used again.
+ * `busy`, which means that the checkpoint could not finish, the connection must not be used again.
+ * @param opened the files that the connection has open
  */
 export function rescueLog(
   sqlite: SqliteConnection,

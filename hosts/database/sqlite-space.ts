@@ -13,7 +13,7 @@ const LOW_BYTES = 32 * 1024 * KIB;
 /** The space left free for index pages and page splits. */
 const MARGIN_BYTES = 256 * KIB;
 /** The most that deleting one row, or moving one page, adds to the write-ahead log. */
-const LOGGED_BYTES = 16 * KIB;
+const LOG_BYTES_PER_ROW = 16 * KIB;
 const MIN_BATCH = 16;
 const MAX_BATCH = 1000;
 const CHUNK_BYTES = 64 * KIB;
@@ -37,6 +37,7 @@ export class DiskSpace {
     }
   }
 
+  /** True if the disk is nearly full. */
   get isLow(): boolean {
     return this.freeBytes < LOW_BYTES;
   }
@@ -44,7 +45,7 @@ export class DiskSpace {
   /** The number of rows that one transaction can delete without filling the disk with its log. */
   get batchSize(): number {
     const space = this.freeBytes + this.logBytes + sizeOf(this.#reserve);
-    return Math.max(MIN_BATCH, Math.min(MAX_BATCH, Math.floor(space / LOGGED_BYTES)));
+    return Math.max(MIN_BATCH, Math.min(MAX_BATCH, Math.floor(space / LOG_BYTES_PER_ROW)));
   }
 
   get logBytes(): number {
@@ -52,8 +53,12 @@ export class DiskSpace {
   }
 
   /**
-   * Returns true if there is space to log and checkpoint `bytes` of messages, along with the log's
-   * existing content, which a long reader can keep from being checkpointed.
+   * Returns true if the disk has space for `bytes` of new messages. They normally take that space
+   * twice, first in the write-ahead log and then in the database file, and the reserve must exist,
+   * so this tries to create it. Messages that fit in the file's unused pages need no reserve. Pages
+   * that are still only in the log need space too, since a long reader can delay their checkpoint.
+   * @param usage returns the database's size, including pages that are only in the log, and the
+   * size of its unused pages
    */
   canStore(
     bytes: number,
@@ -63,9 +68,9 @@ export class DiskSpace {
     const free = this.freeBytes - MARGIN_BYTES;
     if (hasReserve && free >= this.logBytes + 2 * bytes) return true;
     const { total, unused } = usage();
-    const owed = total - sizeOf(this.#path);
-    if (unused >= bytes) return owed <= 0 || free >= owed + bytes;
-    return hasReserve && free >= Math.max(0, owed) + 2 * bytes;
+    const pendingGrowth = total - sizeOf(this.#path);
+    if (unused >= bytes) return pendingGrowth <= 0 || free >= pendingGrowth + bytes;
+    return hasReserve && free >= Math.max(0, pendingGrowth) + 2 * bytes;
   }
 
   /**

@@ -17,9 +17,9 @@ export class WriteLock {
   }
 
   /**
-   * Runs `work` while holding the lock.
-   * @param work runs even if the lock file is unavailable, as beside a relay of version 0.3, and is
-   * told which is the case
+   * Runs `work` while holding the lock, or without it if the lock file is missing or unusable. A
+   * relay of version 0.3 creates no such file.
+   * @param work receives true if the lock is held
    * @throws Error that `isBusy` accepts, while another process holds the lock
    */
   take<T>(work: (isLocked: boolean) => T): T {

@@ -49,7 +49,10 @@ export function unixClock(): TimeSource {
  */
 const MILLISECONDS_FROM = 1e11;
 
-/** Warns if `until` is a number that is unlikely to be a Unix time in seconds. */
+/**
+ * Warns if `until` is a number that looks like milliseconds or is in the past. It should be a Unix
+ * time in seconds.
+ */
 export function warnOfUnit(method: string, until: unknown): void {
   if (typeof until !== "number") return;
   const warn = (what: string): void =>
@@ -108,7 +111,10 @@ export class Call {
     return { what: `${this.#name} ${what}`, where: { device: this.#context.device.id } };
   }
 
-  /** @throws ProtocolError `InvalidState` on a guardian, a removed device, or one whose recovery is not complete */
+  /**
+   * Checks that this device has a vote in the account.
+   * @throws ProtocolError `InvalidState` on a guardian, a removed device, or one whose recovery is not complete
+   */
   requireVoter(): void {
     const { ledger, device } = this.#context;
     if (voterIds(this.#context).includes(device.id)) return;
@@ -132,12 +138,12 @@ export class Call {
     waitingFor: () => readonly string[] = () => [],
   ): Promise<boolean> {
     const { ledger, time, reconciler, signal: closing } = this.#context;
-    let hide: (() => void) | undefined;
+    let removeFromPending: (() => void) | undefined;
     const deadline = { time, epoch: time.epoch() + epochs };
     const check = async (): Promise<boolean> => {
       this.#requireActive();
       if (await condition()) return true;
-      hide ??= reconciler.show(() => ({
+      removeFromPending ??= reconciler.show(() => ({
         kind: "call",
         subject: this.#name,
         waitingFor: waitingFor(),
@@ -163,7 +169,7 @@ export class Call {
         signal: anySignal([closing, this.signal]),
       });
     } finally {
-      hide?.();
+      removeFromPending?.();
     }
   }
 
@@ -174,9 +180,9 @@ export class Call {
   }
 
   /**
-   * Runs `attempt`, and repeats it if it failed because this device's view was out of date, as is
-   * common just after connecting: the session named an earlier key package, membership or one-time
-   * sealing key. Stops if this device is removed.
+   * Runs `attempt`, up to three times if it fails because this device's view of the account was out
+   * of date, as is common just after connecting. For example, the session may have named a
+   * membership or a key's holders that have since changed. Stops if this device is removed.
    */
   retryIfStale<Result>(attempt: () => Promise<Result>): Promise<Result> {
     return unlessRemoved(this.#context, this.#name, this.signal, (signal) => {
@@ -206,6 +212,7 @@ export class Call {
     }
   }
 
+  /** Throws if the call was cancelled, or the device is closed or read-only after a restore. */
   #requireActive(): void {
     const suspension = this.#context.suspension();
     if (suspension !== undefined) throw suspension;
@@ -223,6 +230,10 @@ export class Call {
   }
 }
 
+/**
+ * Returns the ids of the devices that have a vote, which excludes guardians and a new device whose
+ * recovery is not complete.
+ */
 export function voterIds({ ledger }: Pick<AccountContext, "ledger">): readonly string[] {
   return ledger.state.constitution.voters.map(({ id }) => id);
 }

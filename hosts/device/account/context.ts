@@ -25,9 +25,13 @@ export interface Leaving {
 
 export interface AccountContext extends AccountDeviceOptions {
   readonly agent: DeviceAgent;
+  /** Casts this device's votes on membership changes, locks and counters. */
   readonly keeper: AccountKeeper;
+  /** This device's stored shares of threshold keys. */
   readonly shares: KeptShares;
+  /** Looks up the account's threshold keys. */
   readonly keys: AccountKeys;
+  /** Runs background work that is derived from the ledger, such as resharing after a removal. */
   readonly reconciler: Reconciler;
   /** Callbacks that components constructed later fill in, mostly `Home`. */
   readonly hooks: {
@@ -36,8 +40,8 @@ export interface AccountContext extends AccountDeviceOptions {
     /** Uploads the documents that only this device has, before the device is removed. */
     beforeLeaving?: ((leaving: Leaving) => Promise<void>) | undefined;
     /**
-     * Returns the epoch at which this device was opened with a different relay, until the ledger
-     * records the switch.
+     * If this device was opened with a different relay than before, returns the epoch of that
+     * switch. Returns `undefined` otherwise, and once the ledger records the switch.
      */
     unrecordedSwitch?: () => number | undefined;
     /**
@@ -49,8 +53,8 @@ export interface AccountContext extends AccountDeviceOptions {
   /** Fires when the device closes. */
   readonly signal: AbortSignal;
   /**
-   * Returns an error while a restored device is read-only. The error says what the device is
-   * waiting for.
+   * Returns an error while this device is *suspended*: restored from a backup, and read-only until
+   * it has caught up. The error says what the device is waiting for.
    */
   readonly suspension: () => ProtocolError | undefined;
 }
@@ -90,9 +94,9 @@ export function respondTo<Params, Who extends Participants, Inputs, Result>(
 }
 
 /**
- * Declines a session that another device opened with this one as its proposer, since a policy may trust its own
- * device's proposals.
- *
+ * Declines a session that names this device as its proposer although another device opened it. A
+ * policy may approve its own device's proposals without asking, so such a session could bypass the
+ * user.
  * @returns whether it declined
  */
 export function declineIfImpersonated<Params, Who extends Participants, Inputs, Result>(

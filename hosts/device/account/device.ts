@@ -120,8 +120,8 @@ export class AccountDevice {
     const nonces = new NonceVault({ marks: options.marks, random: device.random });
     const keys = new AccountKeys({ device: device.id, ledger, time, shares, signal });
     const group = countersigning({ key: () => keys.currentShare("sig"), nonces, onError, signal });
-    // Only orphans of `once` steps reach the application. Built-in protocols have no such steps,
-    // and their orphaned answers contain key shares.
+    // An orphan is a side effect that no session's result accounts for. Report only those of `once`
+    // steps: built-in protocols have none, and their other orphans contain key shares.
     const onOrphan: typeof options.onOrphan =
       options.onOrphan && ((orphan) => (orphan.once ? options.onOrphan?.(orphan) : undefined));
     const agent = new DeviceAgent({ ...options, off: signal, group, onOrphan });
@@ -187,7 +187,10 @@ export class AccountDevice {
     await this.#rewrap.settle();
   }
 
-  /** After this device has adopted a recovery, waits until every entrusted key is back and old tickets are refused. */
+  /**
+   * After this device has adopted a recovery, waits until the devices again hold every key that the
+   * guardians kept, and the lost devices' presence tickets are refused.
+   */
   recovered({ signal }: Pick<KeyChangeOptions, "signal"> = {}): Promise<void> {
     return unlessRemoved(this.#context, "the recovery", signal, (stop) =>
       this.#recoveries.completion.completed(stop),
@@ -304,18 +307,23 @@ export class AccountDevice {
   }
 
   /**
-   * On a guardian: asks the other guardians to hand the account to new devices. It takes at least the cooldown. Each
-   * participant receives the new roster through `onRoster`. Reopen its ledger with that roster. Without `Home`, first
-   * open the ledgers of this guardian and the new device with `recoveringRoster`, and get the device's voting key from
-   * `makeVotingKey`. It resolves at the commit; `recovered()` waits for the follow-up.
+   * On a guardian: asks the other guardians to hand the account to new devices. This takes at least
+   * the cooldown, during which the owner's devices can veto. It resolves once the recovery is
+   * committed; `recovered()` waits for the follow-up work.
    *
+   * Each participant receives the new roster through `onRoster`, and must reopen its ledger with
+   * it. Without `Home`, first open the ledgers of this guardian and the new device with
+   * `recoveringRoster`, and get the device's voting key from `makeVotingKey`.
    * @throws ProtocolError `Aborted` if too few guardians approve, or one of the owner's devices vetoes
    */
   async recover(recovery: NewRecovery): Promise<void> {
     return this.#sponsor.recover(recovery);
   }
 
-  /** As a guardian, withdraws from any recovery that is not committed yet. A sponsor's withdrawal ends it for all. */
+  /**
+   * As a guardian, withdraws from any recovery that is not committed yet. If this guardian started
+   * the recovery, that ends it for all.
+   */
   async cancelRecovery(): Promise<void> {
     return this.#sponsor.cancel();
   }
@@ -401,7 +409,10 @@ export class AccountDevice {
     return this.#tickets.check(ticket, options);
   }
 
-  /** Invalidates all tickets by bumping the session epoch, as a recovery does. A quorum of devices must be online. */
+  /**
+   * Invalidates all tickets issued so far, as a recovery does, by raising the account's
+   * `sessionEpoch` counter. A quorum of devices must be online.
+   */
   async revokeTickets(options?: CallOptions): Promise<void> {
     return unlessRemoved(this.#context, "revoking tickets", options?.signal, (signal) =>
       this.#tickets.revoke({ signal }),

@@ -11,7 +11,10 @@ import type { AccountContext } from "./context.ts";
 import { ifDeviceIsLost } from "./advice.ts";
 import { guardiansOf } from "./sharing.ts";
 
-/** Waits until `needed` of the devices are online, and returns those that are. */
+/**
+ * Waits until `needed` of the devices are online, and returns those that are. On timeout, it throws
+ * a `NoQuorum` error with the given `code`.
+ */
 export async function findOnline(
   context: AccountContext,
   call: Call,
@@ -70,8 +73,9 @@ export function remainingHolders(
 }
 
 /**
- * Returns the devices to invite to a threshold operation: the online share holders, all holders if
- * `pace` is above 1, or only this device if the threshold is 1.
+ * Returns the devices to invite to a threshold operation: normally the online share holders, once a
+ * threshold of them is online. A `pace` above 1 lengthens the timeouts, so offline holders are
+ * invited too. With a threshold of 1, it returns only this device.
  */
 export async function helpersFor(
   context: AccountContext,

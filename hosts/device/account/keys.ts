@@ -1,4 +1,8 @@
-/** Looks up the account's threshold keys in the constitution, and this device's shares of them. */
+/**
+ * Looks up the account's threshold keys in the constitution, and this device's shares of them. A
+ * key's *package* is the public side of one sharing of it: the holders and their commitments.
+ * Resharing keeps the key and makes a new package, which the constitution then lists by its hash.
+ */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { groupKeyOf, packageHash } from "../../../protocols/index.ts";
 import type { AboutKey, KeptShares, KeyShare, PublicPackage } from "../../../protocols/index.ts";
@@ -35,13 +39,13 @@ export class AccountKeys {
     this.#options = options;
   }
 
-  get #all(): readonly GroupKey[] {
+  get #currentKeys(): readonly GroupKey[] {
     return this.#options.ledger.state.constitution.keys;
   }
 
   /** Returns the constitution's entry for the key with this name. */
   entryOf(keyset: string): GroupKey | undefined {
-    return this.#all.find((key) => key.keyset === keyset);
+    return this.#currentKeys.find((key) => key.keyset === keyset);
   }
 
   /** Returns this device's share of the key's current package, if it has one. */
@@ -76,8 +80,8 @@ export class AccountKeys {
    */
   ageOf({ groupKey }: Pick<GroupKey, "groupKey">): number {
     const isSame = (key: GroupKey): boolean => equalBytes(key.groupKey, groupKey);
-    if (this.#all.some(isSame)) return 0;
-    return [...this.#all, ...earlierKeys(this.#options.ledger.state)].findIndex(isSame);
+    if (this.#currentKeys.some(isSame)) return 0;
+    return [...this.#currentKeys, ...earlierKeys(this.#options.ledger.state)].findIndex(isSame);
   }
 
   /** Returns true if `replaceKey` has retired the key, which means that a thief may have it. */
@@ -101,9 +105,9 @@ export class AccountKeys {
   }
 
   /**
-   * Returns true if the proposal only adopts a resharing that gave this device a share: the key is
-   * the same, the threshold is no lower, and the proposer holds the lock. Such a vote needs no
-   * further consent.
+   * Returns true if the entry `next`, proposed by the device `from`, only adopts a resharing that
+   * gave this device a share: the key is the same, the threshold is no lower, and the proposer
+   * holds the `resharing` lock. Voting for it needs no further consent.
    */
   async isExpected(next: GroupKey, from: string): Promise<boolean> {
     const { ledger, shares } = this.#options;
@@ -130,7 +134,7 @@ export class AccountKeys {
   require(keyset: string): GroupKey {
     const key = this.entryOf(keyset);
     if (key !== undefined) return key;
-    const names = this.#all.map((one) => one.keyset).join(", ");
+    const names = this.#currentKeys.map((one) => one.keyset).join(", ");
     const has = names === "" ? "no keys yet" : `these keys: ${names}`;
     const todo = "Generate it with makeKey, or wait for this device to sync";
     throw this.stateError(`the account has no ${keyset} key; it has ${has}`, todo);
@@ -154,8 +158,9 @@ export class AccountKeys {
   }
 
   /**
-   * Returns this device's current share, or else its latest share of the same key. After a
-   * recovery, the constitution still lists the lost devices' package.
+   * Returns this device's share of the package that the constitution lists, or else its latest
+   * share of the same key. A new device needs the fallback after a recovery, when the constitution
+   * still lists the lost devices' package.
    */
   async usable(keyset: string): Promise<KeyShare | undefined> {
     const share = (await this.currentShare(keyset)) ?? (await this.#options.shares.latest(keyset));
@@ -212,15 +217,16 @@ export class AccountKeys {
     const { time, shares, signal } = this.#options;
     const made = await shares.latest(keyset);
     if (made === undefined || (await this.currentShare(keyset)) !== undefined) return;
-    const late = new AbortController();
-    const cancel = time.at(time.epoch() + ADOPTION_WAIT, () => late.abort());
-    const either = anySignal([late.signal, signal]);
+    const timeout = new AbortController();
+    const cancel = time.at(time.epoch() + ADOPTION_WAIT, () => timeout.abort());
+    const either = anySignal([timeout.signal, signal]);
     await this.#awaitAdopted(packageHash(made.publicPackage), either).finally(cancel);
   }
 
   /** Waits until the constitution lists the key package with this hash. */
   #awaitAdopted(hash: Uint8Array, signal: AbortSignal): Promise<void> {
-    const isNamed = (): boolean => this.#all.some((key) => equalBytes(key.packageHash, hash));
+    const isNamed = (): boolean =>
+      this.#currentKeys.some((key) => equalBytes(key.packageHash, hash));
     return accountSays(this.#options.ledger, isNamed, signal);
   }
 

@@ -11,7 +11,10 @@ import type { AccountContext } from "./context.ts";
 interface IntendedThreshold {
   readonly keyset: string;
   readonly threshold: number;
-  /** The key's fencing token when the note was written, which orders the notes. */
+  /**
+   * The fencing token in the key's constitution entry when the note was written. It rises with each
+   * resharing, and so orders the notes.
+   */
   readonly token: number;
 }
 
@@ -35,8 +38,8 @@ export function loweredFrom(context: AccountContext, keyset: string): number | u
 }
 
 /**
- * Records the key's current threshold if a resharing is about to lower it without the user having
- * chosen that.
+ * Records the key's current threshold as the intended one, if a resharing is about to force it down
+ * to `threshold`. A higher threshold that is already recorded stays.
  */
 export function recordForcedThreshold(
   context: AccountContext,
@@ -45,16 +48,16 @@ export function recordForcedThreshold(
 ): void {
   const current = context.keys.require(keyset).threshold;
   if (threshold < current && current > (latestIntended(context, keyset)?.threshold ?? 0))
-    intend(context, keyset, current);
+    writeIntendedThreshold(context, keyset, current);
 }
 
 /** Records the key's current threshold as the user's choice, which clears `loweredFrom`. */
 export function recordChosenThreshold(context: AccountContext, keyset: string): void {
   if (loweredFrom(context, keyset) !== undefined)
-    intend(context, keyset, context.keys.require(keyset).threshold);
+    writeIntendedThreshold(context, keyset, context.keys.require(keyset).threshold);
 }
 
-function intend(context: AccountContext, keyset: string, threshold: number): void {
+function writeIntendedThreshold(context: AccountContext, keyset: string, threshold: number): void {
   thresholdNotes.write(context, { keyset, threshold, token: context.keys.require(keyset).token });
 }
 

@@ -47,8 +47,8 @@ export async function unlessRemoved<Result>(
 }
 
 /**
- * Returns true if this device has been removed. A device that was reported lost or replaced in a
- * recovery is still a member in its own constitution, so both cases are checked too.
+ * Returns true if this device has been removed: by its own constitution, by the other devices
+ * reporting it lost, or by a recovery. In the last two cases its own constitution still lists it.
  */
 function isRemoved({ ledger, device, hooks }: AccountContext): boolean {
   return (

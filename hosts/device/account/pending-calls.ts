@@ -29,6 +29,7 @@ const OPERATIONS: ReadonlyMap<string, string> = new Map([
   [countProtocol.name, "a counter"],
 ]);
 
+/** Returns an entry for each member that an open proposal of this device would add or remove. */
 export function pendingProposals(context: AccountContext): readonly PendingWork[] {
   const { ledger, device, time } = context;
   const { voters, quorum } = ledger.state.constitution;
@@ -47,6 +48,10 @@ export function pendingProposals(context: AccountContext): readonly PendingWork[
   });
 }
 
+/**
+ * Returns an entry for each running session that this device opened, if `OPERATIONS` lists its
+ * protocol.
+ */
 export function pendingSessions({ agent, ledger, device }: AccountContext): readonly PendingWork[] {
   return agent.playing.flatMap(({ session, latest }) => {
     const subject = OPERATIONS.get(session.protocol);

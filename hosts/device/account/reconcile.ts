@@ -53,6 +53,7 @@ interface ReconcilerOptions {
   readonly ledger: Ledger;
   readonly time: TimeSource;
   readonly signal: AbortSignal;
+  /** Returns the error for waits to fail with while a restored device is read-only. */
   readonly suspension: () => ProtocolError | undefined;
   readonly onError: (error: unknown) => void;
 }
@@ -63,6 +64,10 @@ interface WaitOptions {
 }
 
 interface RetryState {
+  /**
+   * The number of attempts so far. Successful ones count too, so that work that stays due backs
+   * off.
+   */
   count: number;
   isRunning: boolean;
   /** The earliest epoch at which the next attempt may start. */
@@ -85,9 +90,10 @@ export class Reconciler {
   readonly #changes = new Notifier();
   /** Calls back whenever `pending` may have changed. */
   readonly watch: Notifier["watch"] = this.#changes.watch;
+  /** The entries added with `show`. */
   readonly #shown = new Set<() => PendingWork>();
-  #isStale = false;
-  #isPassing = false;
+  #needsPass = false;
+  #isDraining = false;
   #cancelTimer = (): void => undefined;
 
   constructor(options: ReconcilerOptions) {
@@ -137,9 +143,9 @@ export class Reconciler {
    */
   wake(): void {
     this.#changes.notify();
-    this.#isStale = true;
-    if (this.#isPassing) return;
-    this.#isPassing = true;
+    this.#needsPass = true;
+    if (this.#isDraining) return;
+    this.#isDraining = true;
     // Defer the pass, since the ledger may be in the middle of notifying its subscribers.
     void Promise.resolve().then(() => this.#drain());
   }
@@ -181,6 +187,7 @@ export class Reconciler {
     });
   }
 
+  /** Lists the work that is due and the waits added with `show`, for `status()`. */
   async pending(): Promise<readonly PendingWork[]> {
     const due = [...(await this.#due())].map(([id, { kind, subject, waitingFor, obstacle }]) => {
       const error = obstacle?.message ?? this.#attempts.get(id)?.error;
@@ -204,12 +211,12 @@ export class Reconciler {
   /** Runs passes until no wake-up has arrived during the last one. */
   async #drain(): Promise<void> {
     const { signal } = this.#options;
-    while (this.#isStale && !signal.aborted) {
-      this.#isStale = false;
+    while (this.#needsPass && !signal.aborted) {
+      this.#needsPass = false;
       const due = await this.#due();
       this.#start(due);
     }
-    this.#isPassing = false;
+    this.#isDraining = false;
   }
 
   /**
@@ -218,7 +225,7 @@ export class Reconciler {
    */
   #start(due: ReadonlyMap<string, DueWork>): void {
     const { time, signal } = this.#options;
-    if (this.#isStale || signal.aborted) return;
+    if (this.#needsPass || signal.aborted) return;
     for (const [id, { isRunning }] of this.#attempts) {
       if (!isRunning && !due.has(id)) this.#attempts.delete(id);
     }
@@ -246,8 +253,8 @@ export class Reconciler {
       if (error instanceof ProtocolError && error.reason === "ClockSkew") retry = RETRY_AFTER_SKEW;
       // Refusals and timeouts are expected and already appear in `pending`, so only other errors go
       // to `onError`.
-      const isOrdinary = error instanceof ProtocolError && error.code !== "Storage";
-      if (!isOrdinary) this.#report(error);
+      const isExpected = error instanceof ProtocolError && error.code !== "Storage";
+      if (!isExpected) this.#report(error);
     }
     const delay = backoff(attempts.count++, retry);
     attempts.retryAt = this.#options.time.epoch() + delay;

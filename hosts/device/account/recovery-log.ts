@@ -1,8 +1,11 @@
 /**
  * Derives the state of each *attempt*, a session that recovers the account through its guardians,
- * from the ledger. Every member gets the same result, whether or not it took part. A recovery
- * changes the constitution twice without a vote: it first admits the new devices as non-voters, and
- * then gives them votes and removes the lost devices.
+ * from the ledger. Every member gets the same result, whether or not it took part.
+ *
+ * One guardian, the *sponsor*, starts the attempt. After a *cooldown* in which the owner can veto,
+ * the guardians *deal*: they reshare a key to the new devices. A recovery changes the constitution
+ * twice without a vote: it first admits the new devices as non-voters, and then gives them votes
+ * and removes the lost devices.
  */
 import { recoveryProtocol } from "../../../protocols/index.ts";
 import type {
@@ -35,6 +38,7 @@ export interface AdoptedRecovery {
   /** The constitution that the recovery started from. `constitution` is its result. */
   readonly base: Constitution;
   readonly constitution: Constitution;
+  /** The new devices, and the threshold at which the guardians reshare keys to them. */
   readonly newDevices: Sharing;
   /**
    * The name of the key that the recovery session itself handed over. The other keys are fetched
@@ -81,8 +85,8 @@ export class RecoveryLog {
    */
   isCommitted(attempt: Attempt): boolean {
     const { ledger } = this.#context;
-    // A format 1 sponsor, which sets no expiry, can still roll back after the commit point, so its
-    // session must have completed.
+    // A sponsor on version 0.1, which sets no expiry, can still roll back after the commit point,
+    // so its session must have completed.
     if (attempt.expires === undefined && ledger.state.session(attempt.id)?.status !== "Completed")
       return false;
     return (
@@ -104,7 +108,7 @@ export class RecoveryLog {
     if (base === undefined || constitution === undefined) return undefined;
     const { add, remove, nextThreshold: threshold } = attempt.params;
     const guardians = idsOf(base.members.filter(({ kind }) => kind === "guardian"));
-    const isResult =
+    const isResultOfAttempt =
       this.dealersOf(attempt).every((id) => guardians.includes(id)) &&
       add.every(({ device, votingKey }) =>
         constitution.voters.some(
@@ -113,7 +117,7 @@ export class RecoveryLog {
       ) &&
       remove.every(({ device }) => idsOf(constitution.former).includes(device));
     const keyset = this.keysetOf(attempt);
-    if (!isResult || keyset === undefined) return undefined;
+    if (!isResultOfAttempt || keyset === undefined) return undefined;
     const newDevices = { members: add.map(({ device }) => device), threshold };
     this.#adopted.set(attempt.id, { attempt, base, constitution, newDevices, keyset });
     return this.#adopted.get(attempt.id);
@@ -137,15 +141,16 @@ export class RecoveryLog {
   }
 
   /**
-   * Returns the latest adopted recovery, if the key has not been reshared since, so that the
-   * constitution still lists its old package.
+   * Returns the latest adopted recovery if this key has not been reshared among the devices since
+   * then, and otherwise `undefined`. Until that resharing, the constitution lists the key's holders
+   * from before the recovery.
    */
   awaitingKey(keyset: string): AdoptedRecovery | undefined {
     const recovery = this.latest();
-    const named = this.#context.keys.entryOf(keyset);
+    const entry = this.#context.keys.entryOf(keyset);
     const isUnchanged =
-      named &&
-      recovery?.base.keys.some((key) => key.keyset === keyset && key.token === named.token);
+      entry &&
+      recovery?.base.keys.some((key) => key.keyset === keyset && key.token === entry.token);
     return isUnchanged === true ? recovery : undefined;
   }
 
@@ -233,6 +238,7 @@ export class RecoveryLog {
     return fits(proposeResharing, payload) ? payload.keyset : undefined;
   }
 
+  /** Returns the resharing sessions nested in the attempt, in which the guardians deal. */
   resharingsOf({ id, leader }: Attempt): readonly LoggedSession<ResharingParams>[] {
     return this.#packages.resharings
       .all()

@@ -1,6 +1,7 @@
 /**
- * Decides which finished sessions and old sealing-key offers must stay available, because account
- * operations still read them through `recentSessions` and `recentEvents`.
+ * Decides which old ledger events must stay available, because account operations still read them
+ * through `recentSessions` and `recentEvents`. These are finished sessions, and *offers*: events
+ * that publish a device's one-time public key, to which a session seals (encrypts) its messages.
  */
 import {
   genesisProtocol,
@@ -40,24 +41,26 @@ const KEY_MANAGEMENT: ReadonlySet<string> = new Set(
 );
 
 /**
- * Returns the policy for the history that every device needs. Retention never deletes this history.
+ * Returns the policy for the history that every device needs, which retention never deletes: key
+ * management sessions, lock sessions whose lease may still run, the signing sessions that serve an
+ * unfinished session, and the offers whose keys an unfinished session uses.
  */
 export function keptByAccount(ledger: Ledger, now: number): KeepPolicy {
-  const open = new Set(
+  const unfinishedIds = new Set(
     recentSessions(ledger)
       .filter((session) => !isOver(session))
       .map(({ id }) => id),
   );
-  const named = new Set(
-    [...open].flatMap((id) => Object.values(openedSession(ledger, id)?.sealingKeys ?? {})),
+  const sealingKeysInUse = new Set(
+    [...unfinishedIds].flatMap((id) => Object.values(openedSession(ledger, id)?.sealingKeys ?? {})),
   );
   return {
     now,
-    keepsOffer: (key) => named.has(nameOfKey(key)),
+    keepsOffer: (key) => sealingKeysInUse.has(nameOfKey(key)),
     keepsSession: (session) =>
       KEY_MANAGEMENT.has(session.protocol) ||
       mayHoldLock(ledger, session, now) ||
-      open.has(
+      unfinishedIds.has(
         signedForSession(session.protocol, () => openedSession(ledger, session.id)?.params) ?? "",
       ),
   };
@@ -105,6 +108,7 @@ function mayHoldLock(ledger: Ledger, { id, protocol }: SessionState, now: number
     );
 }
 
+/** Returns a session's description from its opening record, if the ledger has one. */
 function openedSession(ledger: Ledger, session: string) {
   return ledger
     .events({ session, step: openedStep })

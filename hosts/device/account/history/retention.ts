@@ -1,7 +1,8 @@
 /**
  * Deletes old ledger events once every voting device has chosen a retention period. One device
- * publishes a *manifest*, which lists the events older than the longest of those periods, and they
- * are deleted when a quorum has voted for it. See `runtime/ledger/archive/expiry.ts`.
+ * publishes an *expiry list* (`manifest` in the code) of the events older than the longest of those
+ * periods, and they are deleted when a quorum has voted for it. See
+ * `runtime/ledger/archive/expiry.ts`.
  */
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { toHex } from "../../../../runtime/crypto/hash.ts";
@@ -81,10 +82,7 @@ export function startRetention(context: AccountContext): void {
   );
 }
 
-/**
- * Proposes and votes on manifests of expired events, on a voting device that has chosen a
- * retention.
- */
+/** Proposes and votes on expiry lists, on a voting device that has chosen a retention. */
 class Expiry {
   readonly #context: AccountContext;
   readonly #history: History;
@@ -98,9 +96,9 @@ class Expiry {
   }
 
   /**
-   * Returns this device's next task: to vote on the recent manifests or, if there is none and it is
-   * the first online voter, to propose one. Nothing expires until every member supports expiry and
-   * every voter has chosen a retention.
+   * Returns this device's next task: to vote on the last day's expiry lists or, if there is none
+   * and it is the first online voter, to propose one. Nothing expires until every member supports
+   * expiry and every voter has chosen a retention.
    */
   due(): readonly DueWork[] {
     const { ledger, device, time } = this.#context;
@@ -113,23 +111,23 @@ class Expiry {
           formatOf(ledger, id) < 2 || (ids.includes(id) && publishedRetention(ledger, id) === 0),
       );
     if (waitingFor.length > 0) return [{ subject: "choice", waitingFor }];
-    const before = time.epoch() - Math.max(...ids.map((id) => publishedRetention(ledger, id)));
-    const open = this.#history
+    const cutoff = time.epoch() - Math.max(...ids.map((id) => publishedRetention(ledger, id)));
+    const recentLists = this.#history
       .expiryLists()
       .filter(({ author, epoch }) => ids.includes(author) && Math.abs(time.epoch() - epoch) < DAY);
-    if (open.length > 0)
-      return open
-        .filter((manifest) => !this.#hasVotedAt(manifest))
+    if (recentLists.length > 0)
+      return recentLists
+        .filter((manifest) => !this.#hasVotedForCutoff(manifest))
         .map((manifest) => ({
           subject: manifest.hash,
           waitingFor: [],
-          run: () => voteToExpire(this.#context, this.#history, manifest, before),
+          run: () => voteToExpire(this.#context, this.#history, manifest, cutoff),
         }));
     const online = onlineMembers(this.#context).filter((id) => ids.includes(id));
     if (online.length < quorum || online[0] !== device.id || time.epoch() < this.#nextProposal)
       return [];
     // Propose a cutoff an hour earlier, so that a voter with a slower clock can agree.
-    return [{ subject: "history", waitingFor: [], run: async () => this.#propose(before - HOUR) }];
+    return [{ subject: "history", waitingFor: [], run: async () => this.#propose(cutoff - HOUR) }];
   }
 
   #ownVotes(): readonly SignedEvent[] {
@@ -141,25 +139,30 @@ class Expiry {
     });
   }
 
-  #hasVotedAt({ iteration }: SignedEvent): boolean {
+  /**
+   * Returns true if this device has voted for any expiry list with the same cutoff epoch, which is
+   * the list's `iteration`.
+   */
+  #hasVotedForCutoff({ iteration }: SignedEvent): boolean {
     return this.#ownVotes().some((vote) => vote.iteration === iteration);
   }
 
-  #propose(before: number): void {
+  #propose(cutoff: number): void {
     const { ledger, time, reconciler } = this.#context;
-    const events = chooseEventsToExpire(this.#history, before, keptByAccount(ledger, time.epoch()));
+    const events = chooseEventsToExpire(this.#history, cutoff, keptByAccount(ledger, time.epoch()));
     // A large batch suggests that more events have expired, so propose again in the next epoch
     // instead of the next day.
     this.#nextProposal = time.epoch() + (events.length > MAX_LEAVES / 2 ? 1 : DAY);
     this.#cancelTimer();
     this.#cancelTimer = time.at(this.#nextProposal, () => reconciler.wake());
-    if (events.length > 0) writeManifest(this.#context, before, events);
+    if (events.length > 0) writeExpiryList(this.#context, cutoff, events);
   }
 }
 
-function writeManifest(
+/** Publishes the expiry list for `events`, which are older than the epoch `cutoff`. */
+function writeExpiryList(
   { ledger, device, time }: AccountContext,
-  before: number,
+  cutoff: number,
   events: readonly SignedEvent[],
 ): void {
   const body: EventBody = {
@@ -167,7 +170,7 @@ function writeManifest(
     account: ledger.account,
     session: toHex(device.random(32)),
     step: EXPIRY_LIST,
-    iteration: before,
+    iteration: cutoff,
     author: device.id,
     nonce: 0,
     ...present({ previous: ledger.ends(device.id)[0] }),
@@ -184,10 +187,10 @@ async function voteToExpire(
   { ledger, time, keeper }: AccountContext,
   history: History,
   manifest: SignedEvent,
-  before: number,
+  cutoff: number,
 ): Promise<void> {
   await keeper.vote(() =>
-    canExpire(history, manifest, before, keptByAccount(ledger, time.epoch()))
+    canExpire(history, manifest, cutoff, keptByAccount(ledger, time.epoch()))
       ? { type: "CommitSnapshot", payload: expiryVote(manifest) }
       : undefined,
   );

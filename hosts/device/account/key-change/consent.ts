@@ -1,7 +1,8 @@
 /**
  * Asks this device's user once about a *plan*, a key change that a device has published on the
  * ledger. Carrying out a plan takes several sessions and votes, and each reuses that answer instead
- * of asking again.
+ * of asking again. The answer has two parts: whether this device *deals* (contributes its share to
+ * the new shares), and whether it votes for the result.
  */
 import { accepted, rejected } from "../../../../dsl/index.ts";
 import type { Verdict } from "../../../../dsl/index.ts";
@@ -50,8 +51,10 @@ export class Consent {
   }
 
   /**
-   * Decides whether this device deals its share in a resharing. If no plan covers the request, it
-   * asks the user.
+   * Decides whether this device deals its share in a resharing. It agrees to the automatic
+   * resharing that follows a removal or recovery, and otherwise follows the user's answer to the
+   * plan. Without a plan it asks the user, and asks a second time if the devices' threshold would
+   * drop.
    */
   async toDeal(request: Resharing, asking: Asking): Promise<Verdict> {
     const { policy, keys, ledger } = this.#context;
@@ -62,10 +65,10 @@ export class Consent {
     );
     if (planned !== undefined) return planned;
     const verdict = await askPolicy(policy, "reshare", { ...request, replaces: false }, asking);
-    const isEntrusting = request.members.every((id) => guardiansOf(ledger).includes(id));
-    const lowers =
-      !isEntrusting && request.threshold < (keys.entryOf(request.keyset)?.threshold ?? 0);
-    if (!verdict.accepted || !lowers) return verdict;
+    const isToGuardians = request.members.every((id) => guardiansOf(ledger).includes(id));
+    const lowersThreshold =
+      !isToGuardians && request.threshold < (keys.entryOf(request.keyset)?.threshold ?? 0);
+    if (!verdict.accepted || !lowersThreshold) return verdict;
     const proposal = previewProposal(this.#context, request.proposer, {
       keys: [request],
       remove: [],
@@ -76,13 +79,16 @@ export class Consent {
       : rejected(vote.reason ?? "LowerThreshold", "the user refuses a lower threshold");
   }
 
-  /** Decides whether this device votes for a change of the constitution. */
-  async toVote(proposal: Proposal, withdrawn: Asking): Promise<boolean | Verdict> {
+  /**
+   * Decides whether this device votes for a change of the constitution. Before voting for its own
+   * removal, it runs the `beforeLeaving` hook.
+   */
+  async toVote(proposal: Proposal, question: Asking): Promise<boolean | Verdict> {
     const { device, hooks } = this.#context;
-    const vote = await this.#vote(proposal, withdrawn);
-    const isFor = typeof vote === "boolean" ? vote : vote.accepted;
-    if (isFor && idsOf(proposal.removed).includes(device.id))
-      await hooks.beforeLeaving?.({ isOwnCall: false, signal: withdrawn.signal });
+    const vote = await this.#vote(proposal, question);
+    const isInFavour = typeof vote === "boolean" ? vote : vote.accepted;
+    if (isInFavour && idsOf(proposal.removed).includes(device.id))
+      await hooks.beforeLeaving?.({ isOwnCall: false, signal: question.signal });
     return vote;
   }
 
@@ -90,9 +96,9 @@ export class Consent {
    * Votes as an earlier answer implies, or else asks `policy.change`. A proposal that adds members
    * is always put to the user.
    */
-  async #vote(proposal: Proposal, withdrawn: Asking): Promise<boolean | Verdict> {
+  async #vote(proposal: Proposal, question: Asking): Promise<boolean | Verdict> {
     const { ledger, policy, signal: closing } = this.#context;
-    const signal = anySignal([closing, withdrawn.signal]);
+    const signal = anySignal([closing, question.signal]);
     const known =
       proposal.added.length === 0
         ? await this.#lookUpAfterSync(proposal.from, { signal }, () =>
@@ -111,9 +117,10 @@ export class Consent {
   }
 
   /**
-   * Calls `lookUp` for an answer that is already known. A session or proposal can arrive before its
-   * plan, for example on a device that has just joined. So if there is no answer and recent events
-   * of the proposer are missing, it waits up to a round trip and tries again.
+   * Calls `lookUp`, which returns an answer that needs no new question, or `undefined`. A session
+   * or proposal can arrive before its plan, for example on a device that has just joined. So if
+   * there is no answer and recent events of the proposer are missing, this waits up to a round trip
+   * and tries again.
    */
   async #lookUpAfterSync<Known>(
     proposer: string,
@@ -121,11 +128,11 @@ export class Consent {
     lookUp: () => Promise<Known | undefined>,
   ): Promise<Known | undefined> {
     const { ledger, time } = this.#context;
-    const isComplete = (): boolean => !hasRecentGap(ledger, proposer, ROUND_TRIP);
-    const wasComplete = isComplete();
+    const hasProposerEvents = (): boolean => !hasRecentGap(ledger, proposer, ROUND_TRIP);
+    const hadProposerEvents = hasProposerEvents();
     const known = await lookUp();
-    if (known !== undefined || wasComplete) return known;
-    await waitUntil(isComplete, {
+    if (known !== undefined || hadProposerEvents) return known;
+    await waitUntil(hasProposerEvents, {
       watch: (wake) => ledger.subscribe(wake),
       deadline: { time, epoch: time.epoch() + ROUND_TRIP },
       signal,
@@ -135,8 +142,10 @@ export class Consent {
   }
 
   /**
-   * Returns the vote that follows from an answered plan or from the account's state, or `undefined`
-   * if the user must decide.
+   * Returns this device's vote if no new question is needed, and otherwise `undefined`. The vote is
+   * yes for a proposal that only adopts a resharing that this device expects, such as the automatic
+   * one after a removal. Otherwise it is the user's answer to the matching plan, which this waits
+   * for.
    */
   async #knownVote({ from, keys: proposed, removed }: Proposal): Promise<boolean | undefined> {
     const { keys, policy, device } = this.#context;
@@ -146,25 +155,26 @@ export class Consent {
     if (isKeyOnly && (await keys.isExpected(key, from))) return true;
     const request = key && (await this.#verifiedSharing(key, from));
     if (key !== undefined && request === undefined) return undefined;
-    const isNew =
+    const isNewKey =
       key !== undefined && show(keys.entryOf(key.keyset)?.groupKey) !== show(key.groupKey);
-    if (isKeyOnly && !isNew && isSameSharing(request, dueSharing(this.#context, key.keyset)))
+    if (isKeyOnly && !isNewKey && isSameSharing(request, dueSharing(this.#context, key.keyset)))
       return true;
-    // A new key goes to `policy.change`, which is shown the public key. That key did not exist when
-    // the plan was answered.
-    if (isNew && policy?.keyChange === undefined && from !== device.id) return undefined;
+    // Without `policy.keyChange`, another device's new key goes to `policy.change`, which is shown
+    // the public key. That key did not exist when the plan was answered.
+    if (isNewKey && policy?.keyChange === undefined && from !== device.id) return undefined;
     const plan = this.#openPlans(from).findLast(
       ({ params }) =>
         params.operation !== "entrust" &&
         (isKeyOnly || isSameSet(params.remove, idsOf(removed))) &&
-        (request === undefined ? !generatesKey(params) : this.#covers(params, request, isNew)),
+        (request === undefined ? !generatesKey(params) : this.#covers(params, request, isNewKey)),
     );
     return plan && ((await this.#awaitOwnAnswer(plan))?.votes ?? false);
   }
 
   /**
-   * Returns the holders and threshold of a proposed key, or `undefined` unless the proposal matches
-   * the key's package and carries the lock's fencing token.
+   * Returns the holders and threshold of a proposed key. Returns `undefined` unless the proposal
+   * matches the key's public package, carries the fencing token of the proposer's `resharing` lock
+   * (0 for a first key), and this device has its share if it is a holder.
    */
   async #verifiedSharing(key: GroupKey, proposer: string): Promise<Resharing | undefined> {
     const { packages, shares, keys, ledger, device, reconciler, time } = this.#context;
@@ -192,12 +202,12 @@ export class Consent {
   }
 
   /**
-   * Returns the user's answer to the open plan that includes this request, or `undefined` if no
-   * plan does. `isNew` is true for a key generation.
+   * Waits for the user's answer to the open plan that includes this request, and returns it.
+   * Returns `undefined` if no plan does.
    */
-  async #verdictFromPlan(request: Resharing, isNew: boolean): Promise<Verdict | undefined> {
+  async #verdictFromPlan(request: Resharing, isNewKey: boolean): Promise<Verdict | undefined> {
     const plan = this.#openPlans(request.proposer).findLast(({ params }) =>
-      this.#covers(params, request, isNew),
+      this.#covers(params, request, isNewKey),
     );
     if (plan === undefined) return undefined;
     const answer = await this.#awaitOwnAnswer(plan);
@@ -210,14 +220,18 @@ export class Consent {
    * Returns true if the plan asks for exactly this key, holders and threshold, and the key has not
    * changed since.
    */
-  #covers(plan: KeyPlan, request: Resharing, isNew: boolean): boolean {
-    const named = this.#context.keys.entryOf(request.keyset);
+  #covers(plan: KeyPlan, request: Resharing, isNewKey: boolean): boolean {
+    const currentKey = this.#context.keys.entryOf(request.keyset);
     const key = plan.keys.find(({ keyset }) => keyset === request.keyset);
-    if (key === undefined || generatesKey(plan) !== isNew || !isSameSharing(key, request))
+    if (key === undefined || generatesKey(plan) !== isNewKey || !isSameSharing(key, request))
       return false;
-    return !isOutdated(plan, key, named);
+    return !isOutdated(plan, key, currentKey);
   }
 
+  /**
+   * Returns the unfinished plans that ask for this device's consent, optionally only those of one
+   * proposer.
+   */
   #openPlans(proposer?: string): readonly Plan[] {
     const { plans, time, device, ledger } = this.#context;
     return plans
@@ -239,6 +253,10 @@ export class Consent {
     return ownAnswer(this.#context, plan);
   }
 
+  /**
+   * Returns the work of answering each open plan. A plan made under a constitution that this device
+   * has not reached yet must wait.
+   */
   #dueAnswers(): readonly DueWork[] {
     const { ledger, device } = this.#context;
     if (ledger.state.member(device.id)?.kind !== "device") return [];

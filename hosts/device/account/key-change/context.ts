@@ -22,18 +22,22 @@ export const WEEK = 7 * 86_400;
 /** Epochs to wait for an online device to reply. */
 export const ROUND_TRIP = 30;
 /**
- * Epochs to wait for missed events after starting. A guardian listens this long for a veto before
- * it deals.
+ * Epochs to wait for missed events after starting. For example, a guardian listens this long for a
+ * veto before it hands over its share in a recovery.
  */
 export const CATCH_UP = 5;
 
 export type Plan = LoggedSession<KeyPlan>;
 
 export interface KeyContext extends AccountContext {
+  /** Tracks which devices and guardians hold shares of each key. */
   readonly packages: Packages;
   readonly plans: SessionLog<KeyPlan>;
+  /** The resharing sessions among devices, which run under the `resharing` lock. */
   readonly lockedResharings: SessionLog<ProtectedParams>;
+  /** The sessions that recover the account through its guardians. */
   readonly recoveries: RecoveryLog;
+  /** Tracks whether the guardians have the records that a recovery needs besides their shares. */
   readonly recoverySet: RecoverySet;
 }
 
@@ -62,8 +66,8 @@ export function keyContext(context: AccountContext): KeyContext {
 }
 
 /**
- * Returns true if the member supports format 2. Devices with format 1 neither answer plans nor run
- * follow-up work.
+ * Returns true if the member has advertised format 2, that is, runs version 0.2 or later. Earlier
+ * devices neither answer plans nor run follow-up work.
  */
 export function isUpgraded({ ledger }: AccountContext, id: string): boolean {
   return formatOf(ledger, id) >= 2;
@@ -73,6 +77,10 @@ export function generatesKey({ operation }: KeyPlan): boolean {
   return operation === "make" || operation === "replace";
 }
 
+/**
+ * Returns true if the plan changes an existing key of the devices, which needs the `resharing`
+ * lock.
+ */
 export function takesLock({ keys, operation }: KeyPlan): boolean {
   return keys.length > 0 && operation !== "make" && operation !== "entrust";
 }

@@ -9,14 +9,19 @@ import { fillToThreshold, idsOf, requireMembers, sharingOf, withoutFormer } from
 import type { KeyContext } from "./context.ts";
 import { ableHolders, dueSharing, holdersOf, isStranded } from "./targets.ts";
 
+/**
+ * Describes a key's new holders and threshold, with its current state in `before`, so that a
+ * concurrent change can be detected.
+ */
 export function plannedKey({ keys }: KeyContext, keyset: string, sharing: Sharing): PlannedKey {
   const { groupKey, packageHash, threshold } = keys.require(keyset);
   return { keyset, ...sharingOf(sharing), before: { groupKey, packageHash, threshold } };
 }
 
 /**
- * Records the public packages of this device's shares, so that each key's holders are known even
- * right after an upgrade.
+ * Writes the public package (holders and commitments) of each of this device's shares to the
+ * ledger, unless it is there already. Version 0.1 did not, so right after an upgrade a key's
+ * holders would be unknown.
  */
 export async function recordOwnPackages({
   ledger,
@@ -32,9 +37,9 @@ export async function recordOwnPackages({
 }
 
 /**
- * Fills in the members and threshold that the caller left out, from the key's current sharing.
- * Other devices replace holders that leave, as far as the threshold needs. If the members are still
- * too few, the threshold drops to their number, unless the caller has set one.
+ * Returns a key's next holders and threshold, taking what the caller left out from the current
+ * ones. If removed holders leave fewer than the threshold, other devices are added. If there are
+ * still too few, the threshold drops to their number, unless the caller has set one.
  */
 export function nextSharing(context: KeyContext, keyset: string, wanted: NewSharing): Sharing {
   const { ledger, device } = context;

@@ -34,6 +34,10 @@ export function lacksShare({ ledger, keys }: KeyContext, keyset: string, id: str
   return latest?.payload.isMissing ?? false;
 }
 
+/**
+ * Returns the work of writing a report for each key whose share this device has lost or regained
+ * since its last report.
+ */
 export async function dueShareReports(context: KeyContext): Promise<readonly DueWork[]> {
   const { ledger, device, packages, shares } = context;
   if (ledger.state.member(device.id) === undefined) return [];

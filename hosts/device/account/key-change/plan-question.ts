@@ -23,7 +23,10 @@ import { holdersOf, dealersFor } from "./targets.ts";
 export const NO: Answer = { deals: false, votes: false };
 const YES: Answer = { deals: true, votes: true };
 
-function answerTo(verdict: Verdict, ifAccepted: Answer): Answer {
+/**
+ * Returns `ifAccepted` for an accepting verdict, and otherwise a refusal with the verdict's reason.
+ */
+function answerFromVerdict(verdict: Verdict, ifAccepted: Answer): Answer {
   return verdict.accepted ? ifAccepted : { ...NO, ...present({ reason: verdict.reason }) };
 }
 
@@ -43,7 +46,7 @@ export class PlanQuestion {
     const { params, leader } = plan;
     if (!this.#matchesOperation(params))
       return { ...NO, isUnable: true, reason: "the plan does not match the account" };
-    const dealt = params.keys.filter(
+    const keysToDeal = params.keys.filter(
       (key) =>
         (generatesKey(params) ? key : dealersFor(this.#context, key.keyset))?.members.includes(
           device.id,
@@ -51,14 +54,15 @@ export class PlanQuestion {
     );
     let answer = YES;
     if (!this.#isImplied(params)) {
-      if (policy?.keyChange === undefined) answer = await this.#askSeparately(plan, dealt, asking);
+      if (policy?.keyChange === undefined)
+        answer = await this.#askSeparately(plan, keysToDeal, asking);
       else if (leader !== device.id || params.automatic)
-        answer = answerTo(
+        answer = answerFromVerdict(
           await askPolicy(policy, "keyChange", this.#describeForPolicy(plan), asking),
           YES,
         );
     }
-    for (const { keyset } of generatesKey(params) ? [] : dealt) {
+    for (const { keyset } of generatesKey(params) ? [] : keysToDeal) {
       if ((await keys.usable(keyset)) === undefined)
         return {
           ...answer,
@@ -90,18 +94,20 @@ export class PlanQuestion {
   }
 
   /**
-   * Asks a policy that has no `keyChange` function. Calls `reshare` for each key that this device
-   * deals, then `change` if the plan removes a member, lowers a threshold or omits this device.
+   * Asks a policy that has no `keyChange` function. Calls `reshare` for each key to which this
+   * device contributes; a refusal there withholds its shares but not its vote. For another device's
+   * resharing or removal, it then calls `change` if the plan removes a member, lowers a threshold
+   * or leaves this device without a share.
    */
   async #askSeparately(
     { params, leader: proposer }: Plan,
-    dealt: readonly PlannedKey[],
+    keysToDeal: readonly PlannedKey[],
     asking: Asking,
   ): Promise<Answer> {
     const { policy, device } = this.#context;
-    const isOwn = proposer === device.id;
-    let answer: Answer = { deals: dealt.length > 0, votes: true };
-    for (const key of isOwn && generatesKey(params) ? [] : dealt) {
+    const isOwnPlan = proposer === device.id;
+    let answer: Answer = { deals: keysToDeal.length > 0, votes: true };
+    for (const key of isOwnPlan && generatesKey(params) ? [] : keysToDeal) {
       const request = {
         ...sharingOf(key),
         keyset: key.keyset,
@@ -110,15 +116,15 @@ export class PlanQuestion {
       };
       const verdict = await askPolicy(policy, "reshare", request, asking);
       if (verdict.accepted) continue;
-      answer = { ...answerTo(verdict, answer), votes: true };
+      answer = { ...answerFromVerdict(verdict, answer), votes: true };
       break;
     }
-    if (isOwn || generatesKey(params) || params.operation === "entrust") return answer;
+    if (isOwnPlan || generatesKey(params) || params.operation === "entrust") return answer;
     const isRoutine = ({ members, threshold, before }: PlannedKey): boolean =>
       members.includes(device.id) && threshold >= (before?.threshold ?? 0);
     if (params.remove.length === 0 && params.keys.every(isRoutine)) return answer;
     const proposal = previewProposal(this.#context, proposer, params);
-    return answerTo(await askPolicy(policy, "change", proposal, asking), answer);
+    return answerFromVerdict(await askPolicy(policy, "change", proposal, asking), answer);
   }
 
   /**
@@ -127,7 +133,7 @@ export class PlanQuestion {
    */
   #onlyAddsGuardians(key: PlannedKey, current: GuardianPackage): boolean {
     const { plans, ledger } = this.#context;
-    const isChoice = ({ params }: Plan): boolean =>
+    const isExplicitEntrust = ({ params }: Plan): boolean =>
       params.operation === "entrust" &&
       !params.automatic &&
       params.keys.some(
@@ -136,22 +142,23 @@ export class PlanQuestion {
     return (
       key.threshold === current.threshold &&
       withoutFormer(ledger, current).members.every((id) => key.members.includes(id)) &&
-      !plans.all().some(isChoice)
+      !plans.all().some(isExplicitEntrust)
     );
   }
 
   /**
-   * Returns true if the plan needs no question, because it only deals to guardians that already
-   * hold the key or that the user approved when the key was generated.
+   * Returns true if the plan needs no question. That holds only for an automatic plan to give
+   * guardians shares, and only if each key goes to the guardians that already hold it, or to
+   * guardians that the user approved through `policy.keyChange` when the key was generated.
    */
   #isImplied({ operation, automatic, keys }: KeyPlan): boolean {
     const { packages, plans, ledger, policy } = this.#context;
     if (operation !== "entrust" || !automatic) return false;
     return keys.every((key) => {
       const current = packages.ofGuardians(key.keyset);
-      const isHeld = current !== undefined && packages.isOfCurrentKey(current);
-      if (isHeld && isSameSharing(key, withoutFormer(ledger, current))) return true;
-      if (isHeld && !this.#onlyAddsGuardians(key, current)) return false;
+      const guardiansHoldKey = current !== undefined && packages.isOfCurrentKey(current);
+      if (guardiansHoldKey && isSameSharing(key, withoutFormer(ledger, current))) return true;
+      if (guardiansHoldKey && !this.#onlyAddsGuardians(key, current)) return false;
       const approved = plans
         .all()
         .filter(
@@ -197,8 +204,8 @@ export function previewProposal(
 ): Proposal {
   const { ledger } = context;
   const keys = planned.map(({ keyset, threshold }) => {
-    const named = context.keys.require(keyset);
-    return { ...named, threshold, token: named.token + 1 };
+    const currentKey = context.keys.require(keyset);
+    return { ...currentKey, threshold, token: currentKey.token + 1 };
   });
   const next = amendConstitution(ledger.state.constitution, { keys, remove }, (id) =>
     ledger.ends(id),

@@ -1,7 +1,8 @@
 /**
  * Runs a key change that this device proposes. It publishes the change on the ledger as a *plan*,
  * waits until enough devices consent, and executes it with retries. No lock is held while users
- * decide, which can take days.
+ * decide, which can take days. A *leaver*, a device that the plan removes, is asked only if the
+ * others cannot form the quorums without it.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
@@ -26,7 +27,9 @@ import { ifDeviceIsLost } from "../advice.ts";
 export type Draft = Pick<KeyPlan, "operation" | "keys" | "remove">;
 
 export interface ProposalOptions extends Pick<KeyChangeOptions, "signal" | "pace"> {
+  /** The devices whose consent and shares may be used, besides this one. By default, all. */
   readonly devices?: readonly string[] | undefined;
+  /** True if background work proposes the change, and not a user. */
   readonly automatic?: boolean;
   /**
    * Forces asking the device that is being removed. By default it is asked only if too few of the
@@ -44,8 +47,8 @@ export interface Execution {
 }
 
 /**
- * Epochs until an automatic plan expires. Dealing to guardians needs each of them online twice,
- * which can take weeks. `Entrusting` restarts a dealing that makes no progress.
+ * Epochs until an automatic plan expires. Giving guardians their shares needs each of them online
+ * twice, which can take weeks.
  */
 const AUTOMATIC_WAIT = 12 * WEEK;
 const ATTEMPTS = 4;
@@ -67,8 +70,8 @@ export class PlanRunner {
   }
 
   /**
-   * Runs a drafted plan. Returns false if it must be proposed again, this time also asking the
-   * device being removed.
+   * Runs a drafted plan to its end, and returns true, also if there is no draft. Returns false if
+   * it must be proposed again, this time also asking the device being removed.
    */
   async tryPlan(draft: Draft | undefined, options: ProposalOptions): Promise<boolean> {
     if (draft === undefined) return true;
@@ -114,7 +117,7 @@ export class PlanRunner {
     const deadline =
       time.epoch() + Math.max(automatic ? AUTOMATIC_WAIT : WEEK, 2 * ROUND_TRIP * pace);
     const plan = { ...draft, asked: [], height, deadline, pace, automatic };
-    this.#requireCurrent(plan);
+    this.#requireKeysUnchanged(plan);
     const quorums = requiredQuorums(this.#context, plan);
     const receivers = new Set(draft.keys.flatMap(({ members }) => members));
     const available = idsOf(devices).filter(
@@ -172,11 +175,11 @@ export class PlanRunner {
       );
     };
     const deadline = time.epoch() + ROUND_TRIP * plan.params.pace;
-    const isReached = (): boolean => {
+    const haveEnoughAcknowledged = (): boolean => {
       this.#abortIfLeaverNeeded(plan, call);
       return silent().length === 0;
     };
-    if (await reconciler.until(isReached, { deadline, signal })) return;
+    if (await reconciler.until(haveEnoughAcknowledged, { deadline, signal })) return;
     this.#abortIfLeaverNeeded(plan, call, silent());
     throw this.#unavailableError(
       "Timeout",
@@ -185,14 +188,17 @@ export class PlanRunner {
     );
   }
 
-  /** Waits until enough devices have consented and are online. */
+  /**
+   * Waits until enough devices have consented and are online, or the change has already happened.
+   * Throws if the plan is refused, expires or no longer fits the account.
+   */
   async #awaitReady(plan: Plan, signal: AbortSignal, call?: ProposalOptions): Promise<void> {
     const { reconciler, device } = this.#context;
     const waitingFor = (): readonly string[] =>
       planBlockers(this.#context, plan, readinessTest(this.#context, plan));
     const isReady = (): boolean => {
       if (this.#isDone(plan.params)) return true;
-      this.#requireCurrent(plan.params);
+      this.#requireKeysUnchanged(plan.params);
       if (call !== undefined) this.#abortIfLeaverNeeded(plan, call);
       this.#throwIfRefused(plan);
       return waitingFor().length === 0;
@@ -218,7 +224,7 @@ export class PlanRunner {
     const usesLock = takesLock(plan.params);
     if (usesLock) await this.#awaitFormats(signal);
     for (let attempt = 1; ; attempt++) {
-      if (usesLock) await this.#awaitLock(signal);
+      if (usesLock) await this.#awaitLockFree(signal);
       await this.#awaitReady(plan, signal, call);
       if (this.#isDone(plan.params)) return;
       const { height } = state.constitution;
@@ -244,8 +250,9 @@ export class PlanRunner {
   }
 
   /**
-   * Waits briefly until the format of each online member is known, since the lock's parameters
-   * depend on it. A device that has just joined is online a moment earlier.
+   * Waits briefly until every online member has advertised format 2 (version 0.2 or later), since
+   * the lock's parameters depend on that. A device that has just joined comes online a moment
+   * before its advertisement arrives.
    */
   async #awaitFormats(signal: AbortSignal): Promise<void> {
     const context = this.#context;
@@ -254,10 +261,10 @@ export class PlanRunner {
   }
 
   /**
-   * Waits until the `resharing` lock is free and this device has no open resharing, such as one
-   * resumed after a restart.
+   * Waits until this device has no open resharing, such as one resumed after a restart, and then
+   * until the `resharing` lock is released or its current lease ends. It does not take the lock.
    */
-  async #awaitLock(signal: AbortSignal): Promise<void> {
+  async #awaitLockFree(signal: AbortSignal): Promise<void> {
     const { ledger, reconciler, time, device, lockedResharings } = this.#context;
     const isIdle = (): boolean =>
       lockedResharings.open(time.epoch()).every(({ leader }) => leader !== device.id);
@@ -303,8 +310,9 @@ export class PlanRunner {
   }
 
   /**
-   * Returns true if this device was removed as its own plan intended. If another device removed it
-   * first, the others reshare its keys.
+   * Returns true if this device was removed as its own plan intended. A plain removal counts even
+   * if its keys are not reshared yet: another device may have removed this one first, and the
+   * others then reshare them.
    */
   #hasLeft(plan: KeyPlan): boolean {
     const { ledger, device } = this.#context;
@@ -321,7 +329,7 @@ export class PlanRunner {
   }
 
   /** Throws if a planned key or its intended holders have changed since the plan was made. */
-  #requireCurrent(plan: KeyPlan): void {
+  #requireKeysUnchanged(plan: KeyPlan): void {
     const { keys, ledger } = this.#context;
     for (const key of remainingKeys(this.#context, plan)) {
       requireSharing(ledger, key, plan.operation === "entrust" ? "guardian" : "device");

@@ -30,12 +30,16 @@ export function postponedGuardians(context: KeyContext, keyset: string): readonl
   return shared === undefined ? [] : postponedFor(context, shared.groupKey);
 }
 
+/** Records that these guardians still need a share of the key, unless that is already recorded. */
 export function postpone(context: KeyContext, keyset: string, guardians: readonly string[]): void {
   const { groupKey } = context.keys.require(keyset);
   const known = postponedFor(context, groupKey);
   if (guardians.some((id) => !known.includes(id))) notes.write(context, { groupKey, guardians });
 }
 
+/**
+ * Cancels all postponements for the key, permanently: later ones for the same key are ignored too.
+ */
 export function endPostponement(context: KeyContext, keyset: string): void {
   const { groupKey } = context.keys.require(keyset);
   if (postponedFor(context, groupKey).length > 0) notes.write(context, { groupKey, guardians: [] });

@@ -8,8 +8,9 @@ import { blockers, hasConsented, requiredQuorums } from "./quorums.ts";
 import type { DutyTest } from "./quorums.ts";
 
 /**
- * Returns a test for whether a device has consented to the plan and is online. With a `pace` above
- * 1, it need not be online.
+ * Returns a test for whether a device has consented to the plan and is online. A `pace` above 1
+ * lengthens the timeouts for devices that are seldom online together, so consent alone is then
+ * enough.
  */
 export function readinessTest(context: KeyContext, plan: Plan): DutyTest {
   const consented = hasConsented(context, plan);
@@ -18,8 +19,8 @@ export function readinessTest(context: KeyContext, plan: Plan): DutyTest {
 }
 
 /**
- * Returns the devices that fail `test` in the plan's unmet quorums. If some of them were asked for
- * consent, it returns only those.
+ * Returns the devices that hold up the plan: those that fail `test` in each quorum that too few
+ * devices pass. If some of them were asked for consent, it returns only those.
  */
 export function planBlockers(
   context: KeyContext,

@@ -1,4 +1,7 @@
-/** Queues the key changes that this device proposes, and resumes them after a restart. */
+/**
+ * Queues the key changes that this device proposes, and resumes them after a restart. Each is
+ * published on the ledger as a *plan*, for the other devices' consent.
+ */
 import { keyChangeProtocol } from "../../../../protocols/key-change/index.ts";
 import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
@@ -28,7 +31,7 @@ export class Proposer {
     const { agent, reconciler, plans, time } = context;
     // A `replaceKey` that already had consent is not resumed. Its new key may exist, and replacing
     // that again would lose the keys derived from it.
-    const interrupted = plans
+    const unresumable = plans
       .open(time.epoch())
       .filter(
         (plan) =>
@@ -38,7 +41,7 @@ export class Proposer {
     respondTo(context, keyChangeProtocol, async (invitation) => {
       const { id, participants } = invitation.session;
       if (declineIfImpersonated(context, invitation, participants.proposer)) return;
-      if (idsOf(interrupted).includes(id)) agent.decline(invitation, "a restart interrupted it");
+      if (idsOf(unresumable).includes(id)) agent.decline(invitation, "a restart interrupted it");
       else agent.join(invitation, { inputs: this.#runner.steps() });
       // Resuming a plan writes no event that would wake the reconciler, and a stalled plan may need
       // restarting.
@@ -78,6 +81,7 @@ export class Proposer {
   }
 }
 
+/** Describes each open plan for `status().pending`, with the members that it waits for. */
 function pendingPlans(context: KeyContext): readonly DueWork[] {
   const { plans, time } = context;
   return plans.open(time.epoch()).map((plan) => {
@@ -88,8 +92,8 @@ function pendingPlans(context: KeyContext): readonly DueWork[] {
     const waitingFor = [
       ...new Set([...planBlockers(context, plan, readinessTest(context, plan)), ...offline]),
     ];
-    const isAtLock = waitingFor.length === 0 && takesLock(plan.params);
-    const obstacle = isAtLock ? keyLockSkew(context, plan.leader) : undefined;
+    const waitsOnlyForLock = waitingFor.length === 0 && takesLock(plan.params);
+    const obstacle = waitsOnlyForLock ? keyLockSkew(context, plan.leader) : undefined;
     return { subject: describePlan(plan.params), waitingFor, obstacle };
   });
 }

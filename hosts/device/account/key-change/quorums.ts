@@ -1,6 +1,6 @@
 /**
- * Computes the quorums that a planned key change needs, and records and reads the devices' answers
- * to it.
+ * Computes the quorums that a *plan* needs, and records and reads the devices' answers to it. A
+ * plan is a key change that a device has published on the ledger for the others' consent.
  */
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import type { KeyPlan, PlannedKey } from "../../../../protocols/key-change/context.ts";
@@ -44,6 +44,7 @@ const replies = noteType(
   }),
 );
 
+/** Publishes this device's answer to a plan. Without `answer`, it only acknowledges the plan. */
 export function reply(context: KeyContext, plan: Plan, answer?: Answer): void {
   replies.write(context, { plan: plan.id, ...present({ answer }) });
 }
@@ -78,7 +79,10 @@ export interface Quorum {
 
 export type DutyTest = (device: string, duty: Duty) => boolean;
 
-/** Returns the plan's keys that are not yet shared as planned. */
+/**
+ * Returns the plan's keys that are not yet shared as planned. For a plan that generates keys, it
+ * always returns all of them.
+ */
 export function remainingKeys(
   { packages, keys }: KeyContext,
   plan: KeyPlan,
@@ -97,6 +101,11 @@ export function remainingKeys(
   });
 }
 
+/**
+ * Returns the quorums that the rest of the plan needs: voters for the new constitution and, for
+ * each key, a threshold of current holders and all new holders. `entrust`, which gives shares to
+ * guardians, needs only the current holders.
+ */
 export function requiredQuorums(context: KeyContext, plan: KeyPlan): readonly Quorum[] {
   const { voters, quorum } = context.ledger.state.constitution;
   const isEntrust = plan.operation === "entrust";
@@ -114,7 +123,10 @@ export function requiredQuorums(context: KeyContext, plan: KeyPlan): readonly Qu
   return quorums;
 }
 
-/** Returns the devices that fail `test`, from each quorum that too few passing devices reach. */
+/**
+ * Returns the devices that hold up a change: those that fail `test` in each quorum where fewer than
+ * `count` pass.
+ */
 export function blockers(quorums: readonly Quorum[], test: DutyTest): readonly string[] {
   const failing = quorums.flatMap(({ duty, devices, count }) => {
     const others = devices.filter((id) => !test(id, duty));
@@ -124,8 +136,9 @@ export function blockers(quorums: readonly Quorum[], test: DutyTest): readonly s
 }
 
 /**
- * Returns a test for whether a device has consented to the plan. A format 1 device counts as
- * consenting, because it asks its user later, in the session itself.
+ * Returns a test for whether a device has consented to the plan. Receiving a share needs only an
+ * acknowledgement. A device on version 0.1 (format 1) counts as consenting, because it asks its
+ * user later, in the session itself.
  */
 export function hasConsented(context: KeyContext, plan: Plan): DutyTest {
   const answers = answersTo(context, plan);

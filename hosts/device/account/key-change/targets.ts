@@ -9,8 +9,9 @@ import type { KeyContext } from "./context.ts";
 import { lacksShare } from "./missing-shares.ts";
 
 /**
- * Returns the devices that hold shares of a key, and its threshold. If the key's package is
- * unknown, every device of that time counts as a holder.
+ * Returns the devices that hold shares of a key, including removed ones, and its threshold. If the
+ * key's public package, which lists them, is unknown, all devices count as holders: after a
+ * recovery, those from before it.
  */
 export function holdersOf(
   { keys, packages, recoveries, ledger }: KeyContext,
@@ -41,8 +42,8 @@ export function isStranded(context: KeyContext, keyset: string): boolean {
 }
 
 /**
- * Returns true if a replacement key was lost with its devices before it reached the guardians, who
- * hold only its predecessor.
+ * Returns true if a recovery cannot bring the key back. That happens if `replaceKey` made it, and
+ * its devices were lost while the guardians still held only the old key.
  */
 export function isLost(context: KeyContext, keyset: string): boolean {
   const { packages, recoveries } = context;
@@ -56,8 +57,9 @@ export function isLost(context: KeyContext, keyset: string): boolean {
 }
 
 /**
- * Returns the devices that can deal the key in a resharing. After a recovery that left too few
- * holders, these are the new devices.
+ * Returns the devices that can contribute shares to a resharing of the key, and how many must.
+ * Normally these are its remaining holders. After a recovery that left too few, they are the new
+ * devices, which get the key from the guardians.
  */
 export function dealersFor(context: KeyContext, keyset: string): Sharing | undefined {
   if (context.keys.entryOf(keyset) === undefined) return undefined;
@@ -68,8 +70,13 @@ export function dealersFor(context: KeyContext, keyset: string): Sharing | undef
 }
 
 /**
- * Returns the sharing that a key must move to because holders have left or a recovery has added
- * devices, or `undefined` if it needs no resharing.
+ * Returns the sharing that a key must move to, or `undefined` if no resharing is needed or
+ * possible.
+ *
+ * After a removal, that is the remaining holders with the same threshold. After a recovery, it is
+ * the remaining holders and the new devices, and other voters if the threshold needs them. The
+ * threshold is then the larger of the old one and the recovery's, and at least 2, as far as there
+ * are enough holders.
  */
 export function dueSharing(context: KeyContext, keyset: string): Sharing | undefined {
   const { ledger, recoveries, packages, keys } = context;

@@ -1,7 +1,7 @@
 /**
- * Releases the lock tokens that this device requested and does not use. A voter that has granted a
- * token grants no other until it is released, so a crash or cancellation would otherwise block all
- * devices for a whole lease.
+ * Releases the locks that this device requested and does not use. Each request asks the voters for
+ * one fencing token. A voter that has granted a token grants no other until it is released, so a
+ * crash or cancellation would otherwise block all devices for a whole lease.
  */
 import { lockParams, takeLockProtocol } from "../../../../protocols/index.ts";
 import { RequestOperationLock, lockRequest } from "../../../../protocols/locking/events.ts";
@@ -19,7 +19,7 @@ export class AbandonedLocks {
   readonly #keeper: AccountKeeper;
   readonly #device: string;
   /** Ids of the lock sessions whose tokens have all been released. */
-  readonly #settled = new Set<string>();
+  readonly #fullyReleased = new Set<string>();
 
   /** @param device this device's id */
   constructor(keeper: AccountKeeper, device: string) {
@@ -49,13 +49,17 @@ export class AbandonedLocks {
     signal.addEventListener("abort", stop, { once: true });
   }
 
+  /**
+   * Releases the unused tokens of this device's recent lock sessions. `isStarting` is true for the
+   * first sweep after the device opens.
+   */
   #sweep(isStarting: boolean): void {
     const { ledger } = this.#keeper;
     if (ledger.state.member(this.#device)?.kind !== "device") return;
     for (const state of recentSessions(ledger)) {
       const { id, protocol, participants } = state;
       const isOwn = protocol === takeLockProtocol.name && participants["holder"] === this.#device;
-      if (!isOwn || this.#settled.has(id)) continue;
+      if (!isOwn || this.#fullyReleased.has(id)) continue;
       const [opened] = ledger.events({ session: id, step: openedStep }).map(readRecord);
       if (opened?.kind !== "opened" || !fits(lockParams, opened.session.params)) continue;
       const isInUse = this.#isInUse(state, callerOf(opened.origin), isStarting);
@@ -64,24 +68,28 @@ export class AbandonedLocks {
   }
 
   /**
-   * Returns true if the lock is still in use. A lock that the application took ends with its
-   * process. A lock that a parent session took lasts until that session has aborted and this
-   * device's roles in it have ended.
+   * Returns true if a lock session's lock may still be in use. A lock that the application took is
+   * abandoned by a restart. A lock that the parent session `caller` took is abandoned once that
+   * session has aborted, and either this device's roles in it have ended or the device has
+   * restarted.
    */
   #isInUse({ status }: SessionState, caller: string | undefined, isStarting: boolean): boolean {
     if (status === "Aborted") return false;
     if (caller === undefined) return !isStarting;
     const own = { ledger: this.#keeper.ledger, device: this.#device };
-    const calling = own.ledger.state.session(caller);
-    if (calling?.status !== "Aborted") return true;
-    const roles = rolesPlayedBy(calling.participants, own.device);
+    const parent = own.ledger.state.session(caller);
+    if (parent?.status !== "Aborted") return true;
+    const roles = rolesPlayedBy(parent.participants, own.device);
     return (
       !isStarting &&
       !roles.every((role) => recordsIn(own.ledger, caller).endOf(role, own.device).hasEnded)
     );
   }
 
-  /** Releases a lock session's unused tokens. Each of its attempts requested one. */
+  /**
+   * Releases a lock session's unused tokens. Each of its attempts requested one. If `isInUse`, the
+   * last token is kept, provided that it was granted to this session.
+   */
   #release(session: string, operation: string, isInUse: boolean): void {
     const { ledger } = this.#keeper;
     const tokens = ledger
@@ -96,6 +104,6 @@ export class AbandonedLocks {
     for (const token of unused) this.#keeper.release(operation, token);
     const holder = this.#device;
     if (tokens.every((token) => isVoid(ledger, { operation, token, holder })))
-      this.#settled.add(session);
+      this.#fullyReleased.add(session);
   }
 }

@@ -6,6 +6,9 @@ import { latestGrant } from "../../../../protocols/locking/rules.ts";
 import type { AccountContext } from "../context.ts";
 import type { OwnLock } from "../options.ts";
 
+/**
+ * A granted lock: its name (`operation`), its fencing token, and the epoch at which its lease ends.
+ */
 interface Granted {
   readonly operation: string;
   readonly token: number;

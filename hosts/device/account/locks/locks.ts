@@ -24,6 +24,10 @@ const LEASE = 600;
  */
 const MIN_LEASE = 4;
 
+/**
+ * Returns the default parameters of a lock session: the lease in epochs, the votes needed and the
+ * number of attempts.
+ */
 export function lockTerms(
   { ledger }: AccountContext,
   lease: number,

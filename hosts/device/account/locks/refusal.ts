@@ -37,37 +37,37 @@ export function lockRefusal(
   { operation, quorum }: LockParams,
 ): ProtocolError {
   const { ledger, time, device } = context;
-  const isLive = (grant: Grant): boolean =>
+  const isActiveRival = (grant: Grant): boolean =>
     grant.session !== session && time.epoch() < grant.from + grant.lease && !isVoid(ledger, grant);
-  const busy = ({ holder, from, lease }: Grant, state: string): ProtocolError => {
+  const conflictError = ({ holder, from, lease }: Grant, state: string): ProtocolError => {
     const todo = `Try again when ${holder} has released it, or in ${from + lease - time.epoch()} epochs`;
     return call.aborted("Conflict", `${state} ${holder}`, todo);
   };
   const latest = latestGrant(ledger, operation);
-  if (latest !== undefined && isLive(latest)) return busy(latest, "is held by");
+  if (latest !== undefined && isActiveRival(latest)) return conflictError(latest, "is held by");
   const voters = [ledger.state.session(session)?.participants["voter"] ?? []].flat();
   const absent = silentVoters(context, session, ShowGrant.name);
   const rival = voterIds(context)
     .flatMap((id) => grantsVotedForBy(ledger, operation, id))
-    .find(isLive);
-  if (rival !== undefined) return busy(rival, "is reserved by an unfinished request of");
+    .find(isActiveRival);
+  if (rival !== undefined) return conflictError(rival, "is reserved by an unfinished request of");
   const refusing = voters.filter(
     (id) =>
       !absent.includes(id) &&
       !grantsVotedForBy(ledger, operation, id).some((grant) => grant.session === session),
   );
-  const skew = skewIn(context, { session, operation, holder: device.id });
+  const skew = describeSkew(context, { session, operation, holder: device.id });
   if (skew !== undefined) return call.aborted("ClockSkew", `was refused: ${skew}`, CORRECT_CLOCKS);
   if (refusing.length === 0 && absent.length > 0)
     return noQuorumError(context, call, "Aborted", absent, quorum);
-  // A voter that has voted for the next constitution has erased its key for the current one, so it
-  // cannot grant locks until that change completes.
-  const changing = ledger.events({
+  // A voter that has voted for the next constitution has erased its voting key for the current one,
+  // so it cannot grant locks until that change completes.
+  const votesForNext = ledger.events({
     session: ledger.account,
     type: "AdoptConstitution",
     iteration: ledger.state.constitution.height + 1,
   });
-  const hasVoted = (id: string): boolean => changing.some(({ author }) => author === id);
+  const hasVoted = (id: string): boolean => votesForNext.some(({ author }) => author === id);
   if (refusing.some(hasVoted)) {
     const missing = voterIds(context).filter((id) => !hasVoted(id));
     const todo = `Try again when ${missing.join(", ")} can answer`;
@@ -87,14 +87,15 @@ export function lockRefusal(
 export function keyLockSkew(context: AccountContext, holder?: string): ProtocolError | undefined {
   const { ledger, device } = context;
   const operation = "resharing";
-  const isForKeys = (session: string): boolean => {
+  const isResharingLock = (session: string): boolean => {
     const [opened] = ledger.events({ session, step: openedStep }).map(readRecord);
     const params = opened?.kind === "opened" ? opened.session.params : undefined;
     return fits(lockParams, params) && params.operation === operation;
   };
   const last = recentSessions(ledger)
     .filter(
-      (state) => state.protocol === takeLockProtocol.name && isOver(state) && isForKeys(state.id),
+      (state) =>
+        state.protocol === takeLockProtocol.name && isOver(state) && isResharingLock(state.id),
     )
     .flatMap(({ id }) => ledger.events({ session: id, type: RequestOperationLock.name }))
     .filter(({ author }) => holder === undefined || author === holder)
@@ -107,7 +108,7 @@ export function keyLockSkew(context: AccountContext, holder?: string): ProtocolE
     .at(-1);
   if (last === undefined || ledger.state.session(last.session)?.status !== "Aborted")
     return undefined;
-  const skew = skewIn(context, last);
+  const skew = describeSkew(context, last);
   if (skew === undefined) return undefined;
   return new ProtocolError({
     code: "Aborted",
@@ -122,7 +123,7 @@ export function keyLockSkew(context: AccountContext, holder?: string): ProtocolE
  * Describes the skew between the requester's clock and that of a voter that refused the lock, or
  * returns `undefined` if there is no notable skew.
  */
-function skewIn(
+function describeSkew(
   { ledger, device }: AccountContext,
   { session, operation, holder }: Pick<Grant, "session" | "operation" | "holder">,
 ): string | undefined {

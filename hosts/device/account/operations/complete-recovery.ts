@@ -1,6 +1,7 @@
 /**
- * The follow-up work after a recovery's constitution is adopted: fetching the other keys from the
- * guardians, and revoking old presence tickets.
+ * The follow-up work after a recovery's constitution is adopted. The recovery session hands only
+ * one key to the new devices, so this fetches the other keys from the guardians. It also revokes
+ * the lost devices' presence tickets (bearer tokens).
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { aboutKey, resharingProtocol } from "../../../../protocols/index.ts";
@@ -18,6 +19,10 @@ import type { DueWork, PendingWork } from "../reconcile.ts";
 import { authorsOf } from "../session-log.ts";
 import { idsOf } from "../sharing.ts";
 
+/**
+ * The kinds of background work that complete a recovery: fetching keys, resharing them among the
+ * devices, and revoking tickets.
+ */
 const FOLLOW_UP_KINDS: ReadonlySet<string> = new Set(["restore", "reshare", "session-epoch"]);
 
 export class RecoveryCompletion {
@@ -36,12 +41,16 @@ export class RecoveryCompletion {
   /** Waits until all follow-up work of the latest recovery is done. */
   async completed(signal?: AbortSignal): Promise<void> {
     const { members } = this.#context.recoveries.latest()?.newDevices ?? {};
-    // A format 1 device leaves this work to its application.
+    // A device on version 0.1 (format 1) leaves this work to its application.
     if (members?.every((id) => isUpgraded(this.#context, id)) !== true) return;
     await this.#awaitFollowUp(signal);
     await this.#rewrap.settle();
   }
 
+  /**
+   * Waits up to two weeks for the follow-up work, and then throws `Timeout`. Throws after a few
+   * round trips if some work waits only for members that must upgrade.
+   */
   async #awaitFollowUp(signal: AbortSignal | undefined): Promise<void> {
     const { reconciler, time, ledger } = this.#context;
     const pending = async (): Promise<readonly PendingWork[]> =>
@@ -71,21 +80,26 @@ export class RecoveryCompletion {
   }
 
   /**
-   * Lists the keys that the remaining devices cannot use, and that the guardians must therefore
-   * reshare to the new devices. The first new device starts each resharing.
+   * Lists the keys of which the remaining devices hold too few shares, and that the guardians must
+   * therefore reshare to the new devices. Only the first new device starts such a resharing. The
+   * other members just report which guardians it waits for.
    */
   async #dueKeyFetches(): Promise<readonly DueWork[]> {
     const { ledger, recoveries, packages, shares, device, time } = this.#context;
     const work: DueWork[] = [];
     for (const { keyset } of ledger.state.constitution.keys) {
       const recovery = recoveries.awaitingKey(keyset);
-      const shared = recovery && packages.recoverable(keyset);
-      if (recovery === undefined || shared === undefined || !isStranded(this.#context, keyset))
+      const guardianPackage = recovery && packages.recoverable(keyset);
+      if (
+        recovery === undefined ||
+        guardianPackage === undefined ||
+        !isStranded(this.#context, keyset)
+      )
         continue;
       const { newDevices } = recovery;
-      const isLeader = newDevices.members[0] === device.id;
+      const isFirstNewDevice = newDevices.members[0] === device.id;
       if (
-        isLeader
+        isFirstNewDevice
           ? recoveries.recoveredShare(await shares.all(), keyset) !== undefined
           : keyset === recovery.keyset
       )
@@ -94,17 +108,18 @@ export class RecoveryCompletion {
         .open(time.epoch())
         .find(
           ({ leader, params }) =>
-            leader === newDevices.members[0] && equalBytes(params.packageHash, shared.hash),
+            leader === newDevices.members[0] &&
+            equalBytes(params.packageHash, guardianPackage.hash),
         );
-      const holders = packages.holdersOf(shared);
+      const holders = packages.holdersOf(guardianPackage);
       const dealers = holders.filter((id) => isUpgraded(this.#context, id));
-      const areEnough = dealers.length >= shared.threshold;
-      const ready = areEnough
+      const hasEnoughDealers = dealers.length >= guardianPackage.threshold;
+      const ready = hasEnoughDealers
         ? session && authorsOf(ledger, session, "dealer", "DistributeSubShare")
         : dealers;
       const run =
-        isLeader && areEnough && session === undefined
-          ? () => this.#fetchKey(shared, dealers, newDevices)
+        isFirstNewDevice && hasEnoughDealers && session === undefined
+          ? () => this.#fetchKey(guardianPackage, dealers, newDevices)
           : undefined;
       work.push({
         subject: keyset,
@@ -120,19 +135,19 @@ export class RecoveryCompletion {
    * guardian has to come online only once.
    */
   async #fetchKey(
-    shared: GuardianPackage,
+    guardianPackage: GuardianPackage,
     dealer: readonly string[],
     { members, threshold }: Sharing,
   ): Promise<void> {
     const { agent, device, time } = this.#context;
     // The secret is left empty, since a proposer that does not deal reads only the public package.
     const key = {
-      publicPackage: publicPackageOf(shared, shared.commitments),
+      publicPackage: publicPackageOf(guardianPackage, guardianPackage.commitments),
       secret: new Uint8Array(),
     };
     await agent.start(resharingProtocol, {
       participants: { proposer: device.id, dealer, member: members },
-      params: { ...aboutKey(shared), nextThreshold: threshold },
+      params: { ...aboutKey(guardianPackage), nextThreshold: threshold },
       expires: time.epoch() + 2 * WEEK,
       untilExpiry: true,
       inputs: this.#resharings.inputs(key),
@@ -140,8 +155,8 @@ export class RecoveryCompletion {
   }
 
   /**
-   * Returns the vote to raise the session epoch, which invalidates the lost devices' presence
-   * tickets, unless it has been raised since the recovery.
+   * Returns the work of voting to raise `sessionEpoch`, the account's counter that invalidates all
+   * earlier presence tickets. Returns nothing once it has been raised since the latest recovery.
    */
   #dueTicketRevocation(): readonly DueWork[] {
     const { ledger, recoveries, keeper, device } = this.#context;
@@ -151,14 +166,14 @@ export class RecoveryCompletion {
     const votes = ledger
       .events({ session: ledger.account, type: "BumpSessionEpoch" })
       .map(({ author, iteration, authorization }) => {
-        const under =
+        const votedUnder =
           authorization.kind === "vote" ? ledger.state.past(authorization.constitution) : undefined;
-        return { author, to: iteration, height: under?.height ?? 0 };
+        return { author, to: iteration, height: votedUnder?.height ?? 0 };
       });
-    const earlier = votes.filter(
+    const votesBeforeRecovery = votes.filter(
       (vote) => vote.height < recovery.constitution.height && vote.to <= sessionEpoch,
     );
-    const to = Math.max(0, ...earlier.map((vote) => vote.to)) + 1;
+    const to = Math.max(0, ...votesBeforeRecovery.map((vote) => vote.to)) + 1;
     if (sessionEpoch >= to) return [];
     const waitingFor = idsOf(constitution.voters).filter(
       (id) =>

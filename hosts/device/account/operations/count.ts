@@ -76,6 +76,10 @@ export class Counters {
     return result;
   }
 
+  /**
+   * Runs one session in which a quorum votes on the counter's next value or range. The protocol
+   * calls a counter's id its `relationship`.
+   */
   async #take(call: Call, name: string, range: CountParams["range"]): Promise<CountedValues> {
     const context = this.#context;
     const { agent, keeper, device, ledger } = context;

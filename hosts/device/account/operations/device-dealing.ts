@@ -1,4 +1,7 @@
-/** Executes planned resharings among the account's devices, including those that remove members. */
+/**
+ * Executes planned resharings among the account's devices, including those that remove members. In
+ * a resharing, current holders *deal*: each splits its share among the new holders.
+ */
 import { ProtocolError } from "../../../../dsl/errors/errors.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
 import { aboutKey, protectedResharingProtocol } from "../../../../protocols/index.ts";
@@ -18,8 +21,11 @@ import type { Resharings } from "./reshare.ts";
 import { keyLockSkew } from "../locks/refusal.ts";
 
 interface RunOptions {
+  /** Returns true for a device that may be invited to deal or to vote. */
   readonly isReady: DutyTest;
+  /** The members to remove in the same change of the constitution. */
   readonly remove?: readonly string[];
+  /** Multiplies the session's timeouts and the lock's lease. */
   readonly pace?: number;
   readonly signal?: AbortSignal;
 }
@@ -78,21 +84,24 @@ export class DeviceDealing {
   }
 
   /**
-   * Returns the parameters for the `resharing` lock. A competing plan reaches the ledger before its
-   * lock request, so if there is none, the voters skip their wait for rivals. If the vote still
-   * splits, the usual retries follow.
+   * Returns the parameters for the `resharing` lock. Voters normally wait a few epochs for
+   * competing requests. A competitor publishes its plan before it asks for the lock, so if no other
+   * device has an open plan or resharing, this adds a first attempt without that wait
+   * (`uncontended`).
    */
   #lockTerms(pace: number): ProtectedParams["lock"] {
     const { ledger, plans, lockedResharings, device, time } = this.#context;
     const terms = lockTerms(this.#context, Math.min(600 * pace, MAX_LEASE));
     const open = [plans, lockedResharings].flatMap((log) => [...log.open(time.epoch())]);
     const hasRival = open.some(({ leader }) => leader !== device.id);
-    // A member that reads `SessionComputed` records also accepts `uncontended`, since both came in
-    // the same release.
-    const allAccept = ledger.state.constitution.members.every(
+    // Older releases reject `uncontended`. Support for `SessionComputed` records came in the same
+    // release, so it serves as the test.
+    const allSupportUncontended = ledger.state.constitution.members.every(
       ({ id }) => isUpgraded(this.#context, id) && mayReadComputed(ledger, id),
     );
-    return allAccept && !hasRival ? { ...terms, tries: terms.tries + 1, uncontended: true } : terms;
+    return allSupportUncontended && !hasRival
+      ? { ...terms, tries: terms.tries + 1, uncontended: true }
+      : terms;
   }
 }
 

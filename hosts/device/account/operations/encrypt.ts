@@ -57,7 +57,7 @@ export class Encryption {
       throw call.error("InvalidInput", "takes a Uint8Array", "Encode text with TextEncoder first");
     const { id, key } = await this.#rewrap.currentKey();
     const header = concatBytes(MAGIC, Uint8Array.of(VERSION), fromHex(id));
-    const aad = lengthPrefixed(header, contextOf(call, options));
+    const aad = lengthPrefixed(header, associatedData(call, options));
     return concatBytes(
       header,
       sealAtRest(plaintext, this.#subkey(key), aad, this.#context.device.random),
@@ -71,7 +71,7 @@ export class Encryption {
       throw call.error("InvalidInput", "failed: the input is not a ciphertext", todo);
     refuseNewer("the ciphertext", { version: ciphertext[MAGIC.length] });
     const header = ciphertext.subarray(0, HEADER_BYTES);
-    const context = contextOf(call, options);
+    const context = associatedData(call, options);
     const key = await this.#keyFor(call, toHex(header.subarray(-KEY_ID_BYTES)));
     try {
       return openAtRest(
@@ -89,6 +89,10 @@ export class Encryption {
     }
   }
 
+  /**
+   * Returns the data key with this id, waiting briefly for it to arrive. Otherwise throws an error
+   * that names the devices that have it, if any are known.
+   */
   async #keyFor(call: Call, id: string): Promise<Uint8Array> {
     const hasKey = async (): Promise<boolean> => (await this.#rewrap.find(id)) !== undefined;
     await call.waitFor(hasKey, KEY_WAIT, () => this.#rewrap.holdersOf(id));
@@ -115,7 +119,7 @@ export class Encryption {
   }
 }
 
-function contextOf(call: Call, options: EncryptionOptions): string {
+function associatedData(call: Call, options: EncryptionOptions): string {
   // Reject a string passed in place of the options, which would otherwise be ignored and go
   // unauthenticated.
   const context = typeof options === "object" ? (options.context ?? "") : undefined;

@@ -66,8 +66,9 @@ export class Entrusting {
   }
 
   /**
-   * Returns the epoch since which a dealing has been waiting for this guardian, because it lacks a
-   * share that it should have or too few guardians have theirs.
+   * Returns the epoch since which the account has been waiting to deal this guardian a share, or
+   * `undefined` if no dealing to it is due or open. Keys that the guardians can recover, and of
+   * which this guardian has a share, are ignored.
    */
   neededSince(id: string): number | undefined {
     const { ledger, packages, plans, recoverySet, time } = this.#context;
@@ -132,7 +133,7 @@ export class Entrusting {
     const draft = async (): Promise<Draft | undefined> => {
       const target = this.#isUnderWay(keyset) ? undefined : this.#dueGuardians(keyset);
       if (target === undefined) return undefined;
-      const first = this.#firstReceivers(keyset, target);
+      const first = this.#guardiansToDealFirst(keyset, target);
       receivers = first.members;
       const absent = target.members.filter((id) => !receivers.includes(id));
       postpone(this.#context, keyset, absent);
@@ -149,20 +150,24 @@ export class Entrusting {
    * Chooses the guardians to deal to first, since a dealing needs all its receivers. A key that no
    * guardian has yet goes only to the responsive guardians, if they reach the threshold.
    */
-  #firstReceivers(keyset: string, target: Sharing): Sharing {
+  #guardiansToDealFirst(keyset: string, target: Sharing): Sharing {
     const { packages } = this.#context;
     const current = packages.ofGuardians(keyset);
     if (current !== undefined && packages.isOfCurrentKey(current)) return target;
-    const answering = new Set([
+    const responsive = new Set([
       ...onlineMembers(this.#context),
       ...this.#lastResponses(keyset, target).map(({ author }) => author),
     ]);
-    const first = { ...target, members: target.members.filter((id) => answering.has(id)) };
-    const isPossible =
+    const first = { ...target, members: target.members.filter((id) => responsive.has(id)) };
+    const canDealToResponsive =
       first.members.length >= first.threshold && !this.#wasRefused(this.#plannedKey(keyset, first));
-    return isPossible ? first : target;
+    return canDealToResponsive ? first : target;
   }
 
+  /**
+   * Returns the latest resharing session that deals the devices' current shares of the key to any
+   * of these guardians.
+   */
   #lastDealing(keyset: string, { members }: Sharing): LoggedSession<unknown> | undefined {
     const { packages, keys } = this.#context;
     const packageHash = keys.entryOf(keyset)?.packageHash;
@@ -194,8 +199,8 @@ export class Entrusting {
       .filter(({ leader, expires }) => leader === plan.leader && expires === dealingExpiry(plan))
       .flatMap(({ id }) => ledger.events({ session: id }));
     const latest = Math.max(this.#openedAt(plan), ...steps.map(({ epoch }) => epoch));
-    const patience = plan.leader === device.id ? RESTART_AFTER : TAKE_OVER_AFTER;
-    return latest + patience;
+    const stallAfter = plan.leader === device.id ? RESTART_AFTER : TAKE_OVER_AFTER;
+    return latest + stallAfter;
   }
 
   #isStalled(plan: Plan): boolean {
@@ -214,8 +219,9 @@ export class Entrusting {
   }
 
   /**
-   * Returns the guardians' events in the furthest step that the key's latest dealing has reached,
-   * oldest first. They show which guardians respond.
+   * Returns the events by which guardians have responded in the key's latest dealing, oldest first.
+   * A guardian first writes `Join` and later `Acknowledge`. Once any has acknowledged, only
+   * acknowledgements are returned.
    */
   #lastResponses(keyset: string, guardians: Sharing): readonly SignedEvent[] {
     const { ledger } = this.#context;
@@ -229,10 +235,12 @@ export class Entrusting {
   }
 
   /**
-   * Returns the restarts of this device's automatic dealings that are due. A stalled dealing always
-   * restarts. Another restarts, without its absent guardians, once a threshold of guardians has
-   * responded and one of the earlier responders is online again. A restart makes the guardians
-   * respond anew, so restarting sooner would cost each of them an extra visit.
+   * Returns the work of restarting this device's automatic dealings, provided that enough devices
+   * are online to deal. A dealing restarts in two cases:
+   * - It has stalled, that is, had no event for too long.
+   * - Absent guardians hold it up although a threshold has responded. It restarts without them, but
+   *   only when a guardian other than the last to respond is online. Every guardian must respond
+   *   anew, so restarting sooner would cost an extra visit.
    */
   #dueRestarts(): readonly DueWork[] {
     const { plans, agent, device, time } = this.#context;
@@ -242,21 +250,22 @@ export class Entrusting {
       if (key === undefined || !params.automatic || leader !== device.id) return [];
       const answers = this.#lastResponses(key.keyset, key);
       const online = onlineMembers(this.#context);
-      const isHeldUp =
+      const isHeldUpByAbsentees =
         answers.length >= key.threshold &&
         answers.slice(0, -1).some(({ author }) => online.includes(author)) &&
-        this.#firstReceivers(key.keyset, key).members.length < key.members.length;
+        this.#guardiansToDealFirst(key.keyset, key).members.length < key.members.length;
       const isDue =
-        (isHeldUp || this.#isStalled(plan)) && this.#absentDealers(key.keyset).length === 0;
+        (isHeldUpByAbsentees || this.#isStalled(plan)) &&
+        this.#absentDealers(key.keyset).length === 0;
       const playing = agent.playing.find(({ session }) => session.id === id);
       if (!isDue || playing === undefined) return [];
       const run = async (): Promise<void> => {
-        if (!isHeldUp) {
+        if (!isHeldUpByAbsentees) {
           await this.#catchUp();
           if (!this.#isStalled(plan)) return;
         }
         playing.cancel(
-          isHeldUp
+          isHeldUpByAbsentees
             ? "the key is dealt first to the guardians that have responded"
             : "the dealing has stalled",
         );
@@ -277,6 +286,10 @@ export class Entrusting {
     return blockers([{ duty: "deals", devices, count }], (id) => online.includes(id));
   }
 
+  /**
+   * Describes a dealing of the key to these guardians. `before` identifies the guardians' current
+   * shares, or the devices' if the guardians have none.
+   */
   #plannedKey(keyset: string, guardians: Sharing): PlannedKey {
     const { keys, packages } = this.#context;
     const { groupKey, packageHash, threshold } = keys.require(keyset);
@@ -308,8 +321,8 @@ export class Entrusting {
         !this.#isUnderWay(keyset) &&
         dealers.length === 0 &&
         dueSharing(this.#context, keyset) === undefined &&
-        // A guardian on an old release (format 1) does not wait for offline guardians, so with such
-        // a guardian all must be online.
+        // A guardian on version 0.1 does not wait for offline guardians, so with such a guardian
+        // all must be online.
         (offline.length === 0 || target.members.every((id) => isUpgraded(this.#context, id))) &&
         leaders.includes(device.id);
       return {
@@ -337,8 +350,12 @@ export class Entrusting {
 
   /**
    * Returns the guardians that should get fresh shares of the key, or `undefined` if no dealing is
-   * due. It prefers to include new guardians, and falls back to a smaller group if a user has
-   * refused that. The threshold never changes.
+   * due. One is due if the key is new, a guardian has left or lost its share, or further guardians
+   * should hold it. The threshold never changes.
+   *
+   * It picks the first of these groups that no user has refused: the intended guardians with those
+   * that have joined since; the intended guardians, including those postponed for being offline;
+   * only the remaining holders.
    */
   #dueGuardians(keyset: string): Sharing | undefined {
     const { packages, ledger } = this.#context;
@@ -347,19 +364,27 @@ export class Entrusting {
     if (intended === undefined || isStranded(this.#context, keyset)) return undefined;
     const remaining = withoutFormer(ledger, intended);
     const { threshold } = remaining;
-    const meant = new Set([...remaining.members, ...postponedGuardians(this.#context, keyset)]);
+    const withPostponed = new Set([
+      ...remaining.members,
+      ...postponedGuardians(this.#context, keyset),
+    ]);
     const newcomers = guardiansOf(ledger).filter((id) => current?.excluded.includes(id) === false);
     // With threshold 1, a second guardian would be given the whole key.
-    const members = threshold === 1 ? remaining.members : [...new Set([...meant, ...newcomers])];
-    const isIntact =
+    const members =
+      threshold === 1 ? remaining.members : [...new Set([...withPostponed, ...newcomers])];
+    const areSharesIntact =
       current !== undefined &&
       packages.isOfCurrentKey(current) &&
       isSameSet(packages.holdersOf(current), current.members);
     const all = fillToThreshold({ members, threshold }, guardiansOf(ledger));
-    return [all, ...(threshold === 1 ? [] : [{ members: [...meant], threshold }]), remaining].find(
+    return [
+      all,
+      ...(threshold === 1 ? [] : [{ members: [...withPostponed], threshold }]),
+      remaining,
+    ].find(
       (target) =>
         target.members.length >= threshold &&
-        !(isIntact && isSameSharing(target, current)) &&
+        !(areSharesIntact && isSameSharing(target, current)) &&
         !this.#wasRefused(this.#plannedKey(keyset, target)),
     );
   }

@@ -1,6 +1,6 @@
 /**
- * Executes an approved plan to give guardians key shares: runs one resharing session per key, from
- * the devices to the guardians.
+ * Executes a *plan*, a key change that the devices have consented to, that gives guardians key
+ * shares. For each key it runs a *dealing*, a resharing session from the devices to the guardians.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { aboutKey, resharingProtocol } from "../../../../protocols/index.ts";
@@ -33,7 +33,8 @@ export class GuardianDealing {
 
   /**
    * Deals all of the plan's keys concurrently, so that each guardian has to come online as seldom
-   * as possible.
+   * as possible. If the user chose these guardians, each dealt key's record of guardians that are
+   * still owed a share is cancelled.
    */
   async execute(execution: Execution): Promise<void> {
     const keys = remainingKeys(this.#context, execution.plan.params);
@@ -54,12 +55,12 @@ export class GuardianDealing {
     const { plan, signal } = execution;
     const session = await this.#sessionFor(key, execution);
     const isDealt = (): boolean => !remainingKeys(this.#context, plan.params).includes(key);
-    const isOver = (): boolean => !packages.resharings.isOpen(session, time.epoch());
+    const hasSessionEnded = (): boolean => !packages.resharings.isOpen(session, time.epoch());
     const isSuperseded = (): boolean => !isDealt() && this.#isSuperseded(plan, key);
     try {
-      await reconciler.until(() => isOver() || isSuperseded(), { signal });
+      await reconciler.until(() => hasSessionEnded() || isSuperseded(), { signal });
     } finally {
-      if (!isOver() && !closing.aborted)
+      if (!hasSessionEnded() && !closing.aborted)
         agent.playing
           .find((run) => run.session.id === session.id)
           ?.cancel("its plan was withdrawn");
@@ -73,11 +74,11 @@ export class GuardianDealing {
     const { reason: record = "Timeout", blamed = [] } = ledger.state.session(session.id) ?? {};
     const { code, reason, detail, sentence } = readAbort(record);
     const joined = authorsOf(ledger, session, "member", "Join");
-    const heard =
+    const responded =
       joined.length < key.members.length
         ? joined
         : authorsOf(ledger, session, "member", "Acknowledge");
-    const missing = key.members.filter((id) => !heard.includes(id));
+    const missing = key.members.filter((id) => !responded.includes(id));
     throw new ProtocolError({
       code: code === "Timeout" ? code : "Aborted",
       reason,

@@ -1,6 +1,7 @@
 /**
- * Implements `makeKey`, `replaceKey`, `reshare`, `removeDevice` and `entrust`. Each drafts a plan,
- * which `Proposer` then runs.
+ * Implements `makeKey`, `replaceKey`, `reshare`, `removeDevice` and `entrust`. Each drafts a
+ * *plan*, a description of the change, which `Proposer` publishes for the other devices' consent
+ * and then executes.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { amendConstitution } from "../../../../runtime/account/amendment.ts";
@@ -69,18 +70,22 @@ export class KeyChanges {
 
   replaceKey(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
     const draft = (): Promise<Draft> => this.#generation.draftReplacement(keyset, sharing);
-    return this.#propose(draft, sharing, chosenIn(keyset, sharing), devices);
+    return this.#propose(draft, sharing, thresholdChosenTest(keyset, sharing), devices);
   }
 
   reshare(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
     const draft = (): Promise<Draft> => this.#draftResharing(keyset, sharing);
-    return this.#propose(draft, sharing, chosenIn(keyset, sharing), devices);
+    return this.#propose(draft, sharing, thresholdChosenTest(keyset, sharing), devices);
   }
 
   removeDevice(id: string, given: readonly string[] | RemovalOptions = {}): Promise<void> {
     const options: RemovalOptions = isDeviceList(given) ? { devices: given } : given;
-    const isChosen = (): boolean => options.threshold !== undefined;
-    return this.#propose(() => this.#draftRemoval(id, options.threshold), options, isChosen);
+    const isThresholdChosen = (): boolean => options.threshold !== undefined;
+    return this.#propose(
+      () => this.#draftRemoval(id, options.threshold),
+      options,
+      isThresholdChosen,
+    );
   }
 
   async entrust(
@@ -99,15 +104,15 @@ export class KeyChanges {
 
   /**
    * Drafts and runs a key change, then waits briefly for the follow-up on guardians' shares and
-   * data keys.
-   * @param isChosen returns true if the caller has set the key's threshold, so that a lower one is
-   * not a forced drop
+   * data keys. If the change lowers a threshold that the caller did not set, the old one is
+   * recorded, for `status()` to report as `loweredFrom`.
+   * @param isThresholdChosen returns true if the caller has set this key's threshold
    * @param listed the `devices` option as a positional argument, which takes precedence
    */
   async #propose(
     draft: () => Promise<Draft | undefined>,
     given: KeyChangeOptions,
-    isChosen: (keyset: string) => boolean = () => false,
+    isThresholdChosen: (keyset: string) => boolean = () => false,
     listed?: readonly string[],
   ): Promise<void> {
     const { signal, pace = 1 } = given;
@@ -122,12 +127,11 @@ export class KeyChanges {
         drafted = await draft();
       }
       if (drafted === undefined) return undefined;
-      // Called only for validation: `amended` throws for a removal that the account could not
-      // adopt.
+      // Called only for validation: it throws for a removal that the account could not adopt.
       amendConstitution(ledger.state.constitution, { remove: drafted.remove }, () => []);
       changed = ["make", "entrust"].includes(drafted.operation) ? [] : drafted.keys;
       for (const { keyset, threshold } of changed)
-        if (!isChosen(keyset)) recordForcedThreshold(this.#context, keyset, threshold);
+        if (!isThresholdChosen(keyset)) recordForcedThreshold(this.#context, keyset, threshold);
       return {
         ...drafted,
         remove: drafted.remove.filter((id) => ledger.state.member(id) !== undefined),
@@ -135,7 +139,7 @@ export class KeyChanges {
     }, options);
     if (ledger.state.member(device.id) === undefined) return;
     for (const { keyset } of changed)
-      if (isChosen(keyset)) recordChosenThreshold(this.#context, keyset);
+      if (isThresholdChosen(keyset)) recordChosenThreshold(this.#context, keyset);
     await this.entrusting.settle();
     await this.#rewrap.settle();
   }
@@ -157,7 +161,11 @@ export class KeyChanges {
     return { operation: "reshare", keys: [...others, key], remove };
   }
 
-  /** @param lowest the lowest threshold that the caller accepts */
+  /**
+   * Drafts the removal of a member, with the resharing of the keys that it holds. Returns
+   * `undefined` if it is already removed.
+   * @param lowest the lowest threshold that the caller accepts
+   */
   async #draftRemoval(id: string, lowest?: number): Promise<Draft | undefined> {
     const { former, voters } = this.#context.ledger.state.constitution;
     if (idsOf(former).includes(id)) return undefined;
@@ -175,6 +183,9 @@ export class KeyChanges {
   }
 }
 
-function chosenIn(keyset: string, { threshold }: SlowSharing): (other: string) => boolean {
+function thresholdChosenTest(
+  keyset: string,
+  { threshold }: SlowSharing,
+): (other: string) => boolean {
   return (other) => other === keyset && threshold !== undefined;
 }

@@ -56,6 +56,10 @@ export class KeyGeneration {
     });
   }
 
+  /**
+   * Validates a `makeKey` call, and drafts the change for the other devices' consent. Unless
+   * `entrust` is false, the guardians of the account's other keys get this one too.
+   */
   draftNew(keyset: string, { entrust = true, ...sharing }: NewKey): Draft {
     const { keys, ledger } = this.#context;
     const existing = ledger.state.constitution.keys.map((key) => key.keyset);
@@ -86,6 +90,10 @@ export class KeyGeneration {
     };
   }
 
+  /**
+   * Drafts the change for `replaceKey`. Throws if the members that it removes would leave another
+   * key with too few holders.
+   */
   async draftReplacement(keyset: string, wanted: NewSharing): Promise<Draft> {
     const { remove = [] } = wanted;
     const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
@@ -140,8 +148,9 @@ export class KeyGeneration {
   }
 
   /**
-   * Returns the key from a generation that this plan started before a restart, if there is one. The
-   * session is recognised by having the plan's expiry.
+   * Returns the key that this `makeKey` call began to generate before a restart, waiting for that
+   * session to finish, or `undefined` if there is none. The session is recognised by having the
+   * same expiry as the call's published plan.
    */
   async #keyGeneratedBeforeRestart(
     key: PlannedKey,
@@ -150,18 +159,18 @@ export class KeyGeneration {
     const { ledger, reconciler, shares, device } = this.#context;
     if (plan.params.operation !== "make") return undefined;
     for (const { id: session, protocol, expires } of recentSessions(ledger)) {
-      const own = (step: string): SignedEvent | undefined =>
+      const ownEvent = (step: string): SignedEvent | undefined =>
         ledger.events({ session, step, authors: [device.id] })[0];
       if (
         protocol !== genesisProtocol.name ||
         expires !== plan.expires ||
-        own(openedStep) === undefined
+        ownEvent(openedStep) === undefined
       )
         continue;
       const hasFailed = (): boolean =>
-        own(abortedStep("member")) !== undefined ||
+        ownEvent(abortedStep("member")) !== undefined ||
         ledger.state.session(session)?.status === "Aborted";
-      const isComplete = (): boolean => own(completedStep("member")) !== undefined;
+      const isComplete = (): boolean => ownEvent(completedStep("member")) !== undefined;
       await reconciler.until(() => hasFailed() || isComplete(), {
         deadline: plan.params.deadline,
         signal,
@@ -169,7 +178,8 @@ export class KeyGeneration {
       const made = (await shares.latest(key.keyset))?.publicPackage;
       if (made === undefined || !isComplete() || !isSameSharing(made, key)) continue;
       if (
-        show(own("Confirm")?.payload) === show({ packageHash: packageHash(made), complaints: [] })
+        show(ownEvent("Confirm")?.payload) ===
+        show({ packageHash: packageHash(made), complaints: [] })
       )
         return made;
     }
@@ -195,7 +205,10 @@ export class KeyGeneration {
     return made.publicPackage;
   }
 
-  /** Returns the guardians and threshold of the first listed key that guardians hold. */
+  /**
+   * Returns the guardians and threshold of the first listed key that guardians hold, including the
+   * guardians that are still owed a share because they were offline.
+   */
   #guardiansOf(keysets: readonly string[]): Sharing | undefined {
     const { packages, ledger } = this.#context;
     const [shared] = keysets.flatMap((keyset) => packages.held(keyset) ?? []);

@@ -1,6 +1,7 @@
 /**
- * Implements `Home.offerLink`, `link` and `links`: secrets shared with other accounts, stored
- * encrypted for all devices of this account.
+ * Implements `Home.offerLink`, `link` and `links`. A *link* is a secret shared with another
+ * account. The two accounts exchange signed offers, each computes the secret with its threshold key
+ * `link`, and stores it encrypted on its ledger for all its devices.
  */
 import { isBytes } from "../../../../dsl/support/built-ins.ts";
 import type { Duration } from "../../../../dsl/model/duration.ts";
@@ -56,6 +57,7 @@ export interface LinkOffers extends OfferedLink {
   readonly own: Uint8Array;
 }
 
+/** The largest plausible jump between the serial numbers that order the stored links. */
 const MAX_SERIAL_GAP = 2 ** 20;
 
 const storedLink = record<Link>({
@@ -163,11 +165,12 @@ export class Links {
       const plaintext = await this.#encryption
         .decrypt(payload.ciphertext, options)
         .catch((error: unknown) => {
-          // A malformed record, or one whose key a removed device never shared, must not hide the other links.
+          // Skip a malformed record, or one whose data key a removed device never shared, so that
+          // it does not hide the other links.
           if (!(error instanceof ProtocolError)) throw error;
-          const isOrphan =
+          const isKeyLost =
             error.code === "InvalidState" && !isByVoter && error.missing.length === 0;
-          if (error.code !== "InvalidInput" && !isOrphan) throw error;
+          if (error.code !== "InvalidInput" && !isKeyLost) throw error;
           return new Uint8Array();
         });
       const reading = readCbor(plaintext, EVENT_LIMITS);
@@ -189,13 +192,17 @@ export class Links {
     );
   }
 
-  /** Returns the trusted link records, oldest first. */
+  /**
+   * Returns the stored links' records, oldest first. They include the copies that survived a
+   * recovery, if a device or enough guardians vouch for them.
+   */
   #stored(): readonly Note<SecretRecords["StoredLink"]>[] {
     return this.#context.recoverySet
       .trusted(secretNotes.StoredLink)
       .toSorted((a, b) => a.payload.serial - b.payload.serial);
   }
 
+  /** Runs the session in which a threshold of this account's devices compute the link's secret. */
   async #coordinate(
     call: Call,
     request: Omit<NonNullable<LinkDevice["request"]>, "save">,
@@ -223,6 +230,10 @@ export class Links {
   }
 }
 
+/**
+ * Returns the name under which this device stores an offer's ephemeral secret until the offer is
+ * used.
+ */
 function secretName({ ephemeral }: LinkSide): string {
   return `link-offer-${toHex(ephemeral)}`;
 }

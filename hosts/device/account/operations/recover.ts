@@ -51,6 +51,7 @@ export class Recoveries {
   readonly admission: SponsorAdmission;
   readonly #context: KeyContext;
   readonly #resharings: Resharings;
+  /** The epoch at which this device was opened. */
   readonly #startedAt: number;
 
   constructor(context: KeyContext, resharings: Resharings, rewrap: Rewrap) {
@@ -75,9 +76,10 @@ export class Recoveries {
   }
 
   /**
-   * Returns true if enough of the owner's devices have vetoed an attempt that a threshold of
-   * guardians approved. Approval is required because only such a veto makes the next attempt's
-   * terms stricter.
+   * Returns true if enough of the owner's devices have vetoed the attempt, and a threshold of
+   * guardians has approved it. A veto makes the next attempt's terms stricter, such as a longer
+   * cooldown, but only after those approvals. The attempt must therefore not be cancelled before
+   * them.
    */
   #isVetoed(attempt: Attempt): boolean {
     const { ledger } = this.#context;
@@ -88,6 +90,11 @@ export class Recoveries {
     );
   }
 
+  /**
+   * Returns this device's inputs and actions for a recovery session.
+   * @param key this guardian's share of the key being recovered
+   * @param session returns the session's id, which a sponsor learns only after building its inputs
+   */
   async inputs(key: KeyShare | undefined, session: () => string): Promise<RecoveryDevice> {
     const { device, ledger, keys, shares } = this.#context;
     return {
@@ -126,11 +133,11 @@ export class Recoveries {
     );
     const check = (): void => {
       if (recoveries.isCommitted(attempt)) return;
-      const able = new Set([
+      const availableGuardians = new Set([
         ...remainingGuardians(this.#context, attempt),
         ...recoveries.dealersOf(attempt),
       ]);
-      const role = able.size < attempt.params.threshold ? "guardian" : "seeker";
+      const role = availableGuardians.size < attempt.params.threshold ? "guardian" : "seeker";
       const refusers = abortedBy(ledger, attempt, role);
       if (
         this.#isVetoed(attempt) &&
@@ -160,8 +167,10 @@ export class Recoveries {
   }
 
   /**
-   * Decides whether this guardian deals its share after the cooldown. If it approved before its
-   * last restart, it first waits briefly for any veto that it missed while offline.
+   * Decides whether this guardian deals (hands over) its share after the cooldown. If it approved
+   * before its last restart, it first waits briefly for any veto that it missed while offline.
+   * Before agreeing, it publishes a signed endorsement of the recovery for the members that took no
+   * part.
    */
   async #mayDeal(session: string): Promise<Verdict> {
     const { reconciler, recoveries, ledger, device } = this.#context;
@@ -190,8 +199,8 @@ export class Recoveries {
     const { agent, recoveries, reconciler, shares, ledger, device, signal } = this.#context;
     const { session, roles } = invitation;
     const attempt = recoveries.sessions.get(session.id);
-    // The log omits sessions that their sponsor did not open. Decline those: from an owner's
-    // device, that counts as a veto.
+    // `recoveries` omits a session that its sponsor did not open. Decline it, which on an owner's
+    // device counts as a veto.
     if (attempt === undefined)
       return agent.decline(invitation, "its sponsor did not start this recovery");
     if (recoveries.isCommitted(attempt)) {
@@ -251,19 +260,21 @@ export class Recoveries {
   }
 
   /**
-   * Adds the new devices to this guardian's roster once its user has compared the confirmation
-   * code. Returns true if the guardian should join the session.
+   * Asks this guardian's user to compare the confirmation code with the new device's, and then adds
+   * the new devices to its roster. Returns true if the guardian should join the session. It
+   * declines if the user refuses or the guardian supports another attempt.
    */
   async #admit(invitation: RecoveryInvitation, attempt: Attempt): Promise<boolean> {
     const { agent, ledger, onRoster, reconciler, recoveries, signal, time } = this.#context;
     const { params } = attempt;
-    // The confirmation code depends on the constitution, so first catch up with the ledger and with
-    // earlier attempts.
-    const height = Math.min(...params.add.map(({ votingKey }) => votingKey.from)) - 2;
-    const isCurrent = async (): Promise<boolean> =>
-      ledger.state.constitution.height >= height &&
+    // The confirmation code depends on the constitution, so first catch up with the one that the
+    // attempt starts from, two heights below the new voting keys, and let an earlier attempt roll
+    // back.
+    const baseHeight = Math.min(...params.add.map(({ votingKey }) => votingKey.from)) - 2;
+    const hasCaughtUp = async (): Promise<boolean> =>
+      ledger.state.constitution.height >= baseHeight &&
       !(await this.outcomes.isAdmittedForOther(attempt));
-    await reconciler.until(isCurrent, { deadline: time.epoch() + 2 * CATCH_UP });
+    await reconciler.until(hasCaughtUp, { deadline: time.epoch() + 2 * CATCH_UP });
     if (isRecovering(ledger, params)) return true;
     if (await this.outcomes.isAdmittedForOther(attempt)) {
       agent.decline(invitation, "this guardian is taking part in another recovery");
@@ -298,11 +309,11 @@ export class Recoveries {
     const { ledger } = this.#context;
     const { sponsor, guardian, seeker } = participants;
     const guardians = guardiansOf(ledger);
-    const old = new Set([...guardians, ...idsOf(ledger.state.constitution.voters)]);
+    const existingMembers = new Set([...guardians, ...idsOf(ledger.state.constitution.voters)]);
     if (![sponsor, ...guardian].every((id) => guardians.includes(id)))
       return "it names a guardian that the account does not have";
     const added = [...seeker, ...params.add.map(({ device }) => device)];
-    return added.some((id) => old.has(id))
+    return added.some((id) => existingMembers.has(id))
       ? "it lists an existing member as a new device"
       : undefined;
   }

@@ -94,6 +94,10 @@ export class Removals {
     });
   }
 
+  /**
+   * Returns true if this device has a share to reshare from: its current one or, if too few holders
+   * are left, the one that the guardians gave it in a recovery.
+   */
   async #hasShare(keyset: string): Promise<boolean> {
     const { recoveries, shares, keys } = this.#context;
     const share = isStranded(this.#context, keyset)

@@ -47,7 +47,8 @@ export class Resharings {
   }
 
   /**
-   * Returns this device's inputs for a resharing session.
+   * Returns this device's inputs for a resharing session. `approve` decides whether it contributes
+   * its share `key`, `save` stores its new share, and `adopt` has the account vote for the result.
    * @param session the session's id; absent if this device is about to open it
    */
   inputs(key: KeyShare | undefined, session?: string): ResharingDevice & VotingDevice {
@@ -63,8 +64,8 @@ export class Resharings {
       save: (share) => (this.hasWritten(session, "Acknowledge") ? undefined : this.#save(share)),
       adopt: async (next: GroupKey, remove: readonly string[], asking?: Asking): Promise<void> => {
         if (show(keys.entryOf(next.keyset)) === show(next)) return;
-        // A format 1 voter refuses by staying silent. Expire the proposal with the lock's lease, so
-        // that it does not block later changes.
+        // A voter on version 0.1 refuses by staying silent. Expire the proposal with the lock's
+        // lease, so that it does not block later changes.
         const expires = ledger.state.lock("resharing")?.until;
         await keeper.change(
           { keys: [next], remove },

@@ -34,9 +34,10 @@ export class Rewrap {
   readonly keys: DataKeys;
   readonly #context: KeyContext;
   readonly #escrow: EscrowSteps;
+  /** Runs tasks one at a time, so that two calls cannot both generate a key. */
   readonly #serialized = oneByOne();
   /** Hashes of the wrapped keys that this device has tried to open. */
-  readonly #opened = new Set<string>();
+  readonly #triedWraps = new Set<string>();
   /**
    * Counts completed runs. It is part of each work item's `subject`, so that new work does not
    * inherit the backoff of finished work.
@@ -57,8 +58,8 @@ export class Rewrap {
   }
 
   /**
-   * Wakes the reconciler if there is no current data key, since a rotation may have been waiting
-   * for the relay to be read.
+   * Call this when more of the relay's messages have been read. A new device generates no data key
+   * before that, so this wakes the background work if there is still no current key.
    */
   noteRelayProgress(): void {
     if (this.keys.currentIds().length === 0) this.#context.reconciler.wake();
@@ -66,7 +67,8 @@ export class Rewrap {
 
   /**
    * Returns the data key to encrypt with, generating one if needed. A key is wrapped for the other
-   * devices and escrowed before it is used.
+   * devices and escrowed before it is used. A new device that has not read the relay yet, and so
+   * may have missed the account's key, generates an `interim` one.
    */
   async currentKey(): Promise<DataKey> {
     return this.#serialized(async () => {
@@ -127,8 +129,9 @@ export class Rewrap {
   }
 
   /**
-   * Returns true if a new data key must be generated. A new device that knows no current key must
-   * first read the relay, since the account may already have one.
+   * Returns true if a new data key must be generated, because the account has no current one. A new
+   * device may merely not have received that key, so it first reads the relay, unless it is the
+   * account's only device.
    */
   async #needsRotation(): Promise<boolean> {
     const context = this.#context;
@@ -155,8 +158,8 @@ export class Rewrap {
   async #rotate(): Promise<void> {
     const recipients = recipientKeys(this.#context);
     const first = onlineMembers(this.#context).find((id) => recipients.has(id));
-    const isNew = (await this.keys.all()).length === 0 && voterIds(this.#context).length > 1;
-    const delay = first === this.#context.device.id && !isNew ? 0 : ROTATION_DELAY;
+    const isNewDevice = (await this.keys.all()).length === 0 && voterIds(this.#context).length > 1;
+    const delay = first === this.#context.device.id && !isNewDevice ? 0 : ROTATION_DELAY;
     const isRotated = (): boolean => this.keys.currentIds().length > 0;
     if (!(await new Call(this.#context, "key rotation").waitFor(isRotated, delay)))
       await this.currentKey();
@@ -168,9 +171,9 @@ export class Rewrap {
   }
 
   /**
-   * Returns the next piece of work, or `undefined` if none is left. In order: announce this
-   * device's capability and public key, open the keys wrapped for it, wrap keys for the devices,
-   * write escrows, and open escrows.
+   * Returns the next piece of work, or `undefined` if none is left. In order: announce that this
+   * device's version handles `replaceKey`, publish its public key, open the keys wrapped for it,
+   * wrap keys for the devices, write escrows, and open escrows.
    */
   async #nextStep(): Promise<Step | undefined> {
     const context = this.#context;
@@ -192,11 +195,12 @@ export class Rewrap {
     const held = new Set(keys.map(({ id }) => id));
     return readRecords(context, "WrappedDataKey")
       .filter(
-        ({ id, to, hash }) => to === context.device.id && !held.has(id) && !this.#opened.has(hash),
+        ({ id, to, hash }) =>
+          to === context.device.id && !held.has(id) && !this.#triedWraps.has(hash),
       )
       .map(({ id, sealed, hash }) => async () => {
         await this.keys.add(id, await unseal(context, id, sealed));
-        this.#opened.add(hash);
+        this.#triedWraps.add(hash);
       });
   }
 

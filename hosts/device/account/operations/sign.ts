@@ -1,6 +1,7 @@
 /**
  * Implements `Home.sign`: threshold signatures (FROST, RFC 9591) on statements. A statement is
- * encrypted on the ledger, so that guardians cannot read it.
+ * normally *sealed* on the ledger, that is, encrypted with the account's data key so that guardians
+ * cannot read it. It is sent in the clear if the signature needs a device that cannot decrypt it.
  */
 import { ProtocolError, accepted } from "../../../../dsl/index.ts";
 import { present } from "../../../../dsl/support/defined-fields.ts";
@@ -49,6 +50,10 @@ export interface SignOptions extends ApprovalOptions, DeviceChoice {
  */
 const SEALED = { purpose: "aura/sealed/v2", until: 0 };
 
+/**
+ * The schema of a decrypted statement. `mask` is a random value that hides the signature on the
+ * ledger.
+ */
 const unsealedStatement = record<UnsealedStatement>({
   purpose: text({ max: 1 << 8 }),
   message: bytes(),

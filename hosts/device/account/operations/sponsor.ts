@@ -28,9 +28,10 @@ export class Sponsor {
   }
 
   /**
-   * Returns this guardian's share of the key that the recovery session hands over. It prefers
-   * `dkd`, the only key that format 1 can recover. If the guardians hold no current key, it picks
-   * the most recently replaced one, which opens the most escrows.
+   * Returns this guardian's share of the one key that the recovery session hands over. Throws
+   * unless it has a share of some key that a threshold of guardians still hold. It prefers `dkd`,
+   * the only key that version 0.1 can recover. If the guardians hold only replaced keys, it picks
+   * the most recently replaced, which can decrypt the most of the account's data keys.
    */
   async #shareToRecover(): Promise<KeyShare> {
     const { ledger, packages, shares, keys, device } = this.#context;
@@ -145,7 +146,8 @@ export class Sponsor {
   }
 
   /**
-   * Starts a recovery as its sponsor. Resolves once `onRoster` has been given the recovered roster.
+   * Starts a recovery as its sponsor. Resolves once the recovery is committed and `onRoster` has
+   * been given the new roster. Rejects if it is vetoed, refused or expires.
    */
   async recover(recovery: NewRecovery): Promise<void> {
     const { time, recoveries, reconciler, signal: closing } = this.#context;
@@ -179,13 +181,13 @@ export class Sponsor {
     });
     for (const run of running) run.cancel("the recovery was withdrawn");
     await Promise.allSettled(running.map(({ result }) => result));
-    const isClear = (): boolean => beforeAdmission(ledger) === undefined;
-    await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });
-    // Also undo an admission that has no session, which a crash between admitting the device and
-    // opening the session leaves behind.
+    const isAdmissionUndone = (): boolean => beforeAdmission(ledger) === undefined;
+    await reconciler.until(isAdmissionUndone, { deadline: time.epoch() + CATCH_UP });
+    // A crash between adding the new device to the roster and opening the session leaves no session
+    // to cancel, so undo that addition here.
     const before = beforeAdmission(ledger);
     if (before !== undefined) onRoster?.(before);
-    await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });
+    await reconciler.until(isAdmissionUndone, { deadline: time.epoch() + CATCH_UP });
     for (const attempt of recoveries.sessions.all())
       await this.#recoveries.outcomes.follow(attempt);
   }

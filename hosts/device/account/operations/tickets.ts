@@ -1,4 +1,9 @@
-/** Presence tickets: short-lived bearer tokens that any member can check against its ledger. */
+/**
+ * Presence tickets: short-lived bearer tokens that any member can check against its ledger. The
+ * issuing device publishes only the ticket's digest. A ticket is valid for one *session epoch*, a
+ * counter of the account that is unrelated to time, so a quorum revokes all tickets by voting to
+ * raise it.
+ */
 import { isBytes } from "../../../../dsl/support/built-ins.ts";
 import type { Duration } from "../../../../dsl/model/duration.ts";
 import { concatBytes, equalBytes, labelled } from "../../../../runtime/crypto/hash.ts";

@@ -1,8 +1,12 @@
 /**
  * Keeps counter values and lock tokens from repeating when the devices that voted on them are lost
- * or restored from a backup. Devices record a *high mark* for each counter and lock, a recent value
- * that survives a recovery. When votes may have been forgotten, they *skip*: every counter or lock
- * jumps far enough above its mark to pass any value that was issued.
+ * or restored from a backup.
+ *
+ * Only values above a counter's or lock's *floor* are issued. The floor is its *high mark*, a
+ * recent value that devices record so that it survives a recovery, plus all *skips*. When votes may
+ * have been forgotten, devices skip: they raise every floor by a fixed amount, enough to pass any
+ * value issued since the mark. A counter or lock is identified by the ledger `step` that holds its
+ * votes.
  */
 import {
   MAX_AGE,
@@ -50,11 +54,11 @@ interface RestoreRecord extends Readonly<Record<SkipKind, number>> {
   readonly height: number;
 }
 
-const count = integer({ min: 0 });
+const nonNegative = integer({ min: 0 });
 const restoreNotes = noteType(
   skipNotes.topic,
   "DeviceRestored",
-  record<RestoreRecord>({ counters: count, locks: count, height: count }),
+  record<RestoreRecord>({ counters: nonNegative, locks: nonNegative, height: nonNegative }),
 );
 
 const KINDS: readonly SkipKind[] = ["counters", "locks"];
@@ -80,12 +84,12 @@ export function startHighMarks(context: AccountContext): void {
    * compared with its high mark.
    */
   const unchecked = new Map<string, number>();
-  const notice = ({ type, step, iteration }: SignedEvent): void => {
+  const trackVote = ({ type, step, iteration }: SignedEvent): void => {
     const known = unchecked.get(step) ?? SKIP_SIZE[kindOf(step)] / 2;
     if (VOTES.includes(type) && iteration > known) unchecked.set(step, iteration);
   };
-  counterAndLockVotes(ledger).forEach(notice);
-  onClose(signal, ledger.subscribe(notice, { session: ledger.account }));
+  counterAndLockVotes(ledger).forEach(trackVote);
+  onClose(signal, ledger.subscribe(trackVote, { session: ledger.account }));
   onClose(
     signal,
     ledger.subscribe(() => reconciler.wake(), { session: skipNotes.session }),
@@ -108,26 +112,28 @@ export function startHighMarks(context: AccountContext): void {
 }
 
 /**
- * Skips ahead and raises high marks as needed, before this device adopts a constitution that no
- * quorum has voted for. Such an adoption retracts the removed devices' votes, unless their last
- * events are known.
+ * Call this before this device adopts a constitution that no quorum has voted for, as in a
+ * recovery. Adopting it can retract the removed devices' votes, and the values that they decided
+ * would then be issued again. So this skips ahead if needed, and raises the high mark wherever this
+ * device did not vote for the last value itself.
  */
 export function beforeAdopting(author: Author, next: Constitution): void {
   const { ledger, device } = author;
   const voters = idsOf(next.voters);
   if (!voters.includes(device.id) || voterIds(author).every((id) => voters.includes(id))) return;
-  const done = new Set(
+  const alreadySkipped = new Set(
     skipNotes
       .read(ledger)
       .filter((note) => note.payload.constitution === next.hash && voters.includes(note.author))
       .map(({ payload }) => payload.kind),
   );
-  for (const kind of kindsToSkip(ledger, next)) if (!done.has(kind)) skip(author, kind, next);
-  const hasMissedLast = (step: string): boolean =>
+  for (const kind of kindsToSkip(ledger, next))
+    if (!alreadySkipped.has(kind)) skip(author, kind, next);
+  const didNotVoteForLast = (step: string): boolean =>
     votesOf(ledger, voteSequenceAt(ledger, step), device.id).every(
       ({ iteration }) => iteration < lastValue(ledger, step),
     );
-  raiseMarks(author, counterAndLockSteps(ledger).filter(hasMissedLast));
+  raiseMarks(author, counterAndLockSteps(ledger).filter(didNotVoteForLast));
 }
 
 /**
@@ -146,8 +152,9 @@ export function afterRestoring(author: Author): void {
 }
 
 /**
- * Returns the kinds (counters, locks) that must skip ahead, because the voters of `next` could
- * decide without any device that remembers an earlier decision.
+ * Returns the kinds (counters, locks) that must skip ahead. Normally any two quorums share a voter,
+ * who refuses to repeat a value. A skip is needed if so many voters have forgotten that `next`
+ * could form a quorum without one who remembers.
  */
 function kindsToSkip(
   ledger: Ledger,
@@ -162,9 +169,11 @@ function kindsToSkip(
 }
 
 /**
- * Returns the voters that may not remember earlier votes: those absent from `next`, those restored
- * since the last skip and, if there are any such, those that a recovery added. A restored voter
- * that has since voted on a change has caught up.
+ * Returns the voters that may not remember earlier votes:
+ * - voters that `next` removes;
+ * - voters restored from a backup since the last skip, unless they have since voted on a membership
+ *   change, which shows that they caught up;
+ * - if there is any of these, also the voters that a recovery added.
  */
 function forgetfulVoters(ledger: Ledger, kind: SkipKind, next: Constitution): readonly string[] {
   const restored = restoreNotes
@@ -213,8 +222,8 @@ function skip(author: Author, kind: SkipKind, next?: Constitution): void {
   skipNotes.write(author, {
     kind,
     count: Math.min(skipsIn(ledger, kind, device.id).count + 1, MAX_SKIPS),
-    // The account's age is needed only if every voter may have forgotten earlier skips. Any other
-    // voter knows them all.
+    // If every voter may have forgotten earlier skips, also skip by the account's age, to get above
+    // those. Otherwise some voter remembers them.
     age: forgetful.length === voterIds(author).length ? accountAge(author) : 0,
     constitution: next?.hash ?? "",
   });
@@ -237,6 +246,10 @@ function accountAge({ ledger, time }: Author): number {
   return Math.min(time.epoch() - first, MAX_AGE);
 }
 
+/**
+ * Records the last issued value of each of these counters and locks as its high mark, if that value
+ * is above its floor.
+ */
 function raiseMarks(author: Author, steps: readonly string[]): void {
   const { ledger } = author;
   const marks: readonly HighMark[] = steps

@@ -8,7 +8,8 @@ import { recentSessions } from "../../../../runtime/ledger/live.ts";
 import { endorsements } from "../../../../runtime/membership/endorsement.ts";
 
 /**
- * Maps a protocol's name to the role that guardians play in it and the role that new devices play.
+ * Maps a protocol's name to two of its roles: one that a guardian plays in a recovery, and the one
+ * that the new devices play.
  */
 const ROLES: ReadonlyMap<string, readonly [string, string]> = new Map([
   ["recovery", ["sponsor", "seeker"]],
@@ -16,8 +17,9 @@ const ROLES: ReadonlyMap<string, readonly [string, string]> = new Map([
 ]);
 
 /**
- * Returns true for a recovery session, a resharing from guardians to devices, and the guardians'
- * endorsements. A session stops counting once its guardians or a new device have been removed.
+ * Returns true if the session's events must be stored: a recovery session, a resharing from
+ * guardians to devices, or the notes in which guardians endorse a recovery. A session no longer
+ * qualifies once the guardians in its first role, or any of its new devices, have been removed.
  */
 export function decidesRecovery({ state }: Ledger, session: string): boolean {
   const { protocol = "", participants = {} } = state.session(session) ?? {};

@@ -1,9 +1,10 @@
 /**
- * Tracks the recovery set, the data that a recovery needs besides the guardians' shares: the
- * membership, and the devices' records of escrowed data keys, links, high marks, lowered thresholds
- * and relay moves.
+ * Tracks whether the guardians have the *recovery set*, the data that a recovery needs besides
+ * their shares. It consists of the membership and of notes that devices write, here called
+ * *records*: escrowed data keys, links to other accounts, recent counter and lock values, lowered
+ * thresholds and relay moves.
  *
- * A guardian acknowledges the set by copying the records into a note of its own, which also names
+ * A guardian *acknowledges* the set by copying the records into a note of its own, which also names
  * its constitution. `relay-contents.ts` lists the part that the relay stores.
  */
 import { markNotes, skipNotes } from "../../../../protocols/ballot/high-marks.ts";
@@ -83,9 +84,9 @@ export class RecoverySet {
   }
 
   /**
-   * Returns the notes that are on the ledger, or were copied by a device or by a threshold of
-   * guardians. One guardian's copy is not enough, since it could be of a note that the thief of a
-   * removed device signed.
+   * Returns the notes of this type that can be trusted: those that this ledger admitted itself, and
+   * those known from copies made by a device or by a threshold of guardians. One guardian's copy is
+   * not enough, since it could be of a note that the thief of a removed device signed.
    */
   trusted<Payload>(type: NoteType<Payload>): readonly Note<Payload>[] {
     return this.#trusted(type).map(({ note }) => note);
@@ -133,8 +134,8 @@ export class RecoverySet {
     });
     const records = this.#entries().filter(({ keepers }) => !keepers.has(id));
     const missed = known.length === 0 && votes.length > 0 ? votes : [...votes, ...records];
-    // A manual override leaves no event to take the epoch from, so fall back to the guardian's last
-    // acknowledgement.
+    // A membership change made without a vote leaves no event to take the epoch from, so fall back
+    // to the guardian's last acknowledgement.
     const epochs =
       missed.length > 0 ? missed.map(({ epoch }) => epoch) : [this.lastAcknowledgedAt(id)];
     return epochs.reduce((oldest, epoch) => Math.min(oldest, epoch), time.epoch());
@@ -164,6 +165,7 @@ export class RecoverySet {
       .map(({ payload }) => payload.constitution);
   }
 
+  /** Returns the height of the earliest known constitution that lists this member. */
   #heightOfJoining(id: string): number {
     const { state } = this.#context.ledger;
     let first = state.constitution;
@@ -177,7 +179,7 @@ export class RecoverySet {
     const { keys } = ledger.state.constitution;
     const devices = idsOf(currentAndFormerDevices(ledger));
     const guardians = guardiansOf(ledger);
-    const areEnough = (keepers: readonly string[]): boolean =>
+    const reachGuardianThreshold = (keepers: readonly string[]): boolean =>
       keys.some(
         ({ keyset }) =>
           keepers.filter((id) => guardians.includes(id)).length >=
@@ -185,7 +187,7 @@ export class RecoverySet {
       );
     return keptNotes(ledger, type).filter(
       ({ isAdmitted, keepers }) =>
-        isAdmitted || keepers.some((id) => devices.includes(id)) || areEnough(keepers),
+        isAdmitted || keepers.some((id) => devices.includes(id)) || reachGuardianThreshold(keepers),
     );
   }
 
@@ -238,11 +240,11 @@ export class RecoverySet {
   #recordsToCopy(): readonly SignedEvent[] {
     const { ledger, device } = this.#context;
     const voters = voterIds(this.#context);
-    const isOrphan = ({ authors, keepers }: Entry): boolean =>
+    const needsDeviceCopy = ({ authors, keepers }: Entry): boolean =>
       voters.includes(device.id) && voters.every((id) => !authors.has(id) && !keepers.has(id));
     const isGuardian = guardiansOf(ledger).includes(device.id);
     return this.#entries()
-      .filter((entry) => (isGuardian ? !entry.keepers.has(device.id) : isOrphan(entry)))
+      .filter((entry) => (isGuardian ? !entry.keepers.has(device.id) : needsDeviceCopy(entry)))
       .map(({ note }) => note);
   }
 
@@ -273,6 +275,10 @@ export class RecoverySet {
     return work;
   }
 
+  /**
+   * Writes this member's copies of the records. With nothing to copy, it writes an empty note,
+   * which acknowledges the current constitution.
+   */
   #copy(): void {
     const constitution = this.#context.ledger.state.constitution.hash;
     const events = this.#recordsToCopy().map(({ bytes }) => bytes);

@@ -16,8 +16,9 @@ import { guardiansOf } from "../sharing.ts";
 import { counterAndLockVotes } from "./lost-history.ts";
 
 /**
- * The number of most recently used counters and locks whose votes are stored. The others are
- * protected by skipping ahead.
+ * The number of most recently used counters and locks whose votes are stored. The others cannot
+ * repeat a value either, because counters and locks jump far ahead when votes may have been lost
+ * (see lost-history.ts).
  */
 const MAX_NAMES = 128;
 
@@ -26,9 +27,9 @@ export function membershipEvents(ledger: Ledger): readonly SignedEvent[] {
 }
 
 /**
- * Returns the events, other than membership votes, that the relay stores without expiry. Those of
- * removed members are omitted, since a reader would not admit them without the author's whole
- * chain.
+ * Returns the events, other than membership votes, that the relay stores without expiry. Events of
+ * removed members are omitted, since a reader would not admit them without all of their author's
+ * earlier events.
  */
 export function recordEvents(ledger: Ledger): readonly SignedEvent[] {
   const { state, account } = ledger;

@@ -48,21 +48,28 @@ export function switchesBefore(
 
 /**
  * Returns the epoch since which this device and the member `id` may have been using different
- * relays, or `undefined` if they use the same one.
+ * relays, or `undefined` if they use the same one. They may differ if this device has not recorded
+ * its own switch yet, if that member has left without arriving here, or if this guardian has
+ * switched and not yet heard from a device.
  */
 export function separatedSince(
   { ledger, device, hooks }: AccountContext,
   id: string,
 ): number | undefined {
   if (id === device.id) return undefined;
-  const mustMeet = guardiansOf(ledger).includes(device.id) && voterIds({ ledger }).includes(id);
+  const isGuardianAskingAboutDevice =
+    guardiansOf(ledger).includes(device.id) && voterIds({ ledger }).includes(id);
   return (
     hooks.unrecordedSwitch?.() ??
     switchesBefore(ledger, id, "arrived")[0] ??
-    (mustMeet ? switchesBefore(ledger, device.id, "met")[0] : undefined)
+    (isGuardianAskingAboutDevice ? switchesBefore(ledger, device.id, "met")[0] : undefined)
   );
 }
 
+/**
+ * Returns an entry for `status().pending` that names the members that may be at another relay, if
+ * there are any.
+ */
 export function pendingSwitches(context: AccountContext): readonly DueWork[] {
   const waitingFor = idsOf(context.ledger.state.constitution.members).filter(
     (id) => separatedSince(context, id) !== undefined,

@@ -20,6 +20,7 @@ const MARK = "sponsor-admission";
 export class SponsorAdmission {
   readonly #context: KeyContext;
   #isInProgress = false;
+  /** False once the marker is known to be absent, which saves reading the storage on every pass. */
   #mayHaveMark = true;
 
   constructor(context: KeyContext) {
@@ -43,6 +44,10 @@ export class SponsorAdmission {
     this.#context.reconciler.wake();
   }
 
+  /**
+   * Returns the work for a marker that is left over: to roll the admission back if no open or
+   * committed session follows from it, and otherwise to erase the marker.
+   */
   async #due(): Promise<readonly DueWork[]> {
     const { device, ledger, recoveries, time, onRoster } = this.#context;
     if (this.#isInProgress || !this.#mayHaveMark) return [];

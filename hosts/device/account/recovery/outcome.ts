@@ -1,10 +1,14 @@
 /**
  * Acts on the outcome of a recovery session (an *attempt*). A recovery changes the membership
- * without a vote, so each member must adopt the new constitution by itself. If the attempt commits,
- * this member adopts it or tells the user why it cannot. If it fails, a guardian undoes its
- * provisional *admission* of the new devices.
+ * without a vote, so each member must adopt the new constitution by itself.
+ *
+ * An attempt *commits* once enough guardians have *dealt*, that is, handed their shares to the new
+ * devices. This member then adopts it, or tells the user why it cannot. If the attempt fails, a
+ * guardian undoes its provisional *admission* of the new devices to its roster.
+ *
  * The attempt's *base* is the constitution that it started from. Guardians sign an *endorsement*
- * that names the base, for the members that took no part.
+ * that names the base, for the members that took no part. A member has *diverged* if its own
+ * membership has changed since the base.
  */
 import { ProtocolError } from "../../../../dsl/index.ts";
 import { memberNumber } from "../../../../protocols/shared-key.ts";
@@ -111,8 +115,8 @@ export class RecoveryOutcomes {
     if (!recoveries.isCommitted(attempt)) return false;
     const shared = packages.ofGuardians(recoveries.keysetOf(attempt) ?? "");
     if (shared === undefined) return false;
-    // The guardians' package may have been replaced since the attempt. The dealers must then reach
-    // the current package's threshold.
+    // The guardians may have been given new shares since the attempt. Its dealers must then also be
+    // enough under the new sharing.
     const { packageHash } = attempt.params;
     if (!equalBytes(shared.hash, packageHash) && !packages.isReplaced(packageHash)) return false;
     const dealers = recoveries
@@ -128,7 +132,7 @@ export class RecoveryOutcomes {
    */
   hasUnadopted(): boolean {
     const { recoveries } = this.#context;
-    const isUnderstood = (attempt: Attempt): boolean =>
+    const canAdoptOrReport = (attempt: Attempt): boolean =>
       this.#baseIfJustAdmitted(attempt) !== undefined ||
       attempt.id === this.#recoveryThatRemovedThisDevice()?.id ||
       (this.isAuthentic(attempt) && this.#knownBase(attempt) !== undefined);
@@ -136,14 +140,17 @@ export class RecoveryOutcomes {
       .all()
       .some(
         (one) =>
-          recoveries.isCommitted(one) && recoveries.adopted(one) === undefined && isUnderstood(one),
+          recoveries.isCommitted(one) &&
+          recoveries.adopted(one) === undefined &&
+          canAdoptOrReport(one),
       );
   }
 
   /**
-   * Returns a status if a committed recovery has removed a device that this device still counts as
-   * a member: `diverged` if this device cannot adopt the recovery, and otherwise `pending`.
-   * Recoveries that this device's user refused are ignored.
+   * Checks whether a committed recovery has removed a device that this device still counts as a
+   * member. Returns `diverged` if this device cannot adopt that recovery, `pending` if it has not
+   * adopted it yet, and `undefined` if there is none. Recoveries that this device's user refused
+   * are ignored.
    */
   unfollowedRemoval(): "pending" | "diverged" | undefined {
     const { recoveries, ledger } = this.#context;
@@ -215,20 +222,20 @@ export class RecoveryOutcomes {
       )
     )
       return undefined;
-    const admittedOn = this.#baseIfJustAdmitted(attempt);
-    if (admittedOn !== undefined && this.#hasTakenPart(attempt))
-      return () => this.#adopt(attempt, admittedOn);
+    const admissionBase = this.#baseIfJustAdmitted(attempt);
+    if (admissionBase !== undefined && this.#hasTakenPart(attempt))
+      return () => this.#adopt(attempt, admissionBase);
     if (!this.isAuthentic(attempt)) return undefined;
     if (remove.some((one) => one.device === device.id))
       return async () => this.#reportNotAdopted(attempt, "removed");
     const base = this.#knownBase(attempt);
     if (base === undefined) return undefined;
     const isGuardian = guardiansOf(ledger).includes(device.id);
-    const wereAllAsked = isSameSet(
+    const wereAllVotersInvited = isSameSet(
       membersOf(attempt.participants, "owner"),
       idsOf(constitution.voters),
     );
-    if (!wereAllAsked || (!isGuardian && base.hash !== constitution.hash))
+    if (!wereAllVotersInvited || (!isGuardian && base.hash !== constitution.hash))
       return async () =>
         this.#reportNotAdopted(attempt, isGuardian ? "guardianDiverged" : "diverged");
     return isGuardian
@@ -258,8 +265,9 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Returns the constitution that the recovery changes, according to the guardians' endorsements. A
-   * format 1 recovery, which has no expiry, has no endorsements, so this device's own is assumed.
+   * Returns the attempt's base according to the guardians' endorsements. An attempt by version 0.1,
+   * recognised by having no expiry, has no endorsements, so this device assumes its own
+   * constitution, without the admitted devices.
    */
   #knownBase(attempt: Attempt): Constitution | undefined {
     const assumed = this.#baseIfJustAdmitted(attempt) ?? this.#context.ledger.state.constitution;
@@ -298,7 +306,7 @@ export class RecoveryOutcomes {
     await (
       await this.#dueEndorsement(attempt)
     )?.();
-    await reconciler.until(() => !this.#isPlaying(attempt), {
+    await reconciler.until(() => !this.#isRunningHere(attempt), {
       deadline: time.epoch() + WIND_DOWN_EPOCHS,
     });
     const roster = recoveries.rosterAfter(attempt, base);
@@ -344,7 +352,7 @@ export class RecoveryOutcomes {
     const { recoveries, ledger, device, time } = this.#context;
     const mark = `admitted-${attempt.id}`;
     const roles = rolesPlayedBy(attempt.participants, device.id);
-    if (!roles.includes("guardian") || this.#isPlaying(attempt)) return undefined;
+    if (!roles.includes("guardian") || this.#isRunningHere(attempt)) return undefined;
     const hasFailed =
       roles.every((role) => abortedBy(ledger, attempt, role).includes(device.id)) ||
       (!recoveries.sessions.isOpen(attempt, time.epoch()) &&
@@ -362,8 +370,9 @@ export class RecoveryOutcomes {
   }
 
   /**
-   * Returns the work of writing an opening record for the nested resharing, if no existing member
-   * has written one. Version 0.3 follows a recovery only if a member that it knows has done so.
+   * Returns the work of writing the record that opens the attempt's nested resharing session, if no
+   * guardian or existing device has written one. Version 0.3 adopts a recovery only if a member
+   * that it knows has written that record.
    */
   #dueOpening(attempt: Attempt): DueWork["run"] {
     const { recoveries, ledger, device } = this.#context;
@@ -397,6 +406,10 @@ export class RecoveryOutcomes {
     return this.#hasTakenPart(attempt) ? this.#missingEndorsement(attempt) : undefined;
   }
 
+  /**
+   * Returns the work of writing this guardian's endorsement, or `undefined` if it has written one,
+   * or lacks the base or its share.
+   */
   async #missingEndorsement(attempt: Attempt): Promise<DueWork["run"]> {
     const { recoveries, ledger, device, shares } = this.#context;
     const isEndorsed = (): boolean =>
@@ -420,7 +433,7 @@ export class RecoveryOutcomes {
     };
   }
 
-  #isPlaying({ id }: Attempt): boolean {
+  #isRunningHere({ id }: Attempt): boolean {
     return this.#context.agent.playing.some(({ session }) => session.id === id);
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Computes the progress of an open recovery for `status()`: its cooldown, its refusals, and the
- * members that it is waiting for.
+ * Computes the progress of an open recovery session (an *attempt*) for `status()`: its refusals,
+ * the members that it is waiting for, and its *cooldown*, the time in which the owner's devices can
+ * veto.
  */
 import { abortReasons, hasApproved } from "../../../../protocols/recovery/account.ts";
 import { membersOf } from "../../../../runtime/event/session.ts";
@@ -43,32 +44,40 @@ export function cooldownEnd(context: KeyContext, attempt: Attempt): number | und
   return start === undefined ? undefined : start + attempt.params.cooldown;
 }
 
-/** Returns the members whose next step the recovery is waiting for. */
+/**
+ * Returns the members whose next step the recovery is waiting for, or none during the cooldown. The
+ * steps are: guardians approve, the guardian that started it (`leader`) proposes a resharing, the
+ * new devices (`seekers`) join, guardians deal their shares, the leader fixes which dealers count,
+ * the new devices acknowledge, and the leader finishes.
+ */
 export function awaitedIn(context: KeyContext, attempt: Attempt): readonly string[] {
   const { ledger, recoveries, time } = context;
   const { leader, params, participants } = attempt;
   const guardians = remainingGuardians(context, attempt);
   const approvers = guardians.filter((id) => hasApproved(ledger, attempt.id, id));
   if (approvers.length < params.threshold) return guardians.filter((id) => !approvers.includes(id));
-  const lacking = (step: string, ids: readonly string[]): readonly string[] =>
+  const withoutStep = (step: string, ids: readonly string[]): readonly string[] =>
     ids.filter((id) =>
       recoveries
         .resharingsOf(attempt)
         .every(({ id: session }) => ledger.events({ session, step, authors: [id] }).length === 0),
     );
-  if (lacking("Propose", [leader]).length > 0)
+  if (withoutStep("Propose", [leader]).length > 0)
     return time.epoch() < (cooldownEnd(context, attempt) ?? 0) ? [] : [leader];
   const seekers = membersOf(participants, "seeker");
   const dealt = recoveries.dealersOf(attempt);
-  const dealers = dealt.length < params.threshold ? lacking("DistributeSubShare", approvers) : [];
+  const dealers =
+    dealt.length < params.threshold ? withoutStep("DistributeSubShare", approvers) : [];
   // A member that has not admitted the new devices cannot see their events, so it also lists the
   // members that act after them.
-  const isBlind = seekers.some((id) => ledger.state.member(id) === undefined);
+  const cannotSeeNewDevices = seekers.some((id) => ledger.state.member(id) === undefined);
   const stages = [
-    dealt.length > 0 ? [] : [...lacking("Join", seekers), ...(isBlind ? dealers : [])],
+    dealt.length > 0
+      ? []
+      : [...withoutStep("Join", seekers), ...(cannotSeeNewDevices ? dealers : [])],
     dealers,
-    lacking("PinDealers", [leader]),
-    [...lacking("Acknowledge", seekers), ...(isBlind ? [leader] : [])],
+    withoutStep("PinDealers", [leader]),
+    [...withoutStep("Acknowledge", seekers), ...(cannotSeeNewDevices ? [leader] : [])],
   ];
   return stages.find((ids) => ids.length > 0) ?? [leader];
 }

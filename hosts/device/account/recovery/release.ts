@@ -1,6 +1,7 @@
 /**
- * Asks the user to confirm a recovery, and decides which further keys a guardian releases to the
- * new devices.
+ * Asks the user to confirm a recovery. A recovery session hands over only one key, so this file
+ * also decides whether a guardian releases its shares of the other keys to the new devices
+ * afterwards.
  */
 import type { Asking, RecoveryRequest, Resharing } from "../../../../protocols/index.ts";
 import { hasApproved } from "../../../../protocols/recovery/account.ts";
@@ -9,6 +10,7 @@ import type { KeyContext } from "../key-change/context.ts";
 import { toVerdict } from "../policy.ts";
 import { idsOf, isSameSharing } from "../sharing.ts";
 
+/** Each device's pending or given answers, by recovery session id. */
 const questions = new WeakMap<KeyContext, Map<string, Promise<boolean>>>();
 
 /**
@@ -38,8 +40,9 @@ export function confirmRecovery(
 }
 
 /**
- * Decides whether this guardian deals a further key. It deals only to the new devices of a
- * committed recovery that its user has approved.
+ * Decides whether this guardian releases its share of a further key. It does so only to the new
+ * devices of a committed recovery that its user has approved, and asks the user if that has not
+ * happened yet.
  */
 export async function releasesShare(
   context: KeyContext,

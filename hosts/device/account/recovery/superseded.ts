@@ -12,9 +12,11 @@ import { idsOf } from "../sharing.ts";
 import type { Attempt } from "../recovery-log.ts";
 
 /**
- * Returns true if a quorum has voted for a successor of `base`, or a survivor has signed a loss
- * report on it. This gives a thief no new power: a quorum can veto anyway, and a loss counts only
- * with a survivor's signature.
+ * Returns true if the devices have changed `base`, the constitution that the recovery started from:
+ * a quorum has voted for a successor, or a *survivor* (a device that the recovery keeps) has signed
+ * a report that removes a lost device. It is always false if there is no survivor. A thief gains no
+ * new power to block a recovery, since a quorum can veto anyway and a report counts only with a
+ * survivor's signature.
  */
 export function isSuperseded(ledger: Ledger, { params }: Attempt, base: Constitution): boolean {
   const survivors = idsOf(base.voters).filter((id) =>
@@ -38,6 +40,10 @@ function hasSuccessor(ledger: Ledger, base: Constitution): boolean {
   return [...voters.values()].some(({ size }) => size >= base.quorum);
 }
 
+/**
+ * Returns the devices that have signed a report of a lost device under `base`. Such reports apply
+ * only to an account with three voters.
+ */
 function lossSigners(ledger: Ledger, base: Constitution): readonly string[] {
   if (base.voters.length !== 3) return [];
   return lossReports.read(ledger).flatMap((report) => {
