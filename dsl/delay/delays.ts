@@ -176,7 +176,7 @@ class DelayWalk<Code> {
    * The delays found in the previous round. An optional step lasts as long as its delay allows,
    * which changes later delays, so the walk repeats until they are stable.
    */
-  #previousDelays: ReadonlyMap<string, StepDelay<Code>> = new Map();
+  #delaysSoFar: ReadonlyMap<string, StepDelay<Code>> = new Map();
   /** The delays that each callee computes for itself, cached by call step. */
   readonly #callees = new Map<CallStep, Delays<Code>>();
   /**
@@ -205,18 +205,18 @@ class DelayWalk<Code> {
     );
     let needsRound = timed.some((step) => "isHeadWithin" in step || isRace(step));
     for (let round = 0; needsRound; round += 1) {
-      const found = new Map(this.#previousDelays);
+      const found = new Map(this.#delaysSoFar);
       const frame = { ...start, exits: new Map(), found };
       this.#sequence(steps, new Drift(roles), frame);
       const grown = [...found].filter(
-        ([key, { span }]) => !span.isAtMost(this.#previousDelays.get(key)?.span ?? Span.of(0)),
+        ([key, { span }]) => !span.isAtMost(this.#delaysSoFar.get(key)?.span ?? Span.of(0)),
       );
       // Optional steps in a loop can lengthen each other without bound. Mark the delays that still
       // grow as not computable.
       if (round > timed.length)
         for (const [key, delay] of grown) found.set(key, { ...delay, span: opaqueSpan(key) });
       needsRound = hasOptionalSteps && grown.length > 0 && round <= timed.length;
-      this.#previousDelays = found;
+      this.#delaysSoFar = found;
     }
     if (lags !== undefined)
       this.#sequence(steps, new Drift(roles), {
@@ -226,14 +226,14 @@ class DelayWalk<Code> {
         lags,
       });
     return {
-      all: [...this.#previousDelays.values()],
+      all: [...this.#delaysSoFar.values()],
       at: (path, role) => this.#delayAt(path, role),
     };
   }
 
   #delayAt(path: readonly string[], role: string): Time<Code> {
     const key = keyOf(path, role);
-    const own = this.#previousDelays.get(key)?.span ?? Span.of(0);
+    const own = this.#delaysSoFar.get(key)?.span ?? Span.of(0);
     return withDelay(own, this.#inherited.get(key)?.(path, role) ?? Span.of(0));
   }
 
