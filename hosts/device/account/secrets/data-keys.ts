@@ -42,10 +42,6 @@ interface Handover {
 }
 
 const announcements = list(record({ id: text(), generation: text() }));
-/**
- * Encodes all data keys, and the announcements of the current ones, for a device that this one has
- * invited.
- */
 const handover = record<Handover>({ keys: list(bytes(32)), current: announcements });
 
 const INTERIM = "interim ";
@@ -132,6 +128,10 @@ export class DataKeys {
     return ids.length > 0 ? ids : idsIn(this.#inviterAnnouncements);
   }
 
+  /**
+   * Encodes all data keys, and the announcements of the current ones, for a device that this one
+   * has invited.
+   */
   async handover(): Promise<Uint8Array> {
     const keys = (await this.all()).map(({ key }) => key);
     const generation = this.#generationLabel("regular");
