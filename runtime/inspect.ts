@@ -35,9 +35,10 @@ export interface LedgerAccess {
  * damaged files.
  */
 export function inspectWith(folder: string, files: Files, access: LedgerAccess): LedgerInspection {
-  const old = withStorageError(folder, () => format0LedgerIn(folder, files));
-  if (old !== undefined) return withFormat0Events(inspectionOf(replayFormat0(old)), old);
-  return inspectionOf(replay(folder, files, access));
+  const format0 = withStorageError(folder, () => format0LedgerIn(folder, files));
+  if (format0 !== undefined)
+    return withFormat0Events(inspectionOf(replayFormat0(format0)), format0);
+  return inspectionOf(loadFolder(folder, files, access));
 }
 
 function inspectionOf({
@@ -45,7 +46,7 @@ function inspectionOf({
   contents,
   device,
   found,
-}: ReturnType<typeof replay>): LedgerInspection {
+}: ReturnType<typeof loadFolder>): LedgerInspection {
   const { problems, incarnation } = contents;
   const closed = new Set(contents.events.flatMap((file) => file.closed.map((one) => one.session)));
   return {
@@ -70,12 +71,12 @@ function inspectionOf({
 
 /** Loads an in-memory copy of the ledger in a folder. */
 export function readWith(folder: string, files: Files, access: LedgerAccess) {
-  const old = withStorageError(folder, () => format0LedgerIn(folder, files));
-  return old === undefined ? replay(folder, files, access) : replayFormat0(old);
+  const format0 = withStorageError(folder, () => format0LedgerIn(folder, files));
+  return format0 === undefined ? loadFolder(folder, files, access) : replayFormat0(format0);
 }
 
 /** Reads a folder of format 1 or later, and admits its events to a new in-memory ledger. */
-function replay(folder: string, files: Files, { keys, roster: saved }: LedgerAccess) {
+function loadFolder(folder: string, files: Files, { keys, roster: saved }: LedgerAccess) {
   return withStorageError(folder, () => {
     const codec = new RecordCodec(keys);
     const read = readFolder(files, folder, codec);
@@ -131,7 +132,7 @@ function readIdentity(folder: string, { state, events }: FolderContents) {
   const origins = events.flatMap(({ origin }) => origin ?? []);
   const own = origins.filter(({ account }) => account === (state?.account ?? account));
   const valid = own.flatMap((origin) => {
-    const roster = rosterOf(origin);
+    const roster = verifiedRoster(origin);
     return roster === undefined ? [] : [{ ...origin, roster }];
   });
   const [first] = valid;
@@ -153,7 +154,7 @@ function readIdentity(folder: string, { state, events }: FolderContents) {
  * Returns the roster in a log's header, unless it is damaged or forged: the account id must be the
  * hash of its first constitution.
  */
-function rosterOf({ account, constitution, earlier }: Origin): AccountRoster | undefined {
+function verifiedRoster({ account, constitution, earlier }: Origin): AccountRoster | undefined {
   const start = {
     account,
     constitution: constitutionOf(constitution),

@@ -31,10 +31,14 @@ class NonConformance extends ProtocolError {}
 const MAX_SHOWN = 300;
 const SHOWN_BEFORE = 80;
 
+/**
+ * The context of one conformance test: opens ledgers, draws seeded random choices and makes
+ * assertions.
+ */
 export class LawTrial {
   readonly #options: LedgerConformanceOptions;
   readonly #law: string;
-  #run = "";
+  #runLabel = "";
 
   constructor(options: LedgerConformanceOptions, law: string) {
     this.#options = options;
@@ -54,22 +58,28 @@ export class LawTrial {
     one: (random: Random, size: { readonly of: (most: number) => number }) => Promise<void>,
   ): Promise<void> {
     for (let run = 1; run <= count; run++) {
-      this.#run = ` (run ${run} of ${count})`;
+      this.#runLabel = ` (run ${run} of ${count})`;
       const size = { of: (most: number) => Math.max(1, Math.floor((most * run) / count)) };
       await one(randomOf(this.#options.seed, this.#law, String(run)), size);
     }
-    this.#run = "";
+    this.#runLabel = "";
   }
 
-  /** @throws ProtocolError `InvalidInput` if the query's result differs from the expected one */
+  /**
+   * Asserts that a query's result equals the expected one. `asked` describes the query in the
+   * error.
+   * @throws ProtocolError `InvalidInput` if the query's result differs from the expected one
+   */
   same(asked: string, got: unknown, expected: unknown): void {
-    const ours = show(expected);
-    const theirs = show(got);
-    if (ours === theirs) return;
+    const expectedText = show(expected);
+    const actualText = show(got);
+    if (expectedText === actualText) return;
     let at = 0;
-    while (at < ours.length && ours[at] === theirs[at]) at++;
+    while (at < expectedText.length && expectedText[at] === actualText[at]) at++;
     const start = Math.max(0, at - SHOWN_BEFORE);
-    throw this.broken(`${asked}: expected ${excerpt(ours, start)}, got ${excerpt(theirs, start)}`);
+    throw this.broken(
+      `${asked}: expected ${excerpt(expectedText, start)}, got ${excerpt(actualText, start)}`,
+    );
   }
 
   /** Compares the results of two sets of queries, and throws at the first difference. */
@@ -83,7 +93,7 @@ export class LawTrial {
   broken(what: string, cause?: unknown): ProtocolError {
     return new NonConformance({
       code: "InvalidInput",
-      what: `the ledger violates "${this.#law}"${this.#run}: ${what}`,
+      what: `the ledger violates "${this.#law}"${this.#runLabel}: ${what}`,
       todo: `fix the ledger, then run this case again with the seed ${this.#options.seed}`,
       ...(cause === undefined ? {} : { cause }),
     });

@@ -5,12 +5,16 @@ import type { Answers } from "./trial.ts";
 
 const AUTHORS = [...DEVICES, "frank", "gran", "heidi"];
 
+/** Returns the results of a ledger's read queries for the test fixtures' authors and sessions. */
 export function viewOf(ledger: Ledger): Answers {
-  const views = [stateOf(ledger), ...SESSIONS.map((session) => sessionOf(ledger, session))];
+  const views = [
+    accountAnswers(ledger),
+    ...SESSIONS.map((session) => sessionAnswers(ledger, session)),
+  ];
   return Object.fromEntries(views.flatMap((view) => Object.entries(view)));
 }
 
-function stateOf(ledger: Ledger): Answers {
+function accountAnswers(ledger: Ledger): Answers {
   const { state, account, epoch } = ledger;
   return {
     account,
@@ -30,7 +34,7 @@ function stateOf(ledger: Ledger): Answers {
   };
 }
 
-function sessionOf(ledger: Ledger, session: string): Answers {
+function sessionAnswers(ledger: Ledger, session: string): Answers {
   const events = ledger.events({ session });
   const hashes = (filter: object): readonly string[] =>
     ledger.events({ session, ...filter }).map(({ hash }) => hash);

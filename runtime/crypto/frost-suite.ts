@@ -12,7 +12,10 @@ import { sha512 } from "@noble/hashes/sha2.js";
 import { boundedCache } from "../bounded-cache.ts";
 import { toHex } from "./hash.ts";
 
-/** An attempt among 64 signers has 193 points, which must fit in one of the cache's two generations. */
+/**
+ * The capacity of the cache of points. A signing attempt among 64 signers uses 193 points, which
+ * must fit in half of it, because the cache evicts one half at a time.
+ */
 const CACHED_POINTS = 512;
 
 export interface FrostSuite {

@@ -105,8 +105,9 @@ export function frostShare(
     );
     // A share that this device computed is valid unless its stored key is damaged. Checking the key
     // is cheaper than verifying the share, so cache that result as the share's verdict.
-    memo.verdicts.getOrMake(shareKey(shared, commitments, message, { identifier, share }), () =>
-      isKeyShare(shared, { identifier, secret }),
+    memo.verdicts.getOrMake(
+      verdictCacheKey(shared, commitments, message, { identifier, share }),
+      () => isKeyShare(shared, { identifier, secret }),
     );
     return share;
   } catch (cause) {
@@ -129,7 +130,7 @@ export function verifyFrostShare(
   { identifier, share }: FrostShare,
   memo: FrostMemo = frostMemo(),
 ): boolean {
-  const key = shareKey(shared, commitments, message, { identifier, share });
+  const key = verdictCacheKey(shared, commitments, message, { identifier, share });
   return memo.verdicts.getOrMake(key, () => {
     try {
       requireSigners(shared, commitments);
@@ -187,7 +188,7 @@ export function signAlone(
   message: Uint8Array,
   random: RandomBytes,
 ): Uint8Array {
-  const both = { threshold: 2, size: 2, groupKey, verifyingShares: [groupKey, groupKey] };
+  const twoOfTwo = { threshold: 2, size: 2, groupKey, verifyingShares: [groupKey, groupKey] };
   const drawn = [1, 2].map((identifier) => ({
     identifier,
     ...frostCommit({ identifier, secret }, random),
@@ -195,16 +196,16 @@ export function signAlone(
   const memo = frostMemo();
   const shares = drawn.map(({ identifier, nonces }) => ({
     identifier,
-    share: frostShare(both, { identifier, secret }, nonces, drawn, message, memo),
+    share: frostShare(twoOfTwo, { identifier, secret }, nonces, drawn, message, memo),
   }));
-  return frostAggregate(both, drawn, message, shares, memo);
+  return frostAggregate(twoOfTwo, drawn, message, shares, memo);
 }
 
 /**
  * Returns the cache key for the verdict on a signature share: a hash of everything that the verdict
  * depends on.
  */
-function shareKey(
+function verdictCacheKey(
   { threshold, size, groupKey, verifyingShares }: FrostPublic,
   commitments: readonly FrostCommitment[],
   message: Uint8Array,
@@ -233,11 +234,11 @@ function isKeyShare(
  */
 function requireSigners(shared: FrostPublic, commitments: readonly FrostCommitment[]): void {
   const numbers = new Set(commitments.map(({ identifier }) => identifier));
-  const isOne = (n: number): boolean => Number.isInteger(n) && n >= 1 && n <= shared.size;
+  const isHolder = (n: number): boolean => Number.isInteger(n) && n >= 1 && n <= shared.size;
   const isValid =
     numbers.size === commitments.length &&
     numbers.size >= shared.threshold &&
-    [...numbers].every(isOne) &&
+    [...numbers].every(isHolder) &&
     commitments.every(({ commitment }) => commitment.length === COMMITMENT_BYTES);
   if (isValid) return;
   throw invalid(

@@ -117,7 +117,7 @@ function prefixed(
  */
 const scratch = new Uint8Array(2048);
 
-function borrow(length: number): Uint8Array {
+function scratchOfLength(length: number): Uint8Array {
   return length > scratch.length ? new Uint8Array(length) : scratch.subarray(0, length);
 }
 
@@ -127,13 +127,16 @@ function borrow(length: number): Uint8Array {
  * @param label the purpose, for example `aura/dkd/commit/v1`
  */
 export function labelled(label: string, ...parts: readonly (string | Uint8Array)[]): Uint8Array {
-  const input = prefixed([label, ...parts], borrow);
+  const input = prefixed([label, ...parts], scratchOfLength);
   const hash = sha256(input);
   input.fill(0);
   return hash;
 }
 
-/** @throws ProtocolError `InvalidInput` for a string with a lone surrogate */
+/**
+ * Encodes a string as UTF-8, and returns bytes as they are.
+ * @throws ProtocolError `InvalidInput` for a string with a lone surrogate
+ */
 export function bytesOf(part: string | Uint8Array): Uint8Array {
   if (typeof part !== "string") return part;
   if (/\p{Surrogate}/u.test(part)) {

@@ -58,6 +58,7 @@ const ENTROPY_BYTES = 64;
 const TAG_BYTES = 16;
 const MAX_PLAINTEXT_BYTES = 1 << 20;
 
+/** The inputs for encrypting one message to a recipient's public key. */
 export interface Sealing {
   /** The receiver's public key, 1,216 bytes. */
   readonly recipient: Uint8Array;
@@ -74,6 +75,7 @@ export interface Sealing {
   readonly entropy: Uint8Array;
 }
 
+/** An encrypted message, with the `info` and `aad` that it was encrypted under. */
 export interface Sealed {
   readonly info: string;
   readonly aad: Uint8Array;
@@ -81,12 +83,17 @@ export interface Sealed {
   readonly sealed: Uint8Array;
 }
 
+/** Derives the public key from a 32-byte secret key. */
 export async function sealingKeyOf(secretKey: Uint8Array): Promise<Uint8Array> {
   requireLength("the secret of a sealing key", secretKey, SECRET_BYTES);
   const { publicKey } = await kem.generateKeyPairDerand(secretKey);
   return new Uint8Array(await suite.kem.serializePublicKey(publicKey));
 }
 
+/**
+ * Encrypts a message, and returns the encapsulated key followed by the ciphertext. The same inputs
+ * give the same bytes.
+ */
 export async function seal(message: Sealing): Promise<Uint8Array> {
   requireLength("a recipient's sealing key", message.recipient, kem.publicKeySize);
   requireLength("the entropy of a sealed message", message.entropy, ENTROPY_BYTES);
@@ -113,6 +120,9 @@ export async function seal(message: Sealing): Promise<Uint8Array> {
   }
 }
 
+/**
+ * Decrypts the output of `seal`. Throws `Rejected` if the key, `info`, `aad` or bytes are wrong.
+ */
 export async function open(
   secretKey: Uint8Array,
   { info, aad, sealed }: Sealed,

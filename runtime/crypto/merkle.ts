@@ -24,13 +24,13 @@ export function merkleRoot(leaves: readonly Uint8Array[]): Uint8Array {
   const [only] = leaves;
   if (only === undefined) return sha256(new Uint8Array());
   if (leaves.length === 1) return sha256(concatBytes(LEAF, only));
-  const split = splitOf(leaves.length);
-  return nodeOf(merkleRoot(leaves.slice(0, split)), merkleRoot(leaves.slice(split)));
+  const split = leftSubtreeSize(leaves.length);
+  return hashChildren(merkleRoot(leaves.slice(0, split)), merkleRoot(leaves.slice(split)));
 }
 
 /** Returns the inclusion proof for the leaf at `index` (RFC 9162, section 2.1.3.1). */
 export function inclusionProof(leaves: readonly Uint8Array[], index: number): InclusionProof {
-  return { index, size: leaves.length, path: pathOf(leaves, index) };
+  return { index, size: leaves.length, path: siblingHashes(leaves, index) };
 }
 
 /** Verifies an inclusion proof against a root (RFC 9162, section 2.1.3.2). */
@@ -43,13 +43,13 @@ export function isIncluded(leaf: Uint8Array, proof: InclusionProof, root: Uint8A
   for (const sibling of path) {
     if (last === 0) return false;
     if (at % 2 === 1 || at === last) {
-      hash = nodeOf(sibling, hash);
+      hash = hashChildren(sibling, hash);
       while (at % 2 === 0 && at !== 0) {
         at = Math.floor(at / 2);
         last = Math.floor(last / 2);
       }
     } else {
-      hash = nodeOf(hash, sibling);
+      hash = hashChildren(hash, sibling);
     }
     at = Math.floor(at / 2);
     last = Math.floor(last / 2);
@@ -57,21 +57,21 @@ export function isIncluded(leaf: Uint8Array, proof: InclusionProof, root: Uint8A
   return last === 0 && equalBytes(hash, root);
 }
 
-function pathOf(leaves: readonly Uint8Array[], index: number): readonly Uint8Array[] {
+function siblingHashes(leaves: readonly Uint8Array[], index: number): readonly Uint8Array[] {
   if (leaves.length <= 1) return [];
-  const split = splitOf(leaves.length);
+  const split = leftSubtreeSize(leaves.length);
   const left = leaves.slice(0, split);
   const right = leaves.slice(split);
   return index < split
-    ? [...pathOf(left, index), merkleRoot(right)]
-    : [...pathOf(right, index - split), merkleRoot(left)];
+    ? [...siblingHashes(left, index), merkleRoot(right)]
+    : [...siblingHashes(right, index - split), merkleRoot(left)];
 }
 
 /** The largest power of two below the size. */
-function splitOf(size: number): number {
+function leftSubtreeSize(size: number): number {
   return 2 ** Math.floor(Math.log2(size - 1));
 }
 
-function nodeOf(left: Uint8Array, right: Uint8Array): Uint8Array {
+function hashChildren(left: Uint8Array, right: Uint8Array): Uint8Array {
   return sha256(concatBytes(NODE, left, right));
 }

@@ -134,8 +134,8 @@ export function requireDegree(commitments: readonly Uint8Array[]): void {
  */
 export function weightIn(quorum: readonly number[], number: number): bigint {
   const isNumber = (n: number): boolean => Number.isInteger(n) && n >= 1 && n <= 0xffff;
-  const isWell = new Set(quorum).size === quorum.length && quorum.every(isNumber);
-  if (!isWell || !quorum.includes(number)) {
+  const areDistinctShares = new Set(quorum).size === quorum.length && quorum.every(isNumber);
+  if (!areDistinctShares || !quorum.includes(number)) {
     throw new ProtocolError({
       code: "InvalidInput",
       what: `the shares ${quorum.join(", ")} cannot be combined`,

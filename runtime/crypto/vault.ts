@@ -74,7 +74,11 @@ export function openAtRest(sealed: Uint8Array, key: Uint8Array, aad: Uint8Array)
   }
 }
 
-/** @throws ProtocolError `Outdated` if the header of sealed bytes has a later version */
+/**
+ * Checks that encrypted data was not written by a newer release. `subject` names the data in the
+ * error.
+ * @throws ProtocolError `Outdated` if the header of sealed bytes has a later version
+ */
 export function refuseNewerSealed(subject: string, sealed: Uint8Array): void {
   const version = sealed[4] ?? 0;
   if (version > 1 && equalBytes(sealed.subarray(0, 4), HEADER.subarray(0, 4)))

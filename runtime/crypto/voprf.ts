@@ -16,7 +16,10 @@ export interface Evaluation {
   readonly proof: Uint8Array;
 }
 
-/** @throws for a malformed key or element */
+/**
+ * Multiplies each blinded element by `secretKey`, and proves that this key matches `publicKey`.
+ * @throws for a malformed key or element
+ */
 export function blindEvaluate(
   secretKey: Uint8Array,
   publicKey: Uint8Array,

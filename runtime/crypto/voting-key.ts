@@ -101,10 +101,12 @@ function renewTree(secret: VotingSecret, last: number): VotingSecret {
   return Object.freeze({ ...next, from: secret.from, renewals });
 }
 
+/** Returns the renewal certificates of all later trees, as one list of 32-byte words. */
 function certificatesOf({ renewals }: VotingSecret): readonly Uint8Array[] {
   return renewals === undefined ? [] : splitInto32Bytes(renewals).slice(1);
 }
 
+/** Returns the first height that the secret's current tree covers. */
 function firstHeightOf(secret: VotingSecret): number {
   return secret.from + (certificatesOf(secret).length / CERTIFICATE) * HEIGHTS;
 }
@@ -138,8 +140,9 @@ export function heightKey(secret: VotingSecret, height: number) {
 }
 
 /**
- * Verifies that a public key belongs to this voting key at this height, following any renewal
- * certificates in its path.
+ * Verifies that a public key belongs to this voting key at this height. The key's path may begin
+ * with renewal certificates, each made of the next tree's root, a signature (two words), the
+ * certifying key and that key's Merkle path.
  */
 export function isHeightKey({ root, from }: VotingKey, height: number, one: HeightKey): boolean {
   const { key, path } = one;

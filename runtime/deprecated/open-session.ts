@@ -1,4 +1,7 @@
-/** The exported `openSession` and `childSession`, which also take the participants under their format 0 name. */
+/**
+ * The exported `openSession` and `childSession`. They also accept the participants as `cast`, the
+ * field's name in the earliest releases (format 0).
+ */
 import { childSession as call } from "../origin/child-session.ts";
 import { openSession as open } from "../origin/new-session.ts";
 import type { Calling } from "../origin/child-session.ts";

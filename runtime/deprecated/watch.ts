@@ -1,4 +1,8 @@
-/** The format 0 `watch`: a live query over a ledger. */
+/**
+ * The deprecated `watch` of the earliest releases (format 0): a live query over a ledger. A slot is
+ * one author's place in one iteration of one step, and two different events in a slot are an
+ * equivocation.
+ */
 
 import type { SignedEvent } from "../event/envelope.ts";
 import { type EventFilter, matches } from "../ledger/filter.ts";
@@ -55,8 +59,8 @@ class LedgerWatcher implements Watcher {
     for (const event of ledger.events(filter)) this.#collect(event);
     const { session, step } = filter;
     this.#stops = [
-      ledger.subscribe((event) => this.#follow(event, true), { session, step }),
-      ledger.onRetract((event) => this.#follow(event, false), { session, step }),
+      ledger.subscribe((event) => this.#applyChange(event, true), { session, step }),
+      ledger.onRetract((event) => this.#applyChange(event, false), { session, step }),
     ];
   }
 
@@ -93,9 +97,9 @@ class LedgerWatcher implements Watcher {
     this.#callbacks.clear();
   }
 
-  #follow(event: SignedEvent, isAdded: boolean): void {
-    const isNews = isAdded ? this.#take(event) : this.#forget(event);
-    if (!isNews) return;
+  #applyChange(event: SignedEvent, isAdded: boolean): void {
+    const hasChanged = isAdded ? this.#onAdmitted(event) : this.#onRetracted(event);
+    if (!hasChanged) return;
     for (const { call } of [...this.#callbacks]) call(event, isAdded);
   }
 
@@ -103,7 +107,7 @@ class LedgerWatcher implements Watcher {
    * Handles an admitted event, and returns whether the results changed. Even an event that does not
    * match can reveal an equivocation in a matching slot, or be better evidence of one.
    */
-  #take(event: SignedEvent): boolean {
+  #onAdmitted(event: SignedEvent): boolean {
     if (this.#equivocal.get(event.author)?.has(slotOf(event)) === true) return true;
     if (!matches(this.#filter, event)) return this.#markIfEquivocal(event);
     this.#collect(event);
@@ -111,7 +115,7 @@ class LedgerWatcher implements Watcher {
   }
 
   /** Handles a retracted event. Its slot may then be empty, or free of equivocation again. */
-  #forget(event: SignedEvent): boolean {
+  #onRetracted(event: SignedEvent): boolean {
     const { author, step, iteration } = event;
     const slot = slotOf(event);
     const wasHonest = drop(this.#honest, author, slot);
@@ -140,8 +144,8 @@ class LedgerWatcher implements Watcher {
     )
       return false;
     drop(this.#honest, author, slot);
-    const spoilt = this.#equivocal.get(author) ?? new Map<string, SignedEvent>();
-    this.#equivocal.set(author, spoilt.set(slot, event));
+    const equivocalSlots = this.#equivocal.get(author) ?? new Map<string, SignedEvent>();
+    this.#equivocal.set(author, equivocalSlots.set(slot, event));
     return true;
   }
 }

@@ -9,8 +9,8 @@ import { event } from "../../dsl/model/event.ts";
 import { byName } from "./by-name.ts";
 
 /**
- * The number of leading hex digits of a value's hash that cover its text form. The remaining digits
- * cover the detail that the text omits.
+ * The hash of a computed value has two parts. This many leading hex digits hash the value's text
+ * form, and the rest hash the detail that the text omits.
  */
 export const TEXT_DIGITS = 32;
 
@@ -30,12 +30,18 @@ export type ComputedPayload = v.InferOutput<typeof computedShape>;
 
 export const SessionComputed = event("SessionComputed", computedShape, "device");
 
-/** The step of the record that precedes the event of `step`, in the same iteration. */
+/**
+ * Returns the step name of the `SessionComputed` record that precedes the event of `step`, in the
+ * same iteration.
+ */
 export function computedStep(step: string): string {
   return `computed.${step}`;
 }
 
-/** The step of the record in which a role counts its completed calls, by label. */
+/**
+ * Returns the step name of a special `SessionComputed` record, whose `hashes` hold the number of
+ * calls that the role completed at each label. A receipt's checker uses it to notice missing calls.
+ */
 export function callsStep(role: string): string {
   return computedStep(`${role}.calls`);
 }

@@ -17,12 +17,12 @@ const frozen = new WeakSet<object>();
 export function detached<T>(value: T): T;
 export function detached(value: unknown): unknown {
   const isShareable = typeof value !== "object" || value === null || frozen.has(value);
-  return isShareable ? value : new Copying().of(value);
+  return isShareable ? value : new DeepCopier().of(value);
 }
 
-class Copying {
+class DeepCopier {
   /** The number of values encountered that cannot be frozen. */
-  #changeable = 0;
+  #unfrozenCount = 0;
   #depth = 0;
   /** Original → copy, which preserves cycles and shared references. */
   readonly #copies = new Map<object, object>();
@@ -33,26 +33,26 @@ class Copying {
     if (known !== undefined || this.#depth >= MAX_COPIED_DEPTH) {
       // The value may be incomplete or unexamined, so its container must not be marked as deeply
       // frozen.
-      this.#changeable += 1;
+      this.#unfrozenCount += 1;
       return known ?? value;
     }
-    const before = this.#changeable;
+    const before = this.#unfrozenCount;
     this.#depth += 1;
-    const copy = Array.isArray(value) ? this.#list(value) : this.#object(value);
+    const copy = Array.isArray(value) ? this.#copyArray(value) : this.#copyObject(value);
     this.#depth -= 1;
-    if (this.#changeable === before) frozen.add(copy);
+    if (this.#unfrozenCount === before) frozen.add(copy);
     return copy;
   }
 
-  #list(value: readonly unknown[]): object {
+  #copyArray(value: readonly unknown[]): object {
     const copy: unknown[] = [];
     this.#copies.set(value, copy);
     for (const part of value) copy.push(this.of(part));
     return Object.freeze(copy);
   }
 
-  #object(value: object): object {
-    if (!isPlainObject(value)) return this.#other(value);
+  #copyObject(value: object): object {
+    if (!isPlainObject(value)) return this.#copyUnfreezable(value);
     const copy: Record<string, unknown> = {};
     this.#copies.set(value, copy);
     for (const [name, part] of Object.entries(value)) {
@@ -64,8 +64,8 @@ class Copying {
   }
 
   /** Copies a value that cannot be frozen, such as bytes or a `Map`. */
-  #other(value: object): object {
-    this.#changeable += 1;
+  #copyUnfreezable(value: object): object {
+    this.#unfrozenCount += 1;
     if (isBytes(value)) return copyBytes(value);
     if (isSecret(value)) return conceal(this.of(value.reveal()));
     if (isDate(value)) return new Date(value);

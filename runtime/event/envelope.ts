@@ -101,7 +101,8 @@ const createdHere = new WeakMap<
   Uint8Array,
   { readonly event: SignedEvent; readonly signer: Uint8Array | undefined }
 >();
-const MEMBER_BYTES = {
+/** The encoded length of the `authorization` entry of a device's and of a guardian's event. */
+const AUTHORIZATION_BYTES = {
   device: entryBytes({ kind: "device" }),
   guardian: entryBytes({ kind: "guardian" }),
 } as const;
@@ -132,7 +133,7 @@ export function signEvent(
 
 /**
  * Inserts the signature into the encoded body, as the inverse of {@link unsignedBytes}, and
- * validates the result.
+ * validates the result. The first byte is the CBOR map's header, so incrementing it adds one entry.
  */
 function withSignature(body: EventBody, unsigned: Uint8Array, signature: Uint8Array): SignedEvent {
   const at = unsigned.length - authorizationLength(body.authorization);
@@ -187,9 +188,9 @@ interface Verdict {
 export function isSignedBy(event: SignedEvent, publicKey: Uint8Array): boolean {
   const signer = createdHere.get(event.bytes)?.signer;
   if (signer !== undefined && equalBytes(signer, publicKey)) return true;
-  const verdict = verdicts.getOrMake(event.hash, () => verdictOn(event, publicKey));
-  const isOfKey = equalBytes(verdict.publicKey, publicKey);
-  return isOfKey ? verdict.isValid : verdictOn(event, publicKey).isValid;
+  const verdict = verdicts.getOrMake(event.hash, () => verifySignature(event, publicKey));
+  const isForSameKey = equalBytes(verdict.publicKey, publicKey);
+  return isForSameKey ? verdict.isValid : verifySignature(event, publicKey).isValid;
 }
 
 /**
@@ -200,7 +201,7 @@ export function assumeSigned(event: SignedEvent, signer: Uint8Array | undefined)
   createdHere.set(event.bytes, { event, signer });
 }
 
-function verdictOn(event: SignedEvent, publicKey: Uint8Array): Verdict {
+function verifySignature(event: SignedEvent, publicKey: Uint8Array): Verdict {
   const message = hashToSign(unsignedBytes(event));
   return {
     publicKey: new Uint8Array(publicKey),
@@ -252,7 +253,7 @@ export function unsignedBytes(event: SignedEvent): Uint8Array {
 /** Returns the encoded length of an event's `authorization` entry. */
 function authorizationLength(authorization: EventAuthorization): number {
   const { kind } = authorization;
-  return kind === "vote" ? entryBytes(authorization) : MEMBER_BYTES[kind];
+  return kind === "vote" ? entryBytes(authorization) : AUTHORIZATION_BYTES[kind];
 }
 
 function entryBytes(authorization: EventAuthorization): number {
@@ -274,7 +275,8 @@ export const SESSION_ID = /^[0-9a-f]{1,64}$/;
 export const EVENT_HASH = /^[0-9a-f]{64}$/;
 const NAME = /^[A-Za-z][A-Za-z0-9_.#-]{0,63}$/;
 /**
- * Matches a step path. Each segment has room for a label and, in an addressed step, a device id.
+ * Matches a step path. Each part has room for a label and, in a step with a separate event per
+ * receiver, that receiver's device id.
  */
 const PATH = /^[A-Za-z][A-Za-z0-9_.#-]{0,127}(?:\/[A-Za-z][A-Za-z0-9_.#-]{0,127}){0,15}$/;
 
@@ -283,7 +285,7 @@ const MAX_TEXTS = 4096;
  * Interns the string fields of events, which have few distinct values, together with the pattern
  * that each matched.
  */
-const texts = new Map<unknown, { readonly text: string; readonly pattern: RegExp }>();
+const internedStrings = new Map<unknown, { readonly text: string; readonly pattern: RegExp }>();
 
 const DEVICE: EventAuthorization = Object.freeze({ kind: "device" });
 const GUARDIAN: EventAuthorization = Object.freeze({ kind: "guardian" });
@@ -315,7 +317,7 @@ function validateEvent(value: CborValue, hash: string, bytes: Uint8Array): Event
   const type = interned(value["type"], NAME);
   if (type === undefined) return refused("type", "not an event name");
   if (payload === undefined) return refused("payload", "missing");
-  const authorized = authorizationOf(authorization);
+  const authorized = parseAuthorization(authorization);
   if (authorized === undefined) return refused("authorization", "unknown kind");
   if (!isSignature(signature)) return refused("signature", "no 64 bytes");
   if (Object.keys(value).length > FIELDS - (previous === undefined ? 1 : 0))
@@ -342,12 +344,12 @@ function validateEvent(value: CborValue, hash: string, bytes: Uint8Array): Event
 
 /** Returns the interned copy of a value if it is a string that matches the pattern. */
 function interned(value: CborValue | undefined, pattern: RegExp): string | undefined {
-  const known = texts.get(value);
+  const known = internedStrings.get(value);
   if (known?.pattern === pattern) return known.text;
   if (!isText(value, pattern)) return undefined;
   if (known !== undefined) return known.text;
-  if (texts.size >= MAX_TEXTS) texts.clear();
-  texts.set(value, { text: value, pattern });
+  if (internedStrings.size >= MAX_TEXTS) internedStrings.clear();
+  internedStrings.set(value, { text: value, pattern });
   return value;
 }
 
@@ -396,7 +398,7 @@ function isSignature(value: CborValue | undefined): value is Uint8Array {
   return isBytes(value) && value.length === SIGNATURE_BYTES;
 }
 
-function authorizationOf(value: CborValue | undefined): EventAuthorization | undefined {
+function parseAuthorization(value: CborValue | undefined): EventAuthorization | undefined {
   if (!isRecord(value)) return undefined;
   const { kind, constitution, key, path } = value;
   const fields = Object.keys(value).length;

@@ -57,8 +57,8 @@ export function groupEventBytes(event: GroupEvent): Uint8Array {
 }
 
 /**
- * A placeholder signature for a draft. It is recognised by identity, so no event from a ledger can
- * pass for it.
+ * The placeholder signature of a draft: a payload that the group has not signed yet. It is
+ * recognised by object identity, so no event from a ledger can pass for a draft.
  */
 const DRAFT_SIGNATURE = new Uint8Array(64);
 
@@ -77,7 +77,8 @@ export function readPayload(type: AnyEvent, payload: unknown, parser?: Parser): 
 }
 
 /**
- * Parses an event's payload, and verifies the group signature if its type needs one.
+ * Parses an event's payload, and verifies the group signature if its type needs one. A payload from
+ * {@link draftOf} passes without a signature.
  * @param event the event with its ledger payload
  * @param groupKey the key that the session names
  */

@@ -47,18 +47,22 @@ export function isRuling(step: string): boolean {
   return step.startsWith("first.") || step.startsWith("lost.");
 }
 
+/** Whether the step is that of a `RaceWon` or `RaceLost` record of this race. */
 export function isRulingOf(step: string, race: string): boolean {
   return step === wonStep(race) || blocksOf(race).some((block) => step === lostStep(race, block));
 }
 
-/** The block that a record names. */
+/**
+ * Returns the block that a `RaceWon` or `RaceLost` payload names, or `undefined` for any other
+ * payload.
+ */
 export function blockIn(payload: unknown): string | undefined {
   return v.is(rulingShape, payload) ? payload.block : undefined;
 }
 
 /**
- * Returns the label of a step as `labelOf` does, but keeps the whole `first.<block>` of a `RaceWon`
- * record. For code that counts that record among the arbiter's messages.
+ * Returns the label that an event's step belongs to, as `labelOf` does. For a `RaceWon` record it
+ * returns `first.<block>`, so that the record can be treated as one of the arbiter's messages.
  */
 export function messageLabel(step: string): string {
   return step.startsWith("first.") ? step.split(".", 2).join(".") : labelOf(step);

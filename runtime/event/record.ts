@@ -31,8 +31,8 @@ const originShape = v.strictObject({
 });
 
 /**
- * The payload of a confirmation. `result` is a commitment to the agreed values, and `sealed` is
- * that commitment encrypted to each participant.
+ * The payload of a `SessionConfirmed` record. `result` is a commitment to the agreed values, and
+ * `sealed` is that commitment encrypted to each participant.
  */
 const confirmedShape = v.strictObject({
   role: text,
@@ -40,6 +40,10 @@ const confirmedShape = v.strictObject({
   sealed: v.optional(byName(v.unknown())),
 });
 
+/**
+ * A role's commitment to the agreed values: public in `result`, or encrypted to each participant in
+ * `sealed`.
+ */
 export interface Commitment {
   readonly result?: Uint8Array | undefined;
   readonly sealed?: Record<string, unknown> | undefined;

@@ -41,7 +41,10 @@ export function sealedEvent(event: AnyEvent): AnyEvent {
   return { ...event, schema: wire };
 }
 
-/** Returns the store name of the secret half of the sealing key that sessions call `name`. */
+/**
+ * Returns the name under which a device stores the secret key for its public sealing (encryption)
+ * key `name`.
+ */
 export function secretOfKey(name: string): string {
   return `sealing-${name}`;
 }

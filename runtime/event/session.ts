@@ -67,17 +67,21 @@ export interface Session {
  * loop. @internal
  */
 interface Segment {
-  /** The session in which the stream begins. */
+  /** The id of the session in which the stream begins. */
   readonly of: string;
   readonly loop: string;
   readonly index: number;
-  /** Two lists of roles: those whose records end the segment, and all that take part in it. */
+  /**
+   * Two lists of roles. The first has the roles whose completion or abort records decide the
+   * segment's outcome, and the second all roles that take part in the segment.
+   */
   readonly roles: readonly (readonly string[])[];
 }
 
 /**
- * Returns the participants whose records end the session, or with `list` 1 all that write such
- * records. The two differ only in a stream's segment. @internal
+ * Returns all participants of an ordinary session. For a segment of a stream, returns only the
+ * roles that decide its outcome (`list` 0), or those that take part in it (`list` 1).
+ * @internal
  */
 export function castOf(
   { participants, segment }: Pick<Session, "participants" | "segment">,
@@ -89,7 +93,8 @@ export function castOf(
 }
 
 /**
- * The canonical encoding of the values that define a session. Its hash is the session id.
+ * The canonical encoding of the values that define a session. Its hash is the session id. `kind` is
+ * `opened` for a top-level session, and `called` for a nested one.
  * @tier advanced
  */
 export interface SessionOrigin {
@@ -97,9 +102,13 @@ export interface SessionOrigin {
   readonly bytes: Uint8Array;
 }
 
-/** Replaces a call's params on the ledger if they derive from a sealed value. */
+/**
+ * The text that the ledger shows instead of a nested session's params, if those derive from an
+ * encrypted value.
+ */
 export const WITHHELD_PARAMS = "(withheld: derived from a sealed value)";
 
+/** Returns the hex session id for an origin. */
 export function idOf({ kind, bytes }: SessionOrigin): string {
   const label = kind === "opened" ? "aura/session/v1" : "aura/session/child/v1";
   return toHex(labelled(label, bytes));
@@ -120,16 +129,20 @@ const family = v.pipe(
   v.array(text),
   v.check((devices) => new Set(devices).size === devices.length),
 );
-const bound = {
+/**
+ * The fields that the origins of top-level and nested sessions share. `cast` holds the
+ * participants.
+ */
+const commonFields = {
   protocol: text,
   digest: text,
   params: v.unknown(),
   cast: byName(v.lazy((players) => (typeof players === "string" ? text : family))),
   groupKey: v.optional(v.custom<Uint8Array<ArrayBuffer>>(isBytes, "not bytes")),
 };
-const shapes = Object.freeze({
+const originShapes = Object.freeze({
   opened: v.strictObject({
-    ...bound,
+    ...commonFields,
     account: text,
     nonce: v.custom<Uint8Array<ArrayBuffer>>(isBytes, "not bytes"),
     expires: v.optional(v.pipe(v.number(), v.safeInteger())),
@@ -138,7 +151,7 @@ const shapes = Object.freeze({
     sealingKeys: v.optional(byName(text)),
   }),
   called: v.strictObject({
-    ...bound,
+    ...commonFields,
     parent: text,
     label: text,
     iteration: v.optional(v.number()),
@@ -147,7 +160,7 @@ const shapes = Object.freeze({
 });
 const limits = Object.freeze({ maxBytes: 256 * 1024, maxDepth: 32 });
 
-/** A session as its origin has it, with its params decoded but not parsed. */
+/** A session decoded from its origin. Its params have not been parsed by their schema. */
 export type OpenedSession = Omit<Session, "account" | "origin">;
 
 /**
@@ -176,7 +189,7 @@ export function sentParams({ origin }: Pick<Session, "origin">): unknown {
 export function readOrigin(origin: SessionOrigin): OpenedSession | undefined {
   const reading = readCbor(origin.bytes, limits);
   if (!reading.ok) return undefined;
-  const parsed = v.safeParse(shapes[origin.kind], reading.value);
+  const parsed = v.safeParse(originShapes[origin.kind], reading.value);
   if (!parsed.success) return undefined;
   const { protocol, digest } = parsed.output;
   const params = detached(fromWire(parsed.output.params));
@@ -198,7 +211,7 @@ export function readOrigin(origin: SessionOrigin): OpenedSession | undefined {
           roles: output.segment,
         }
       : undefined;
-  const end = present({
+  const optionalFields = present({
     expires,
     pace,
     epochMs,
@@ -206,14 +219,14 @@ export function readOrigin(origin: SessionOrigin): OpenedSession | undefined {
     groupKey,
     segment,
   });
-  return { id: idOf(origin), protocol, digest, params, participants, ...end };
+  return { id: idOf(origin), protocol, digest, params, participants, ...optionalFields };
 }
 
 /** Returns the id of the session that called this one, or `undefined` for a top-level session. */
 export function callerOf({ kind, bytes }: SessionOrigin): string | undefined {
   const reading = readCbor(bytes, limits);
   if (kind !== "called" || !reading.ok) return undefined;
-  const parsed = v.safeParse(shapes.called, reading.value);
+  const parsed = v.safeParse(originShapes.called, reading.value);
   return parsed.success ? parsed.output.parent : undefined;
 }
 
@@ -222,12 +235,17 @@ function freezeParticipants(participants: Participants): Participants {
   return Object.freeze(participants);
 }
 
-/** The session and the step that called a session. */
+/**
+ * Returns the parent session and the step that called a nested session, or `undefined` for a
+ * top-level session.
+ */
 export function callSiteOf(
   origin: SessionOrigin,
 ):
   | { readonly parent: string; readonly label: string; readonly iteration?: number | undefined }
   | undefined {
   const reading = origin.kind === "called" ? readCbor(origin.bytes, limits) : undefined;
-  return reading?.ok === true && v.is(shapes.called, reading.value) ? reading.value : undefined;
+  return reading?.ok === true && v.is(originShapes.called, reading.value)
+    ? reading.value
+    : undefined;
 }

@@ -33,8 +33,9 @@ type Unevaluated = Pick<ScriptNode, "instruction"> &
   Partial<Record<keyof Amounts, AnyAmount>> & { readonly delay?: Delay<AnyAmount> };
 
 /**
- * Evaluates a node's durations and counts for one loop iteration, scaled by the session's pace.
- * Returns an error description if one is invalid.
+ * Evaluates a node's durations and counts for one loop iteration. Durations are multiplied by the
+ * session's `pace`, and `within` includes the node's `delay`. Returns an error description if an
+ * amount is invalid.
  */
 export function amountsOf(
   node: ScriptNode,
@@ -45,15 +46,15 @@ export function amountsOf(
   const written: Unevaluated = node;
   const { within = 0, epochs, atLeast, atMost, delay } = written;
   // Fast path: most steps have only a literal `within`.
-  const isPlain = (epochs ?? atLeast ?? atMost ?? delay) === undefined;
-  if (isPlain && typeof within === "number" && isWhole(within, 0)) {
+  const hasOnlyWithin = (epochs ?? atLeast ?? atMost ?? delay) === undefined;
+  if (hasOnlyWithin && typeof within === "number" && isWhole(within, 0)) {
     found.within = within * (session.pace ?? 1);
     return found;
   }
   for (const name of names) {
     const amount = written[name];
     if (amount === undefined) continue;
-    const family = name === "atLeast" ? familyOf(node) : undefined;
+    const family = name === "atLeast" ? countedFamily(node) : undefined;
     const most = family === undefined ? undefined : membersOf(session.participants, family).length;
     const { value, cause } = evaluateAmount(
       amount === "all" ? (most ?? amount) : amount,
@@ -68,19 +69,22 @@ export function amountsOf(
           : ` from ${from} to ${most}, or name more ${family} devices than ${most}`;
       return {
         code: "Infeasible",
-        what: `${name} is ${value ?? "not a number"}${reasonFor(amount, turn)}`,
+        what: `${name} is ${value ?? "not a number"}${describeSource(amount, turn)}`,
         todo: `Give a whole number${range}`,
         cause,
       };
     }
-    const isSpan = name === "within" || name === "epochs";
-    found[name] = isSpan ? value * (session.pace ?? 1) : value;
+    const isDuration = name === "within" || name === "epochs";
+    found[name] = isDuration ? value * (session.pace ?? 1) : value;
   }
   if (written.delay !== undefined) found.within += delayOf(written.delay, session, turn);
   return found;
 }
 
-/** Evaluates the delays that a call adds to its callee's waits, in epochs. */
+/**
+ * Evaluates the delays that a call adds to its callee's waits, in epochs, keyed by the path of
+ * labels to each wait.
+ */
 export function delaysOf(
   delays: Readonly<Record<string, Delay<AnyAmount>>>,
   session: ScriptSession,
@@ -91,6 +95,10 @@ export function delaysOf(
   );
 }
 
+/**
+ * Evaluates a delay, in epochs. A delay is the time that projection adds to a wait, because the
+ * event's author must first wait for earlier steps.
+ */
 export function delayOf(delay: Delay<AnyAmount>, session: ScriptSession, turn: number): number {
   const valueOf = (amount: AnyAmount, at: number) => evaluateAmount(amount, session, at).value;
   return epochsOfDelay(delay, turn, valueOf) * (session.pace ?? 1);
@@ -102,7 +110,7 @@ function amountsIn(delay: unknown): readonly unknown[] {
 }
 
 /** Returns the family whose members the node's `atLeast` counts. */
-function familyOf(node: ScriptNode): string | undefined {
+function countedFamily(node: ScriptNode): string | undefined {
   if ("each" in node) return node.each;
   return node.instruction === "WaitEpochs" ? node.vetoedBy : "from" in node ? node.from : undefined;
 }
@@ -143,7 +151,7 @@ function numberIn(value: unknown): number | undefined {
   return typeof value === "number" ? value : undefined;
 }
 
-function reasonFor(amount: AnyAmount, turn: number): string {
+function describeSource(amount: AnyAmount, turn: number): string {
   if (typeof amount === "number" || amount === "all" || secondsOf(amount) !== undefined) return "";
   if (typeof amount === "string") return ` (from the parameter '${amount}')`;
   return turn === 0 ? " (from its function)" : ` (from its function, in iteration ${turn})`;

@@ -1,6 +1,6 @@
 /**
- * Precomputes each branch's first steps and later waits for a choice, so that a loop does not
- * repeat that work in each iteration.
+ * Caches two facts about each branch of a choice: the steps that it can begin with, and the waits
+ * that can follow it. A loop would otherwise compute them again in each iteration.
  */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";

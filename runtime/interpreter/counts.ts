@@ -1,6 +1,7 @@
 /**
- * Counts how often a role has performed each step. The count is the iteration in the slot of the
- * step's next event.
+ * Counts how often a role has performed each step. The count becomes the `iteration` of the step's
+ * next event, which tells repeated runs of a step apart. The same table also keeps each collect's
+ * latest quorum size.
  */
 import type { ScriptNode } from "../../dsl/projection/script.ts";
 import type { Instruction, Performed } from "./instruction.ts";
@@ -17,7 +18,11 @@ export function neededBy(performed: Performed, label: string): number {
   return performed[`need ${label}`] ?? 0;
 }
 
-/** Returns the counts after `node` has been performed. */
+/**
+ * Returns the counts after `node` has been performed. `pending` is the instruction that was just
+ * answered, which gives a collect's quorum size. A write with `only` also counts as a wait, so that
+ * the selected member's counts match those of the members that waited.
+ */
 export function counted(
   performed: Performed,
   node: ScriptNode,

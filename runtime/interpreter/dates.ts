@@ -1,6 +1,7 @@
 /**
- * Evaluates the `until` dates of steps, both for the step's own roles and for roles that wait for a
- * later step.
+ * Evaluates the `until` dates of steps, as epochs (the runtime's unit of time). A step's own roles
+ * compute its date exactly. A role that waits for a later step needs the latest value that the date
+ * can have, so that it does not time out while the author is still waiting for that date.
  */
 import type { AnyAmount, DateDelay, Delay } from "../../dsl/model/amount.ts";
 import { isDate } from "../../dsl/support/built-ins.ts";
@@ -19,8 +20,8 @@ export type DateScope = Pick<
 >;
 
 /**
- * A role that cannot count a loop's iterations evaluates the date for each of them, up to this
- * many. For a longer loop it waits without a limit.
+ * The most iterations for which `latestDate` evaluates a date that depends on the iteration number.
+ * For a longer loop, the role waits without a limit.
  */
 const MAX_ITERATIONS = 10_000;
 
@@ -29,7 +30,7 @@ const MAX_ITERATIONS = 10_000;
  * @throws ProtocolError `Infeasible` if the function throws, or gives no valid date
  */
 export function dateAt(name: string, scope: DateScope): number {
-  const { epoch, cause } = evaluate(scope.script.dates?.[name], scope);
+  const { epoch, cause } = evaluateDate(scope.script.dates?.[name], scope);
   if (epoch !== undefined) return epoch;
   const { protocol, role } = scope.script;
   throw new ProtocolError({
@@ -41,7 +42,7 @@ export function dateAt(name: string, scope: DateScope): number {
   });
 }
 
-/** Whether an answer in this epoch comes before the date, if there is one. */
+/** Whether `epoch` is before the epoch `date`. Always true without a date. */
 export function isInTime(epoch: number, date = Infinity): boolean {
   return epoch < date;
 }
@@ -50,25 +51,26 @@ export function isInTime(epoch: number, date = Infinity): boolean {
  * Evaluates a date for the monitor, which follows a role without knowing its values. Returns 0 if
  * the date reads any of them.
  */
-export function certainDate(name: string, scope: DateScope): number {
+export function dateWithoutValues(name: string, scope: DateScope): number {
   const date = scope.script.dates?.[name];
   let reads = 0;
   const get = (): undefined => void (reads += 1);
   const unknown = [...(date?.agreed ?? []), "last"].map((label) => [label, { get }] as const);
-  const { epoch = 0 } = evaluate(date, scope, Object.fromEntries(unknown));
+  const { epoch = 0 } = evaluateDate(date, scope, Object.fromEntries(unknown));
   return reads === 0 ? epoch : 0;
 }
 
 /**
  * Returns the latest epoch that a date can be, as far as the role knows. A date that it cannot
- * compute counts as past.
+ * compute counts as 0, which is past. If the role cannot count the iterations of the loop around
+ * the date, this takes the maximum over all of them.
  */
 export function latestDate(name: string, scope: DateScope): number {
   const date = scope.script.dates?.[name];
   const { loops = [], atMost } = date ?? {};
   const earlier = scope.earlierDates?.[name] ?? 0;
   if (atMost === undefined || countsIterationsOf(scope.turns, loops.at(-1)))
-    return Math.max(earlier, evaluate(date, withinLoops(scope, loops)).epoch ?? 0);
+    return Math.max(earlier, evaluateDate(date, withinLoops(scope, loops)).epoch ?? 0);
   const bound = amountsOf({ instruction: "Loop", label: "", atMost, steps: [] }, scope.session, 0);
   const count = "what" in bound ? 1 : bound.atMost;
   let latest = earlier;
@@ -77,7 +79,7 @@ export function latestDate(name: string, scope: DateScope): number {
     const get = (): number => ((reads += 1), turn);
     latest = Math.max(
       latest,
-      evaluate(date, withinLoops(scope, loops), { turn: { get } }).epoch ?? 0,
+      evaluateDate(date, withinLoops(scope, loops), { turn: { get } }).epoch ?? 0,
     );
     if (reads === 0) break;
     if (count > MAX_ITERATIONS) return Infinity;
@@ -86,8 +88,8 @@ export function latestDate(name: string, scope: DateScope): number {
 }
 
 /**
- * Returns the epoch by which a step's author can act if it may be waiting for a date, and otherwise
- * 0.
+ * Returns the epoch until which an event's author may be held up by the dates in `delay`: the
+ * latest date plus the time for the steps after it. Returns 0 if no date is known.
  */
 export function afterDates(delay: Delay<AnyAmount> | undefined, scope: DateScope): number {
   const ends = datesIn(delay).map(({ date, earlier, plus }) => {
@@ -99,16 +101,18 @@ export function afterDates(delay: Delay<AnyAmount> | undefined, scope: DateScope
   return Math.max(0, ...ends);
 }
 
+/** Returns the terms of a delay expression that refer to a date. */
 export function datesIn(delay: Delay<AnyAmount> | undefined): readonly DateDelay<AnyAmount>[] {
   if (typeof delay !== "object") return [];
   return "date" in delay ? [delay] : "max" in delay ? delay.max.flatMap(datesIn) : [];
 }
 
 /**
- * Returns the dates to remember from iterations that are ending. A role discards an iteration's
- * values when the next begins, so it could not compute them later.
+ * Returns the new `earlierDates` for a role that moves to the iterations `turns`: it adds the dates
+ * of the iterations that end. A role discards an iteration's values when the next begins, so it
+ * could not compute those dates later.
  */
-export function datesBefore(
+export function rememberEndedDates(
   state: DateScope & Pick<InterpreterState, "latest">,
   turns: readonly Turn[],
 ): DatesByName | undefined {
@@ -137,7 +141,7 @@ function withinLoops(scope: DateScope, loops: readonly string[]): DateScope {
  * Calls a step's `until` function. The result has no `epoch` if it throws or returns no valid date.
  * @param replaced getters that override fields of the date function's context
  */
-function evaluate(
+function evaluateDate(
   date: StepDate | undefined,
   scope: DateScope,
   replaced: PropertyDescriptorMap = {},

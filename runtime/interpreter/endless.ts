@@ -32,7 +32,10 @@ export function isEndless(body: ScriptBody): boolean {
   );
 }
 
-/** The blocks that can win a race, if the role is its arbiter. */
+/**
+ * Returns the names of the blocks that can end, and so win the race. Empty unless `role` is the
+ * race's arbiter, which records the winner.
+ */
 export function winnersAt({ first, blocks }: RaceNode, role: string): readonly string[] {
   return Object.entries(blocks).flatMap(([name, body]) =>
     first === role && canEnd(body) && !isEndless(body) ? name : [],

@@ -64,8 +64,8 @@ export function isSamePlace(a: Frames, b: Frames): boolean {
 }
 
 /**
- * Returns all nodes that can follow once `branch` of the current node is taken, including those of
- * later iterations.
+ * Returns all nodes that can run once the current node takes `branch`: the branch itself, the nodes
+ * after it, and the bodies of loops that can repeat.
  */
 export function reachable(frames: Frames, branch: ScriptBody): ScriptBody {
   const nodes = [...branch];

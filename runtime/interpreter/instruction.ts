@@ -1,6 +1,9 @@
 /**
  * The interpreter's interface: the instructions that a role's script issues, the results that its
- * driver returns, and the interpreter's state.
+ * driver returns, and the interpreter's state. The driver is the code that performs the
+ * instructions, on a real ledger or in a simulation.
+ * A family is a role played by several devices. A collect is a step that waits for events from a
+ * family's members, and a pin is a broadcast that fixes which of those events count for everyone.
  */
 import type { AnyAccept, Contribution } from "../../dsl/model/action.ts";
 import type { AnyAmount } from "../../dsl/model/amount.ts";
@@ -74,7 +77,7 @@ export interface Knowledge {
 export type Performed = Readonly<Record<string, number>>;
 
 /**
- * Describes the event that a wait expects, with the role's knowledge at that wait.
+ * Describes the event that a wait expects, with the role's values and loop iterations at that wait.
  * @tier advanced
  */
 export interface Wanted extends Knowledge {
@@ -104,16 +107,16 @@ export interface Wanted extends Knowledge {
 }
 
 /**
- * The collect that a pin refers to, in the iteration whose events it names.
+ * The collect whose events a pin lists, and the number of events that the pin must list.
  * @tier advanced
  */
 export interface Pinnable {
   readonly collect: Wanted;
-  /** A pin of fewer contributions than this is a violation. */
+  /** The minimum size of a pin. A smaller pin is a violation of the protocol. */
   readonly atLeast: number;
   /**
-   * A pin of fewer contributions than this does not count. Higher than `atLeast` if the collect can
-   * time out below its quorum.
+   * The size that a pin needs in order to count. It exceeds `atLeast` only if the collect may time
+   * out below its quorum: a smaller pin is then no violation, but does not count.
    */
   readonly quorum: number;
 }
@@ -140,12 +143,15 @@ export interface Alternative {
 export type DatesByName = Readonly<Record<string, number>>;
 
 /**
- * The duration of a wait. Dates are functions, because a monitor follows a script without the
- * values that they read.
+ * The limits of a wait, in epochs. Dates are computed on demand, because the monitor follows a
+ * script without the values that they read.
  * @tier advanced
  */
 export interface WaitTimes {
-  /** Epochs from now. `Infinity` for an interrupt. */
+  /**
+   * The length of the wait, in epochs from now. `Infinity` for an interrupt, a message that may
+   * arrive for as long as its race runs.
+   */
   readonly within: number;
   /** Returns the epoch at which the wait ends, replacing `within`. */
   readonly date?: () => number;
@@ -162,6 +168,10 @@ interface Delayed extends WaitTimes {
   readonly isDelayed?: true;
 }
 
+/**
+ * A wait that may be optional. With `onTimeout: "absent"`, the role continues without the missing
+ * events instead of aborting.
+ */
 interface Absence extends Delayed {
   readonly onTimeout?: "absent";
 }
@@ -182,8 +192,8 @@ export interface OpenStep extends Pick<FirstEvent, "step" | "iteration">, WaitTi
   /** The collect that the event contributes to. Absent if the others wait for this device alone. */
   readonly wait?: AwaitThreshold;
   /**
-   * The slots that this role may write after the step. An event in one of them shows, after a
-   * restart, that the role had moved on.
+   * The steps and iterations that this role may write after this step. If a restarted device finds
+   * its own event at one of them, it had already moved on.
    */
   readonly later: readonly Pick<FirstEvent, "step" | "iteration">[];
 }
@@ -197,10 +207,13 @@ export interface Veto {
   readonly atLeast: number;
 }
 
-/** One run of a race. @tier advanced */
+/**
+ * One run of a race, in which blocks of steps run concurrently and the first to end wins.
+ * @tier advanced
+ */
 export interface RaceRun {
   readonly node: RaceNode;
-  /** The wait for the arbiter's record of the winner. */
+  /** The wait for the record in which the race's arbiter names the winning block. */
   readonly wanted: Wanted;
 }
 
@@ -215,6 +228,10 @@ export type Instruction =
       readonly kind: "Compute";
       readonly label: string;
       readonly action: Action;
+      /**
+       * The use of the function's result: a step's value, a choice's branch, a message's payload,
+       * the selected writer or receiver, or a call's params or private inputs.
+       */
       readonly purpose:
         | "value"
         | "branch"
@@ -226,7 +243,10 @@ export type Instruction =
       /** The function's answer is journalled, so it is not called again after a restart. */
       readonly once?: true;
       readonly retry?: Retry;
-      /** The value is the payload of a commit point. */
+      /**
+       * Set if the value is the payload of a commit point, a message after which earlier side
+       * effects are never undone.
+       */
       readonly commits?: true;
       /** Every device of the session must compute the same value. */
       readonly isAgreed?: true;
@@ -250,7 +270,9 @@ export type Instruction =
        * decided before a restart.
        */
       readonly firsts?: readonly FirstEvent[];
-      /** Set if the step can end without this value. */
+      /**
+       * Set if the step can end before this value is ready. The driver then answers `Overtaken`.
+       */
       readonly open?: OpenStep;
     })
   /** Signs an event and appends it to the ledger. */

@@ -12,7 +12,7 @@ import { isRaceNode } from "../../dsl/projection/race-node.ts";
 import { fromFormat0 } from "../compat/format0/script.ts";
 import { detached } from "../event/detached.ts";
 import { counted, iterationOf } from "./counts.ts";
-import { datesBefore } from "./dates.ts";
+import { rememberEndedDates } from "./dates.ts";
 import { advance, backTo, enter, frameOf, leave, nodeAfter, nodeOf } from "./frames.ts";
 import type {
   Ending,
@@ -53,10 +53,14 @@ type Draft = { -readonly [Field in keyof InterpreterState]: InterpreterState[Fie
  * @tier advanced
  */
 export function proceed(state: InterpreterState, result: InstructionResult): Step {
-  return answer({ ...state }, result);
+  return resumeWith({ ...state }, result);
 }
 
-function answer(state: Draft, result: InstructionResult): Step {
+/**
+ * Checks that `result` fits the pending instruction, applies it to the state, and returns the next
+ * instruction.
+ */
+function resumeWith(state: Draft, result: InstructionResult): Step {
   const { pending } = state;
   if (pending === undefined || isEnding(pending)) {
     throw driverMisuseError(state, `'${result.kind}' was answered after the script ended`);
@@ -64,7 +68,7 @@ function answer(state: Draft, result: InstructionResult): Step {
   if (result.kind === "Failed") return issue(state, { kind: "Abort", error: result.error });
   const isOvertaken =
     result.kind === "Overtaken" && pending.kind === "Compute" && pending.open !== undefined;
-  if (answerTo(pending) !== result.kind && !isOvertaken) {
+  if (expectedResultKind(pending) !== result.kind && !isOvertaken) {
     throw driverMisuseError(state, `'${pending.kind}' was answered with '${result.kind}'`);
   }
   if (pending.kind === "AwaitEvent" && pending.onTimeout === undefined) {
@@ -111,7 +115,7 @@ export const answers = Object.freeze({
   Fork: "Joined",
 }) satisfies Readonly<Record<Exclude<Instruction, Ending>["kind"], InstructionResult["kind"]>>;
 
-function answerTo(pending: Exclude<Instruction, Ending>) {
+function expectedResultKind(pending: Exclude<Instruction, Ending>) {
   const isMany = pending.kind === "CheckForEvent" && pending.collected === true;
   return isMany ? "CollectedEvents" : answers[pending.kind];
 }
@@ -131,8 +135,12 @@ export function arrive(state: InterpreterState): Step {
   return runToInstruction({ ...state });
 }
 
+/**
+ * Does the work of `arrive` in place. Jumping back twice without reaching a step aborts the script,
+ * which would otherwise spin forever.
+ */
 function runToInstruction(at: Draft): Step {
-  for (let goneBack = false; ;) {
+  for (let hasJumpedBack = false; ;) {
     const node = nodeOf(at.frames);
     if (node === undefined) {
       if (at.frames.length > 1) at.frames = leave(at.frames);
@@ -143,11 +151,12 @@ function runToInstruction(at: Draft): Step {
         return issue(at, failed(at, outdatedScriptFault(node.label)));
       at.frames = enter(at.frames, node.steps, node.label);
     } else if (node.instruction === "Again") {
-      const frames = goneBack ? undefined : backTo(at.frames, node.label);
-      if (frames === undefined) return issue(at, failed(at, badLoopFault(node.label, goneBack)));
+      const frames = hasJumpedBack ? undefined : backTo(at.frames, node.label);
+      if (frames === undefined)
+        return issue(at, failed(at, badLoopFault(node.label, hasJumpedBack)));
       at.latest = latestAfterAgain(at, node.label);
       at.frames = frames;
-      goneBack = true;
+      hasJumpedBack = true;
     } else {
       return enterNode(node, at);
     }
@@ -159,8 +168,8 @@ function outdatedScriptFault(loop: string) {
   return { code: "InvalidState", what, todo: "Run aura generate" } as const;
 }
 
-function badLoopFault(loop: string, isIdle: boolean) {
-  const what = isIdle
+function badLoopFault(loop: string, isEmptyIteration: boolean) {
+  const what = isEmptyIteration
     ? `the loop '${loop}' has an iteration without steps`
     : `the script repeats the loop '${loop}' from outside it`;
   return { code: "InvalidState", what, todo: "Run aura generate" } as const;
@@ -181,12 +190,13 @@ function enterNode(
 }
 
 function moveTo(state: Draft, { facts, turns, latest }: Arrival): void {
-  if (state.script.dates !== undefined) state.earlierDates = datesBefore(state, turns);
+  if (state.script.dates !== undefined) state.earlierDates = rememberEndedDates(state, turns);
   state.facts = facts;
   state.turns = turns;
   state.latest = latest;
 }
 
+/** Builds the `Fork` instruction, with the first instruction and the state of each block. */
 function fork(
   state: InterpreterState,
   node: Extract<ScriptNode, { readonly instruction: "Fork" }>,
@@ -210,9 +220,9 @@ function enterBranch(
   { label, decide, only, branches }: Extract<ScriptNode, { readonly instruction: "Branch" }>,
   branch: unknown,
 ): Step {
-  const isOne = typeof branch === "string" && Object.hasOwn(branches, branch);
-  const body = isOne ? branches[branch] : undefined;
-  if (isOne && body !== undefined) {
+  const isKnownBranch = typeof branch === "string" && Object.hasOwn(branches, branch);
+  const body = isKnownBranch ? branches[branch] : undefined;
+  if (isKnownBranch && body !== undefined) {
     if ((decide ?? only) !== undefined) moveTo(state, arrivalAt(state, branch));
     state.frames = enter(state.frames, body);
     return runToInstruction(state);
@@ -222,7 +232,10 @@ function enterBranch(
   return issue(state, failed(state, { code: "ActionFailed", what, todo }));
 }
 
-/** Continues the node with the member that `only` or `toOnly` has selected. */
+/**
+ * Continues a node after its `only` function has selected the member that writes, or its `toOnly`
+ * function the member that receives. Aborts if `value` is not one of `names`.
+ */
 function continueWithMember(
   state: Draft,
   node: ScriptNode,
@@ -304,8 +317,8 @@ function continueWith(
 }
 
 /**
- * Applies the result of a node's instruction. If it was the last one, records the node's value and
- * moves past the node.
+ * Applies the result of a node's instruction. If that was the node's last instruction, records the
+ * node's value and moves past the node.
  */
 function applyResult(state: Draft, node: ScriptNode, result: InstructionResult): Draft {
   const { pending } = state;
@@ -314,12 +327,12 @@ function applyResult(state: Draft, node: ScriptNode, result: InstructionResult):
   if (node.instruction === "WriteToLedger" && (isOvertakenWrite || result.kind === "Written")) {
     const writes = writesAt(node, state);
     state.sent = isOvertakenWrite ? writes : state.sent + 1;
-    // Stay at the node if more receivers remain. A writer also waits like the others for a failover
-    // vote, or for an event that it addressed to itself.
+    // Stay at the node if more receivers remain, or if the writer must now wait like the other
+    // members: for the failover vote on its event, or for the event that it addressed to itself.
     if (state.sent < writes || node.failover || node.addressed) return state;
   }
   const joined = result.kind === "Joined" ? join(state, node, result) : state;
-  const fact = factOf(node, result);
+  const fact = valueToRecord(node, result);
   state.facts = Object.freeze(
     fact === undefined
       ? joined.facts
@@ -351,6 +364,9 @@ function join(
   return isRaceNode(node) ? withoutLosers(joined, node, winner) : joined;
 }
 
+/**
+ * A value to record under a step's label. The wrapper tells the value `undefined` from no value.
+ */
 interface Fact {
   readonly value: unknown;
 }
@@ -358,14 +374,16 @@ interface Fact {
 /** Returns the value that this result records under the current node's label, if any. */
 export function learnt({ state, instruction }: Step, result: InstructionResult): Fact | undefined {
   const node = nodeOf(state.frames);
-  const isPart = instruction.kind === "Compute" && instruction.purpose !== "value";
+  const isIntermediate = instruction.kind === "Compute" && instruction.purpose !== "value";
   // A member's own contribution is not the collect's value, which is the list of all contributions.
   const next = result.kind === "Written" ? nodeAfter(state.frames) : undefined;
-  const isShare = next?.instruction === "AwaitThreshold" && next.label === node?.label;
-  return node === undefined || isPart || isShare ? undefined : factOf(node, result);
+  const isOwnContribution = next?.instruction === "AwaitThreshold" && next.label === node?.label;
+  return node === undefined || isIntermediate || isOwnContribution
+    ? undefined
+    : valueToRecord(node, result);
 }
 
-function factOf(node: ScriptNode, result: InstructionResult): Fact | undefined {
+function valueToRecord(node: ScriptNode, result: InstructionResult): Fact | undefined {
   switch (result.kind) {
     case "Computed":
       return { value: result.value };
@@ -391,8 +409,9 @@ function factOf(node: ScriptNode, result: InstructionResult): Fact | undefined {
 }
 
 /**
- * Whether a write leaves its role no value under the label. That is so if it sends one payload per
- * receiver, if one member writes for other roles only, or if a failover vote has yet to decide.
+ * Whether a write records no value under its label for the writer. There are three cases: each
+ * receiver gets a different payload; a selected member writes, and the message is not for its own
+ * family; or the step has `failover`, so a vote must first decide whether the event counts.
  */
 function yieldsNoValue(node: ScriptNode): boolean {
   if (node.instruction !== "WriteToLedger") return false;

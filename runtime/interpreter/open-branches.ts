@@ -1,4 +1,7 @@
-/** Finds the branches of a choice that a role can take without exceeding a loop's `atMost`. */
+/**
+ * Finds the open branches of a choice: those that a role can take without exceeding a loop's
+ * `atMost`. In a loop's last iteration, for example, a branch that repeats the loop is not open.
+ */
 import type { ScriptNode } from "../../dsl/projection/script.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { latestDate } from "./dates.ts";
@@ -33,7 +36,10 @@ export function openBranches(place: Place, session: ScriptSession): readonly Ope
   return open.length > 0 ? open : all;
 }
 
-/** The epoch at which the branch closes, if its first message has a date. */
+/**
+ * Returns the epoch after which the branch can no longer be chosen: the `until` date of its first
+ * message. `undefined` if there is no date, or it cannot be computed.
+ */
 export function branchClosesAt({ first }: OpenBranch, state: InterpreterState): number | undefined {
   const node = nodeOf(first.frames);
   if (node?.instruction !== "WriteToLedger" || node.until === undefined) return undefined;
@@ -67,7 +73,7 @@ function canEnd(first: Place, choice: Place, session: ScriptSession): boolean {
     }
     const here = place === first ? place : placeAt(node, place);
     const keys = getOrMake(seen, node, () => new Set<string>());
-    const key = keyOf(here, choice);
+    const key = visitedKey(here, choice);
     if (keys.has(key) || overrun(here, session) !== undefined) continue;
     keys.add(key);
     // No block of a fork can repeat a loop around it.
@@ -85,7 +91,7 @@ function canEnd(first: Place, choice: Place, session: ScriptSession): boolean {
  * Returns a key for the set of visited positions. It records only whether each loop is still in the
  * choice's iteration, which keeps the search finite.
  */
-function keyOf({ frames, latest }: Place, choice: Place): string {
+function visitedKey({ frames, latest }: Place, choice: Place): string {
   const areSame = latest?.turns.map(({ turn }, depth) => turn === choice.turns[depth]?.turn);
   return JSON.stringify([frames.map(({ index }) => index), latest?.step, areSame]);
 }

@@ -11,7 +11,10 @@ type Scripts = Readonly<Record<string, Script>>;
 export interface ProtocolFacts {
   /** The waits of all roles for messages. */
   readonly waits: readonly EventWait[];
-  /** The waits that can end without some message. */
+  /**
+   * The waits that can end without some member of the awaited role: those with a quorum,
+   * `onTimeout` or `only`.
+   */
   readonly partialWaits: readonly EventWait[];
   /** For each role that has a script, the steps whose events it waits for. */
   readonly awaitedSteps: ReadonlyMap<string, ReadonlySet<string>>;
@@ -23,13 +26,13 @@ export interface ProtocolFacts {
   readonly callees: ReadonlyMap<string, Scripts>;
 }
 
-const known = new WeakMap<Scripts, ProtocolFacts>();
+const factsCache = new WeakMap<Scripts, ProtocolFacts>();
 
 export function protocolFacts(scripts: Scripts): ProtocolFacts {
-  return getOrMake(known, scripts, () => factsOf(Object.values(scripts)));
+  return getOrMake(factsCache, scripts, () => computeFacts(Object.values(scripts)));
 }
 
-function factsOf(scripts: readonly Script[]): ProtocolFacts {
+function computeFacts(scripts: readonly Script[]): ProtocolFacts {
   const parts = scripts.map(scriptFacts);
   const waits = parts.flatMap((part) => part.waits);
   const calls = parts.flatMap((part) => part.calls);

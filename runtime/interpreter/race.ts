@@ -1,4 +1,8 @@
-/** The interpreter's helpers for entering and leaving a race. */
+/**
+ * The interpreter's helpers for entering and leaving a race. In a race, blocks of steps run
+ * concurrently, and one role, the arbiter, records which block ended first. An interrupt is a
+ * message without a deadline, which may arrive for as long as another block can end.
+ */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { RaceNode, ScriptBody } from "../../dsl/projection/script.ts";
 import { RaceWon, wonStep } from "../event/race.ts";
@@ -19,6 +23,7 @@ export function isAtInterrupt({ frames, pending }: InterpreterState): boolean {
   return node !== undefined && isInterrupt([node]) && pending?.kind !== "Abort";
 }
 
+/** Describes the next run of a race, with the wait for the arbiter's record of the winner. */
 export function runOf(node: RaceNode, { performed, turns }: InterpreterState): RaceRun {
   const slot = {
     label: wonStep(node.label),
@@ -31,10 +36,10 @@ export function runOf(node: RaceNode, { performed, turns }: InterpreterState): R
 }
 
 /**
- * Drops the values of a race's losing blocks. Devices stop at different points of such a block, so
- * each of its step counts advances by `stride`, the most iterations that one run can use. All
- * devices then start the next run with the same counts, and no late event can fill one of its
- * slots.
+ * Drops the values of a race's losing blocks, and aligns their step counts. Devices stop at
+ * different points of a losing block, so each of its counts advances by the fixed `stride`, the
+ * most iterations that one run can use. All devices then start the next run with the same counts,
+ * and a late event of this run cannot pass for one of the next.
  */
 export function withoutLosers(
   { facts, performed }: Known,

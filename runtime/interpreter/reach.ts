@@ -1,7 +1,7 @@
 /**
- * Decides whether a running role can still reach a step, so that a server knows whether a prompt
- * may yet take a stored answer. The analysis is conservative: every branch counts as possible, and
- * no loop as exhausted.
+ * Decides whether a running role can still reach a step. A server may store a person's answer
+ * before the step that prompts for it, and uses this to tell whether that answer can still be
+ * taken. The analysis is conservative: every branch counts as possible, and no loop as exhausted.
  */
 import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/iterations.ts";
@@ -14,19 +14,21 @@ import type { Position } from "./position.ts";
 import { scriptFacts } from "./script-facts.ts";
 import { arrivalAt, latestAfterAgain, turnIn } from "./turns.ts";
 
+/** The step to look for. */
 export interface Target {
   /** The labels of the calls around the step, and then its own. */
   readonly path: readonly string[];
-  /** The last iteration of the step's loop that counts. */
+  /** The highest iteration of the step's loop that matches. If absent, any iteration does. */
   readonly turn?: number | undefined;
 }
 
+/** A point in a script, with the loop iterations there. */
 export type Place = Pick<InterpreterState, "script" | "frames" | "facts" | "turns" | "latest">;
 
 /**
- * Whether a role may still have to perform this step. The role may not know yet that another branch
- * was taken, so a message also counts as unreachable once a peer that requires it has moved past
- * it.
+ * Whether the role at `own` may still have to perform the target step. The role may not know yet
+ * that another branch was taken. So the result is also false if a peer that cannot do without the
+ * step's message can no longer reach its wait for that message.
  * @param peers the positions of the single-device roles on the same host
  */
 export function mayBeAsked(own: Position, peers: readonly Position[], target: Target): boolean {
@@ -53,6 +55,11 @@ function isRequiredWait(node: ScriptNode): boolean {
   return node.instruction === "AwaitEvent" && node.onTimeout === undefined;
 }
 
+/**
+ * Whether the target is at or after a running role's position, also inside its running calls and
+ * parallel blocks (`inner`). False in a block that has lost its race, and true if the role has no
+ * state yet.
+ */
 function mayReach({ state, inner, block }: Position, target: Target): boolean {
   if (block?.isLost === true) return false;
   if (state === undefined) return true;
@@ -60,17 +67,20 @@ function mayReach({ state, inner, block }: Position, target: Target): boolean {
   if (node === undefined) return false;
   const place = { ...state, facts: {} };
   if (inner.length === 0)
-    return isTarget(node, place, target) || search(placesAfter(node, place), target);
+    return isTarget(node, place, target) || isReachableFrom(placesAfter(node, place), target);
   const [label, ...path] = target.path;
   const isInside =
     node.instruction === "RunSubProtocol"
       ? node.label === label && inner.some((each) => mayReach(each, { ...target, path }))
       : inner.some((each) => mayReach(each, target));
-  return isInside || search(placesPast(node, place), target);
+  return isInside || isReachableFrom(placesPast(node, place), target);
 }
 
-/** A breadth-first search that counts iterations as the interpreter does. */
-function search(starts: readonly Place[], target: Target): boolean {
+/**
+ * Whether the target can be reached from any of `starts`. The search is breadth-first, and stays
+ * finite because it only distinguishes iterations before, at and after the target's.
+ */
+function isReachableFrom(starts: readonly Place[], target: Target): boolean {
   const queue = [...starts];
   const seen = new Map<ScriptNode, Set<string>>();
   for (const place of queue) {
@@ -80,8 +90,10 @@ function search(starts: readonly Place[], target: Target): boolean {
       if (frames.length > 1) queue.push({ ...place, frames: leave(frames) });
       continue;
     }
-    const sides = latest?.turns.map(({ turn }) => Math.sign(turn - (target.turn ?? Infinity)));
-    const key = JSON.stringify([frames.map(({ index }) => index), latest?.step, sides]);
+    const orderToTarget = latest?.turns.map(({ turn }) =>
+      Math.sign(turn - (target.turn ?? Infinity)),
+    );
+    const key = JSON.stringify([frames.map(({ index }) => index), latest?.step, orderToTarget]);
     const keys = getOrMake(seen, node, () => new Set<string>());
     if (keys.has(key)) continue;
     keys.add(key);

@@ -1,5 +1,9 @@
 /**
  * Translates a script node into the instruction that the interpreter issues when a role reaches it.
+ * A family is a role played by several devices. A node's `only` function selects the one member
+ * that writes, `toOnly` selects the one that receives, and `toEach` names a family whose members
+ * each get their own event. A collect waits for a family's events, and a pin is a broadcast that
+ * fixes which of them count.
  */
 import { ProtocolError } from "../../dsl/errors/errors.ts";
 import type { ProtocolErrorInit } from "../../dsl/errors/errors.ts";
@@ -24,7 +28,7 @@ import type {
 } from "./instruction.ts";
 import { branchesOf } from "./branches.ts";
 import { iterationOf, neededBy } from "./counts.ts";
-import { datesBefore } from "./dates.ts";
+import { rememberEndedDates } from "./dates.ts";
 import { nodeAfter, nodeOf, reachable } from "./frames.ts";
 import type { Frames } from "./frames.ts";
 import { arrival, commonTurns, turnIn } from "./turns.ts";
@@ -32,14 +36,14 @@ import { longestOf, timesOf } from "./wait-times.ts";
 
 /** The nodes that issue an instruction. The interpreter handles loops and forks itself. */
 type IssuingNode = Exclude<ScriptNode, { readonly instruction: "Loop" | "Again" | "Fork" }>;
-type Waiting = Extract<ScriptNode, { readonly instruction: "AwaitEvent" | "AwaitThreshold" }>;
+type WaitNode = Extract<ScriptNode, { readonly instruction: "AwaitEvent" | "AwaitThreshold" }>;
 type Check = Extract<ScriptNode, { readonly instruction: "CheckForEvent" }>;
 type Branch = Extract<ScriptNode, { readonly instruction: "Branch" }>;
 type Absence = Pick<
   Extract<Instruction, { readonly kind: "AwaitEvent" }>,
   "onTimeout" | "isDelayed"
 >;
-type Computing = Extract<ScriptNode, { readonly instruction: "Compute" }>;
+type ComputeNode = Extract<ScriptNode, { readonly instruction: "Compute" }>;
 
 /**
  * Returns a node's next instruction, or `undefined` if the node selects other members and leaves
@@ -59,7 +63,7 @@ export function instructionOf(node: IssuingNode, state: InterpreterState): Instr
         wanted: wantedBy(node, state),
         ...timesOf(node, state, within),
         count,
-        ...absenceAt(node),
+        ...waitFlags(node),
       };
     case "Compute":
       return compute("value", node.label, node.action, state, node);
@@ -100,17 +104,20 @@ export function instructionOf(node: IssuingNode, state: InterpreterState): Instr
   }
 }
 
-type Named = Extract<ScriptNode, { readonly instruction: "WriteToLedger" | "AwaitEvent" }>;
+type SingleAuthorNode = Extract<
+  ScriptNode,
+  { readonly instruction: "WriteToLedger" | "AwaitEvent" }
+>;
 
 /**
  * Returns the instruction that selects a member of `family`, which every device computes from
  * agreed values.
  */
-function selection(
+function selectMember(
   purpose: "writer" | "receiver",
   select: Action,
   family: string,
-  { label, agreed = [] }: Named | Branch,
+  { label, agreed = [] }: SingleAuthorNode | Branch,
   state: InterpreterState,
 ): Instruction {
   const names = membersOf(state.session.participants, family);
@@ -122,7 +129,7 @@ function selection(
  * payload, wait, or nothing.
  */
 function singleAuthorInstruction(
-  node: Named,
+  node: SingleAuthorNode,
   state: InterpreterState,
   within: number,
 ): Instruction | undefined {
@@ -132,20 +139,21 @@ function singleAuthorInstruction(
   const isWrite = node.instruction === "WriteToLedger";
   const from = isWrite ? script.role : node.from;
   const to = (isWrite ? node.toEach : undefined) ?? script.role;
-  if (node.toOnly && !receivers) return selection("receiver", node.toOnly, to, node, state);
+  if (node.toOnly && !receivers) return selectMember("receiver", node.toOnly, to, node, state);
   const isReceiver = receivers?.some((each) => each === session.self) !== false;
   if (!isWrite && !isReceiver) return undefined;
-  if (node.only && writer === undefined) return selection("writer", node.only, from, node, state);
+  if (node.only && writer === undefined)
+    return selectMember("writer", node.only, from, node, state);
   const isWriter = isWrite && (writer === undefined || writer === session.self);
   if (isWriter && (sent < writesAt(node, state) || writer === undefined))
     return payloadFor(node, state);
   if (node.within === undefined || !isReceiver) return undefined;
-  const wait = waitingAt(node, from);
+  const wait = asWait(node, from);
   return {
     kind: "AwaitEvent",
     wanted: wantedBy(wait, state),
     ...timesOf(node, state, within),
-    ...absenceAt(wait),
+    ...waitFlags(wait),
     ...(node.failover && { failover: true }),
   };
 }
@@ -154,7 +162,7 @@ function singleAuthorInstruction(
  * Returns the node as a wait. A write becomes one for the members of the writer's family that were
  * not selected.
  */
-function waitingAt(node: Named, from: string): Waiting {
+function asWait(node: SingleAuthorNode, from: string): WaitNode {
   if (node.instruction === "AwaitEvent") return node;
   return { within: 0, ...node, instruction: "AwaitEvent", from };
 }
@@ -172,7 +180,11 @@ export function writesAt({ toEach }: EventWrite, state: InterpreterState): numbe
   return toEach === undefined ? 1 : addresseesAt(toEach, state).length;
 }
 
-function absenceAt({ onTimeout, delay }: Waiting): Absence | undefined {
+/**
+ * Returns the fields of a wait instruction that say whether the wait is optional, and whether
+ * projection has extended it.
+ */
+function waitFlags({ onTimeout, delay }: WaitNode): Absence | undefined {
   if (delay === undefined) return onTimeout && { onTimeout };
   return { isDelayed: true, ...(onTimeout && { onTimeout }) };
 }
@@ -184,7 +196,7 @@ export function failed(
   step?: string,
 ): Extract<Instruction, { readonly kind: "Abort" }> {
   const { code, reason, detail, what, todo, cause } = error;
-  const where = placeIn(state, step);
+  const where = errorPlace(state, step);
   return {
     kind: "Abort",
     error: new ProtocolError({ code, reason, detail, what, todo, where, cause }),
@@ -196,18 +208,20 @@ export function driverMisuseError(state: InterpreterState, what: string): Protoc
     code: "InvalidState",
     what,
     todo: "Answer each instruction once, with the result of its kind",
-    where: placeIn(state),
+    where: errorPlace(state),
   });
 }
 
-function placeIn({ script, frames }: InterpreterState, step = nodeOf(frames)?.label) {
+function errorPlace({ script, frames }: InterpreterState, step = nodeOf(frames)?.label) {
   const { protocol, role } = script;
   return { protocol, role, ...present({ step }) };
 }
 
 /**
- * Builds a `Compute` instruction. A role's own action gets all of the role's values, and a shared
- * computation only those listed in `given`.
+ * Builds a `Compute` instruction. A role's own action gets all of the role's values. A shared
+ * computation, which several devices must repeat alike, gets only those listed in `given`.
+ * `combines` names a collect of which the action gets exactly a quorum. `unblinds` marks a shared
+ * computation that also needs the device's private data.
  */
 function compute(
   purpose: Extract<Instruction, { readonly kind: "Compute" }>["purpose"],
@@ -220,7 +234,7 @@ function compute(
     unblinds,
     once,
     retry,
-  }: Pick<Computing, "given" | "combines" | "unblinds" | "once" | "retry">,
+  }: Pick<ComputeNode, "given" | "combines" | "unblinds" | "once" | "retry">,
 ) {
   const kind = "Compute" as const;
   const { facts, turns } = state;
@@ -235,7 +249,7 @@ function compute(
       ...(once && { once }),
       ...(retry && { retry }),
     };
-  const quorum = combines === undefined ? {} : { [combines]: quorumOf(combines, state) };
+  const quorum = combines === undefined ? {} : { [combines]: firstQuorum(combines, state) };
   return {
     kind,
     purpose,
@@ -259,10 +273,10 @@ function factsFor(given: readonly string[] | undefined, { facts }: Knowledge): F
 }
 
 /**
- * Returns exactly a quorum of a collect's contributions, because the number of extra ones differs
- * between devices.
+ * Returns the first contributions of a collect, exactly as many as its quorum. The extra ones are
+ * cut because their number differs between devices.
  */
-function quorumOf(label: string, { facts, performed }: InterpreterState): unknown {
+function firstQuorum(label: string, { facts, performed }: InterpreterState): unknown {
   const events = facts[label];
   return Array.isArray(events) ? events.slice(0, neededBy(performed, label)) : events;
 }
@@ -329,7 +343,8 @@ function payloadFor(
 }
 
 /**
- * Describes the current write if its step can end without it, and otherwise returns `undefined`.
+ * Describes the current write if its step can end without it, because the write is optional or a
+ * quorum of other members is enough. Otherwise returns `undefined`.
  */
 function openStepAt(state: InterpreterState, slot: string): OpenStep | undefined {
   const node = nodeOf(state.frames);
@@ -346,15 +361,17 @@ function openStepAt(state: InterpreterState, slot: string): OpenStep | undefined
     ...present({ wait, date: times.date, notBefore: times.notBefore }),
     // Computed lazily, because only a restarted device needs it.
     get later() {
-      const beside = parallelBlocks(frames);
-      const once = writesIn(beside);
-      const often = writesIn(allNodes(beside).filter(isLoop));
+      const parallelNodes = parallelBlocks(frames);
+      const once = writesIn(parallelNodes);
+      const loopedWrites = writesIn(allNodes(parallelNodes).filter(isLoop));
       return [...writesIn(reachable(frames, []))].flatMap((step) => {
         // A parallel block also writes this step. If it does so in a loop, the number of writes is
         // unknown, so the step is left out.
-        if (often.has(step)) return [];
-        const isNow = once.has(step) || step === label;
-        return [{ step, iteration: iterationOf(performed, "write", step) + (isNow ? 1 : 0) }];
+        if (loopedWrites.has(step)) return [];
+        const isWrittenMeanwhile = once.has(step) || step === label;
+        return [
+          { step, iteration: iterationOf(performed, "write", step) + (isWrittenMeanwhile ? 1 : 0) },
+        ];
       });
     },
   };
@@ -408,15 +425,15 @@ function collectAfter(state: InterpreterState): OpenStep["wait"] {
     return undefined;
   const wait = instructionOf(next, state);
   if (wait?.kind !== "AwaitThreshold" || next.addressed === true) return undefined;
-  const isOfAll = wait.count === membersOf(session.participants, next.from).length;
-  return isOfAll && wait.onTimeout === undefined ? undefined : wait;
+  const needsEveryMember = wait.count === membersOf(session.participants, next.from).length;
+  return needsEveryMember && wait.onTimeout === undefined ? undefined : wait;
 }
 
 /**
  * Describes the event that a wait node expects.
  * @param at the role's knowledge when it comes to the wait
  */
-function wantedBy(node: Waiting, state: InterpreterState, at: Knowledge = state): Wanted {
+function wantedBy(node: WaitNode, state: InterpreterState, at: Knowledge = state): Wanted {
   const { label, from, event, accept, sealed, addressed, given } = node;
   const { performed } = state;
   const pins = node.pins === undefined ? undefined : pinnableAt(node.pins, { ...state, ...at });
@@ -468,10 +485,13 @@ function checkInstruction(
 function choiceInstruction(node: Branch, state: InterpreterState): Instruction {
   const { label, decide, only, from = state.script.role } = node;
   const writer = state.selected?.writer;
-  if (only && writer === undefined) return selection("writer", only, from, node, state);
+  if (only && writer === undefined) return selectMember("writer", only, from, node, state);
   if (decide === undefined || (only && writer !== state.session.self))
     return awaitBranch(node, from, state);
-  return { firsts: firstsOf(node, state), ...compute("branch", label, decide, state, node) };
+  return {
+    firsts: firstEventsOfBranches(node, state),
+    ...compute("branch", label, decide, state, node),
+  };
 }
 
 /**
@@ -489,7 +509,7 @@ function awaitBranch(node: Branch, from: string, state: InterpreterState): Instr
       firstStep?.instruction === "AwaitEvent" ||
       (only !== undefined && firstStep?.instruction === "WriteToLedger");
     if (!isWait) return failed(state, noFirstWait(branch, label));
-    const first = waitingAt(firstStep, from);
+    const first = asWait(firstStep, from);
     // A branch may begin a new iteration, and its delay must be evaluated for that iteration.
     const at = arrival(state, first);
     const amounts = amountsOf(first, state.session, turnIn(first.delay === undefined ? state : at));
@@ -497,7 +517,7 @@ function awaitBranch(node: Branch, from: string, state: InterpreterState): Instr
     const scope = state.script.dates && {
       ...state,
       ...at,
-      earlierDates: datesBefore(state, at.turns),
+      earlierDates: rememberEndedDates(state, at.turns),
     };
     waits.push(timesOf(first, scope ?? state, amounts.within));
     isDelayed ||= first.delay !== undefined;
@@ -531,7 +551,7 @@ function noFirstWait(branch: string, label: string): Omit<ProtocolErrorInit, "wh
  * Returns the first event that this device would write in each branch. Finding one on the ledger
  * shows that it decided before a restart.
  */
-function firstsOf(choice: Branch, state: InterpreterState): readonly FirstEvent[] {
+function firstEventsOfBranches(choice: Branch, state: InterpreterState): readonly FirstEvent[] {
   const firsts: FirstEvent[] = [];
   for (const { branch, heads } of branchesOf(choice, state)) {
     for (const { label, toEach, toOnly } of heads.filter(isEventWrite)) {
@@ -540,7 +560,8 @@ function firstsOf(choice: Branch, state: InterpreterState): readonly FirstEvent[
         firsts.push({ branch, step: label, iteration });
         continue;
       }
-      // Without a selection, the first member is written to first.
+      // With `toOnly`, any member may be the receiver. Otherwise the device writes to the members
+      // in order, so checking the first is enough.
       for (const to of membersOf(state.session.participants, toEach).slice(
         0,
         toOnly ? Infinity : 1,

@@ -11,24 +11,34 @@ import type { Frames } from "./frames.ts";
 import type { InterpreterState, Step } from "./instruction.ts";
 import { arrive } from "./interpreter.ts";
 
+/**
+ * A position in a script: the stack of frames, and the frames around the fork if it is in a
+ * parallel block.
+ */
 export type Place = Pick<InterpreterState, "frames" | "outer">;
 
-/** The places at which a role can enter a segment, in the script's order. */
+/**
+ * Returns the positions at which an iteration of the stream can begin for this role, in the
+ * script's order. A segment starts at one of them.
+ */
 export function entriesOf({ steps }: Script, stream: Stream): readonly Place[] {
-  const within = (body: ScriptBody, { frames, outer }: Place, loop?: string): readonly Place[] =>
+  const entriesIn = (body: ScriptBody, { frames, outer }: Place, loop?: string): readonly Place[] =>
     body.flatMap((node, index) => {
       const here = { frames: [...frames, { body, index, ...present({ loop }) }], outer };
       const around =
         node.instruction === "Fork" ? { frames: [], outer: [...outer, ...here.frames] } : here;
       const inner = bodiesIn(node).flatMap((each) =>
-        within(each, around, node.instruction === "Loop" ? node.label : undefined),
+        entriesIn(each, around, node.instruction === "Loop" ? node.label : undefined),
       );
       return isEntry(here.frames, stream) ? [here, ...inner] : inner;
     });
-  return within(steps, { frames: [], outer: [] });
+  return entriesIn(steps, { frames: [], outer: [] });
 }
 
-/** Whether the role is at its first step of an iteration, or waits for one of several. */
+/**
+ * Whether an iteration of the stream can begin at this position: the current node is one of the
+ * stream's first steps (`firsts`), or a choice or loop that begins with one.
+ */
 export function isEntry(frames: Frames, { firsts }: Stream): boolean {
   const { body = [], index = 0 } = frames.at(-1) ?? {};
   const node = body.slice(index, index + 1);
@@ -36,8 +46,9 @@ export function isEntry(frames: Frames, { firsts }: Stream): boolean {
 }
 
 /**
- * Returns the first instruction of a segment. `state` must hold the entry's position, and the
- * values that the iteration reads as `last`.
+ * Returns the first instruction of segment number `index`. `state` must hold a position from
+ * {@link entriesOf}, and the values that the iteration reads as `last`. The role is placed as if it
+ * had just ended the previous segment's last iteration, so that its iteration numbers continue.
  */
 export function enterSegment(state: InterpreterState, stream: Stream, index: number): Step {
   const { loop, length } = stream;

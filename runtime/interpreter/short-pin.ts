@@ -16,8 +16,9 @@ export function pinShortfall(pinned: unknown, { collect, quorum }: Pinnable): st
 }
 
 /**
- * Returns the result to use instead of computing a pin that is below its quorum. An optional pin is
- * skipped, and any other aborts.
+ * If the instruction would compute a pin that is below its quorum, returns the result to answer it
+ * with instead: `Overtaken` skips an optional pin, and `Failed` aborts on any other. Otherwise
+ * returns `undefined`.
  */
 export function shortPin({ state, instruction }: Step): InstructionResult | undefined {
   if (instruction.kind !== "Compute" || instruction.names !== undefined) return undefined;

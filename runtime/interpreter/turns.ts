@@ -1,6 +1,8 @@
 /**
- * Tracks a role's current iteration of each loop. Iterations are those of the choreography as
- * written, inferred from the steps that the role performs, because projection may reshape a loop.
+ * Tracks a role's current iteration (`Turn`) of each loop. Projection may reshape a loop, so
+ * iterations are inferred from the steps that the role performs. Each entry of a script's
+ * `recursions` describes a loop as written: its `steps`, those that can begin an iteration
+ * (`begins`), and those that can end one (`ends`).
  */
 import type { AnyAmount } from "../../dsl/model/amount.ts";
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
@@ -25,7 +27,8 @@ const none: readonly Turn[] = Object.freeze([]);
 
 /**
  * Returns the role's values and iterations on reaching the step, or deciding on the branch, with
- * this label.
+ * this label. A loop's next iteration begins if this step can begin one and the role's previous
+ * step can end one.
  */
 export function arrivalAt(
   state: Pick<InterpreterState, "script" | "facts" | "latest">,
@@ -37,37 +40,41 @@ export function arrivalAt(
   const loops = enclosingLoops(script, step);
   if (loops.length === 0) return { facts, turns: none, latest };
   let known = facts;
-  let isNew = false;
+  let hasOuterLoopAdvanced = false;
   const now = loops.map(({ recursion, steps, ends, isBeginning }): Turn => {
     const before = turns.find(({ loop }) => loop === recursion.label);
-    if (isNew || last === undefined || !steps.has(last) || before === undefined)
+    if (hasOuterLoopAdvanced || last === undefined || !steps.has(last) || before === undefined)
       return describeIteration(recursion, 0, {});
     if (!isBeginning || !ends.has(last)) return before;
     // A new iteration begins, so inner loops restart and the previous iteration's values are
     // dropped.
-    isNew = true;
-    if (againOf(recursion) === undefined) known = without(known, steps);
+    hasOuterLoopAdvanced = true;
+    if (jumpBackLabel(recursion) === undefined) known = withoutLabels(known, steps);
     return describeIteration(recursion, before.turn + 1, facts);
   });
   return { facts: known, turns: now, latest: { step, turns: now } };
 }
 
 /**
- * Returns the pseudo-step for a loop's `Again`, which only a converted format 0 script has. An
- * iteration of such a loop ends there, and its values stay known in the next one.
+ * Returns the label that stands for a loop's jump back (`Again`), as if that were a step. Only
+ * scripts converted from the earliest releases (format 0) have one. An iteration of such a loop
+ * ends at the jump, and its values stay known in the next iteration.
  */
-function againOf(
+function jumpBackLabel(
   recursion: (Recursion & { readonly again?: string }) | undefined,
 ): string | undefined {
   return recursion?.again;
 }
 
-/** The role's latest step once it has gone back to the start of `loop`. */
+/**
+ * Returns the role's latest step after it jumps back to the start of `loop`. This is unchanged,
+ * except in a format 0 script, where the jump counts as a step.
+ */
 export function latestAfterAgain(
   { script, latest }: Pick<InterpreterState, "script" | "latest">,
   loop: string,
 ): InterpreterState["latest"] {
-  const step = againOf(script.recursions?.find(({ label }) => label === loop));
+  const step = jumpBackLabel(script.recursions?.find(({ label }) => label === loop));
   return step === undefined ? latest : latest && { ...latest, step };
 }
 
@@ -82,8 +89,9 @@ function isUnderWay({ sent, performed }: InterpreterState, node: ScriptNode): bo
 }
 
 /**
- * Returns the current iterations as a computation that every role runs sees them. Their `last`, the
- * previous iteration's values, has only the values that all roles agree on.
+ * Returns the current iterations for a computation that all roles must repeat alike. Each
+ * iteration's `last`, the values of the previous iteration, is cut to those that all roles agree
+ * on.
  */
 export function commonTurns({
   script,
@@ -106,7 +114,7 @@ export function iterationContext(turns: readonly Turn[]): Facts {
   if (innermost?.atMost === undefined) return {};
   const kept = turns.map(({ last }) => last).filter((last) => last !== undefined);
   if (kept.length === 0) return { turn: innermost.turn };
-  // If nested loops keep the same step, the inner loop wins.
+  // If nested loops both have a `last` value for a label, the inner loop's wins.
   const all = new Map(kept.flatMap((facts) => Object.entries(facts)));
   const last = Object.fromEntries([...all].filter(([, value]) => value !== undefined));
   return { turn: innermost.turn, last: detached(last) };
@@ -163,7 +171,7 @@ function isCount(amount: AnyAmount): amount is number {
   return Number.isSafeInteger(amount);
 }
 
-function without(facts: Facts, labels: ReadonlySet<string>): Facts {
+function withoutLabels(facts: Facts, labels: ReadonlySet<string>): Facts {
   const kept: Record<string, unknown> = {};
   for (const label of Object.keys(facts))
     if (!labels.has(label)) setField(kept, label, facts[label]);

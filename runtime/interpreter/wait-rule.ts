@@ -9,6 +9,7 @@ import type { Instruction, Wanted } from "./instruction.ts";
 
 export type EventsWait = Extract<Instruction, { readonly kind: "AwaitEvent" | "AwaitThreshold" }>;
 
+/** The events that a wait needs, and the devices that can supply them. */
 export interface Quorum {
   /** The devices that may write the step. */
   readonly authors: readonly string[];
@@ -63,7 +64,7 @@ export function shortfallsOf({
 }: Quorum): readonly Shortfall[] {
   if (!isOptional || need !== length || length === 1)
     return [{ states: ["declined", "absent"], least: length - need + 1 }];
-  // An optional wait for all members continues without the absent ones, but ends as soon as one
+  // An optional wait for all members ends when each is either counted or absent, or as soon as one
   // member's event is declined.
   return [
     { states: ["counted", "absent"], least: length },
@@ -72,8 +73,9 @@ export function shortfallsOf({
 }
 
 /**
- * The state of a wait before its deadline. At the deadline, `"open"` becomes `"short"`. A wait that ends short
- * continues if it is optional, and otherwise fails.
+ * Returns the state of a wait before its deadline: `"met"` if it has its quorum, `"short"` if it
+ * ends without one, and `"open"` if it must keep waiting. At the deadline, `"open"` becomes
+ * `"short"`. After `"short"`, the role continues if the wait is optional, and otherwise fails.
  */
 export function waitStatus(quorum: Quorum, tally: Tally): "met" | "short" | "open" {
   if (tally.counted >= quorum.need) return "met";
@@ -82,7 +84,10 @@ export function waitStatus(quorum: Quorum, tally: Tally): "met" | "short" | "ope
   return "open";
 }
 
-/** Returns the majority of a family, which decides a step with `failover`. */
+/**
+ * Returns the size of a majority of a family's members. In a step with `failover`, that many decide
+ * whether the writer's event counts.
+ */
 export function majorityOf({ length }: readonly string[]): number {
   return Math.floor(length / 2) + 1;
 }

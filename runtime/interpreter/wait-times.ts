@@ -1,4 +1,8 @@
-/** Computes the duration or end date of the wait at a script node. */
+/**
+ * Computes the duration or end date of the wait at a script node. A node's `delay` is the time that
+ * projection adds to the wait, because the event's author must first wait for earlier steps or
+ * dates.
+ */
 import type { AnyAmount, Delay } from "../../dsl/model/amount.ts";
 import type { ScriptNode, Timing } from "../../dsl/projection/script.ts";
 import { delayOf } from "./amount.ts";
@@ -29,8 +33,8 @@ export function timesOf(
   if (interrupts === true) return { within: Infinity };
   if (until !== undefined) return { within, date: () => dateAt(until, scope) };
   if (delay === undefined || datesIn(delay).length === 0) return { within };
-  const own = within - delayOf(delay, scope.session, turnIn(scope));
-  return { within, notBefore: () => afterDates(delay, scope) + own };
+  const withoutDelay = within - delayOf(delay, scope.session, turnIn(scope));
+  return { within, notBefore: () => afterDates(delay, scope) + withoutDelay };
 }
 
 /**

@@ -8,7 +8,7 @@
 import { present } from "../../dsl/support/defined-fields.ts";
 import type { ScriptBody, Stream } from "../../dsl/projection/script.ts";
 import { blocksOf } from "../event/race.ts";
-import { certainDate } from "../interpreter/dates.ts";
+import { dateWithoutValues } from "../interpreter/dates.ts";
 import { nodeOf } from "../interpreter/frames.ts";
 import type {
   Instruction,
@@ -381,7 +381,7 @@ function joinedWith(path: Joining, end: Single): Joining {
  */
 function untilEpoch({ step: { state } }: Single): number {
   const node = nodeOf(state.frames);
-  return node !== undefined && "until" in node ? certainDate(node.until, state) : 0;
+  return node !== undefined && "until" in node ? dateWithoutValues(node.until, state) : 0;
 }
 
 /**

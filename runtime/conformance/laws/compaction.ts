@@ -1,4 +1,7 @@
-/** Conformance tests of compaction: which data remains after a snapshot has closed a session. */
+/**
+ * Conformance tests of compaction. A snapshot is a quorum's vote that closes finished sessions; a
+ * replica may then drop most of their events. These tests check which data remains.
+ */
 import { closedProof, leafOf, snapshotOf, verifiesClosed } from "../../ledger/snapshot.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -8,7 +11,8 @@ import type { Law } from "../trial.ts";
 import { viewOf } from "../view.ts";
 
 const session = OPENED_SESSION.id;
-const CLOSE = 100;
+/** The epoch before which the tests' snapshots close sessions. */
+const SNAPSHOT_EPOCH = 100;
 
 /** Returns the events of a completed session. */
 function completedSession(): readonly SignedEvent[] {
@@ -25,18 +29,21 @@ function completedSession(): readonly SignedEvent[] {
   ];
 }
 
+/** An event of the session that no snapshot covers. */
 const late = stepBy("bob", { session, step: "Late", nonce: 9, epoch: 9 });
 
 /** Returns a quorum's votes for the ledger's current snapshot. */
-function snapshot(ledger: Ledger): readonly SignedEvent[] {
-  return decision("CommitSnapshot", snapshotOf(ledger, CLOSE));
+function snapshotVotes(ledger: Ledger): readonly SignedEvent[] {
+  return decision("CommitSnapshot", snapshotOf(ledger, SNAPSHOT_EPOCH));
 }
 
 function appendAll(ledger: Ledger, events: readonly SignedEvent[]): void {
   for (const { bytes } of events) ledger.append(bytes);
 }
 
-const isStep = ({ author, step }: SignedEvent): boolean => author !== "alice" && step === "Step1";
+/** Whether compaction drops this event: it is Bob's or Carol's first step. */
+const isDroppedStep = ({ author, step }: SignedEvent): boolean =>
+  author !== "alice" && step === "Step1";
 
 export const compactionLaws: readonly Law[] = [
   {
@@ -44,7 +51,7 @@ export const compactionLaws: readonly Law[] = [
     run: async (trial) => {
       const ledger = await trial.ledger(completedSession());
       trial.same("compact() before a snapshot", ledger.compact(), []);
-      appendAll(ledger, snapshot(ledger));
+      appendAll(ledger, snapshotVotes(ledger));
       const gone: string[] = [];
       ledger.onRetract(({ hash }) => gone.push(hash));
       const before = ledger.state.hash();
@@ -68,12 +75,12 @@ export const compactionLaws: readonly Law[] = [
     name: "a compacted session admits neither dropped events nor new ones",
     run: async (trial) => {
       const ledger = await trial.ledger(completedSession());
-      appendAll(ledger, snapshot(ledger));
+      appendAll(ledger, snapshotVotes(ledger));
       ledger.compact();
       for (const event of completedSession()) {
         trial.same(`append(${event.step})`, ledger.append(event.bytes).status, "known");
       }
-      const dropped = completedSession().filter((event) => isStep(event));
+      const dropped = completedSession().filter((event) => isDroppedStep(event));
       const found = dropped.map(({ hash }) => ledger.get(hash));
       trial.same("get(…) of dropped events", found, [undefined, undefined]);
       const refused = { status: "quarantined", reason: "Closed" };
@@ -83,7 +90,7 @@ export const compactionLaws: readonly Law[] = [
   {
     name: "a replica that lacks an event of the snapshot drops nothing; one with an extra event refuses that event",
     run: async (trial) => {
-      const signed = snapshot(await trial.ledger(completedSession()));
+      const signed = snapshotVotes(await trial.ledger(completedSession()));
       const more = await trial.ledger([late, ...completedSession(), ...signed]);
       trial.same("compact() with an extra event", more.compact(), [session]);
       trial.same("get(…) of that event", more.get(late.hash), undefined);
@@ -94,8 +101,8 @@ export const compactionLaws: readonly Law[] = [
       trial.same("compact() with a missing event", lacking.compact(), []);
       const unclosed = lacking.unclosed().map((each) => each.session);
       trial.same("unclosed() with a missing event", unclosed, [session]);
-      const told = more.closed(session);
-      trial.same("learnClosed(…)", told && lacking.learnClosed(told), true);
+      const peerLeaves = more.closed(session);
+      trial.same("learnClosed(…)", peerLeaves && lacking.learnClosed(peerLeaves), true);
       trial.same("compact() with a missing event, again", lacking.compact(), []);
       if (first !== undefined) lacking.append(first.bytes);
       trial.same("compact() with that event", lacking.compact(), [session]);
@@ -106,12 +113,16 @@ export const compactionLaws: readonly Law[] = [
     run: async (trial) => {
       const ledger = await trial.ledger(completedSession());
       const other = await trial.ledger(completedSession().toReversed());
-      trial.same("snapshotOf(…)", snapshotOf(other, CLOSE), snapshotOf(ledger, CLOSE));
-      const payload = snapshotOf(ledger, CLOSE);
+      trial.same(
+        "snapshotOf(…)",
+        snapshotOf(other, SNAPSHOT_EPOCH),
+        snapshotOf(ledger, SNAPSHOT_EPOCH),
+      );
+      const payload = snapshotOf(ledger, SNAPSHOT_EPOCH);
       const forged = accountEvent("CommitSnapshot", payload, { author: "bob", signer: "alice" });
       const refused = { status: "quarantined", reason: "BadSignature" };
       trial.same("append(a forged vote)", ledger.append(forged.bytes), refused);
-      appendAll(ledger, snapshot(ledger).slice(0, 1));
+      appendAll(ledger, snapshotVotes(ledger).slice(0, 1));
       trial.same("compact() with one vote", ledger.compact(), []);
     },
   },
@@ -119,7 +130,7 @@ export const compactionLaws: readonly Law[] = [
     name: "a replica that restarts from compacted events has the same state hash",
     run: async (trial) => {
       const ledger = await trial.ledger(completedSession());
-      appendAll(ledger, snapshot(ledger));
+      appendAll(ledger, snapshotVotes(ledger));
       ledger.compact();
       const held = [ROSTER.account, session].flatMap((id) => ledger.events({ session: id }));
       const again = await trial.ledger(held.toReversed());
@@ -133,11 +144,11 @@ export const compactionLaws: readonly Law[] = [
     name: "the result of closed(…) proves an event's inclusion to a third party",
     run: async (trial) => {
       const ledger = await trial.ledger(completedSession());
-      const signed = snapshot(ledger);
+      const signed = snapshotVotes(ledger);
       appendAll(ledger, signed);
       ledger.compact();
       const closed = ledger.closed(session);
-      const event = completedSession().find((each) => isStep(each));
+      const event = completedSession().find((each) => isDroppedStep(each));
       const proof = closed && event && closedProof(closed, event);
       const holds = proof !== undefined && verifiesClosed(proof, signed, ROSTER.constitution);
       trial.same("whether the proof from closed(…) verifies", holds, true);

@@ -1,6 +1,7 @@
 /**
  * Conformance tests of membership: events stay pending, are admitted and are retracted as their
- * authors join and leave.
+ * authors join and leave. A constitution is the account's membership configuration, which a
+ * quorum's votes replace.
  */
 import { plainConstitution } from "../../account/constitution.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -17,6 +18,7 @@ import {
 import type { Law } from "../trial.ts";
 import { viewOf } from "../view.ts";
 
+/** The constitution that adds the device `frank` (`next`), and a quorum's votes for it. */
 const withFrank = adopted({ add: [deviceMember("frank")] });
 
 export const memberLaws: readonly Law[] = [

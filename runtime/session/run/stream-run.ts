@@ -7,7 +7,7 @@
 import { ProtocolError } from "../../../dsl/errors/errors.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
 import { StreamContinued, continuedStep } from "../../event/continued.ts";
-import { datesBefore } from "../../interpreter/dates.ts";
+import { rememberEndedDates } from "../../interpreter/dates.ts";
 import type { InterpreterState, Step, Turn } from "../../interpreter/instruction.ts";
 import { isEnding } from "../../interpreter/interpreter.ts";
 import { enterSegment, entriesOf, isEntry } from "../../interpreter/segment.ts";
@@ -186,7 +186,9 @@ export class StreamRun {
       index: index + 1,
       entry: entriesOf(script, stream).findIndex((place) => isSamePlace(place, state)),
       last: Object.fromEntries(last.map((label) => [label, values[label]])),
-      earlierDates: datesBefore(state, [{ loop: stream.loop, turn: (index + 1) * stream.length }]),
+      earlierDates: rememberEndedDates(state, [
+        { loop: stream.loop, turn: (index + 1) * stream.length },
+      ]),
       agreed: stages === base ? base.results.take(stream.steps).toSorted() : [],
       labels: [stages.views.labels, computed.labels, computed.derived].map((set) => [...set]),
       past: this.#thread?.past,
