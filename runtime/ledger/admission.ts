@@ -2,6 +2,8 @@
  * The rules for admitting an event to the ledger, and the buffer of events that may be admitted
  * later. The rules run cheapest first and in a fixed order, so every replica refuses an event for
  * the same reason.
+ * An account event changes the account itself, such as its locks or its constitution (membership
+ * configuration), and its parsed payload is called a fact. All other events are steps of sessions.
  */
 
 import type { Authority } from "../account/authority.ts";
@@ -100,13 +102,13 @@ export function authorRefusal(
     if (fact?.type === "AdoptConstitution") return undefined;
   }
   const { members, former } = authority.constitution;
-  const present = members.find(({ id }) => id === author);
-  const past = former.find(({ id }) => id === author);
-  const member = present ?? past;
+  const currentMember = members.find(({ id }) => id === author);
+  const formerMember = former.find(({ id }) => id === author);
+  const member = currentMember ?? formerMember;
   if (member === undefined) return { reason: "UnknownAuthor", detail: author, mayChange: true };
   const refusal = authorization.kind === "vote" ? undefined : memberRefusal(event, member);
   if (refusal !== undefined) return { ...refusal, mayChange: refusal.reason !== "BadSignature" };
-  if (past === undefined || counts(past, hash)) return undefined;
+  if (formerMember === undefined || counts(formerMember, hash)) return undefined;
   return { reason: "NotAMember", detail: `${author} has left the account`, mayChange: true };
 }
 
@@ -120,10 +122,11 @@ export function voteFault(event: SignedEvent, constitution: Constitution): Refus
   if (authorization.kind !== "vote" || voter === undefined) {
     return { reason: "NotAuthorized", detail: `${author} has no vote` };
   }
-  const isOwn = isHeightKey(voter.votingKey, constitution.height, authorization);
-  return isOwn && isSignedBy(event, authorization.key) ? undefined : unsigned(event);
+  const isVotersKey = isHeightKey(voter.votingKey, constitution.height, authorization);
+  return isVotersKey && isSignedBy(event, authorization.key) ? undefined : unsigned(event);
 }
 
+/** For a vote to adopt a constitution, checks that the new one is a valid successor of `on`. */
 function successorFault(fact: AccountFact | undefined, on: Constitution): Refusal | undefined {
   if (fact?.type !== "AdoptConstitution") return undefined;
   const fault = successionFault(
@@ -134,7 +137,7 @@ function successorFault(fact: AccountFact | undefined, on: Constitution): Refusa
 }
 
 /** The maximum number of pending events. Beyond it, the oldest are evicted. */
-const MAX_WAITING = 1 << 16;
+const MAX_PENDING = 1 << 16;
 const MAX_BYTES = 16 * 1024 * 1024;
 
 /**
@@ -177,7 +180,7 @@ export class PendingEvents {
    */
   trim(): void {
     for (const candidate of this.#candidates.values()) {
-      if (this.#candidates.size <= MAX_WAITING && this.#bytes <= MAX_BYTES) return;
+      if (this.#candidates.size <= MAX_PENDING && this.#bytes <= MAX_BYTES) return;
       this.delete(candidate.event.hash);
       this.#evicted(candidate);
     }

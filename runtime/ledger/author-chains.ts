@@ -1,7 +1,8 @@
 /**
- * Tracks each author's hash chain, which links its events across all sessions through `previous`. A
- * removal names the member's last valid event, and that hash covers all earlier ones. Anything that
- * its keys sign later is not in that chain.
+ * Tracks each author's hash chain, which links its events across all sessions through `previous`.
+ * The chain's end is the event that the author's next one must name.
+ * The chain also limits a removed member. Its removal names its last valid event, and only that
+ * event and its predecessors count. Anything that its keys sign later is not among them.
  */
 import type { FormerMember } from "../account/constitution.ts";
 import { FORMAT_SESSION } from "../format.ts";
@@ -47,7 +48,9 @@ export class AuthorChains {
    * thousands of events may be retracted at once.
    */
   readonly #stale = new Set<string>();
+  /** The valid part of each removed member's chain, as far as it has been walked. */
   readonly #former = new Map<string, ValidChain>();
+  /** Returns the nearest event, going back from a hash, that compaction has not dropped. */
   readonly #nearestKept: (hash: string | undefined) => string | undefined;
   /** Events whose successor is archived or expired, so they are not chain ends. */
   readonly succeeded = new Set<string>();
@@ -167,12 +170,12 @@ export class AuthorChains {
    * Whether the event is one of a removed member's last valid events, or precedes one in its chain.
    */
   counts({ id, last }: FormerMember, hash: string): boolean {
-    let trail = this.#former.get(id);
-    if (trail === undefined || trail.last.join() !== last.join()) {
-      trail = { last, hashes: new Set(last), next: [...last] };
-      this.#former.set(id, trail);
+    let validChain = this.#former.get(id);
+    if (validChain === undefined || validChain.last.join() !== last.join()) {
+      validChain = { last, hashes: new Set(last), next: [...last] };
+      this.#former.set(id, validChain);
     }
-    const { hashes, next } = trail;
+    const { hashes, next } = validChain;
     for (let at = next.length - 1; at >= 0; at -= 1) {
       let before = this.#predecessorOf(next[at] ?? "", id);
       while (typeof before === "string" && !hashes.has(before)) {
@@ -196,9 +199,10 @@ export function isOutsideChain({ type }: SignedEvent): boolean {
 }
 
 /**
- * Reorders the result of {@link AuthorChains.ends}. A format advertisement comes last, because it
- * may have been written before catching up. After the first end, the newest come first, because a
- * removal names only a few and a replica with gaps has many.
+ * Reorders the result of {@link AuthorChains.ends}. An event that only advertises the device's
+ * format version ranks lowest, because the device may have written it before catching up with its
+ * own chain. The best end stays first. The others are sorted newest first, because a removal can
+ * name only a few ends, and a replica with gaps has many.
  */
 export function rankedEnds(
   hashes: readonly string[],

@@ -40,10 +40,10 @@ export class CausalGraph {
   }
 
   add(event: SignedEvent): void {
-    const node = this.#nodeOf(event.hash);
+    const node = this.#getOrAddNode(event.hash);
     node.event = event;
     for (const hash of event.parents) {
-      const parent = this.#nodeOf(hash);
+      const parent = this.#getOrAddNode(hash);
       // Most events have one child, and pushing into an empty array would allocate space for 17.
       if (parent.children.length === 0) parent.children = [node];
       else parent.children.push(node);
@@ -56,7 +56,7 @@ export class CausalGraph {
   }
 
   remove(event: SignedEvent): void {
-    const node = this.#nodeOf(event.hash);
+    const node = this.#getOrAddNode(event.hash);
     this.#heads.delete(event.hash);
     for (const hash of event.parents) this.#unlink(hash, node);
     node.event = undefined;
@@ -91,7 +91,7 @@ export class CausalGraph {
       .map(({ event }) => event);
   }
 
-  #nodeOf(hash: string): Node {
+  #getOrAddNode(hash: string): Node {
     const found = this.#nodes.get(hash);
     if (found !== undefined) return found;
     const node: Node = { event: undefined, depth: ABSENT, children: [], followers: undefined };
@@ -114,16 +114,18 @@ export class CausalGraph {
    * @param isAdded whether the event was added or removed
    */
   #updateFollowers(event: SignedEvent, isAdded: boolean): void {
-    const open = [event];
-    for (let next = open.pop(); next !== undefined; next = open.pop()) {
-      const more = mergeAuthors(next.author, this.#nodes.get(next.hash)?.followers);
+    const toVisit = [event];
+    for (let next = toVisit.pop(); next !== undefined; next = toVisit.pop()) {
+      const descendantAuthors = mergeAuthors(next.author, this.#nodes.get(next.hash)?.followers);
       for (const hash of next.parents) {
         const parent = this.#nodes.get(hash);
         if (parent === undefined) continue;
-        const followers = isAdded ? mergeAuthors(parent.followers, more) : followersOf(parent);
+        const followers = isAdded
+          ? mergeAuthors(parent.followers, descendantAuthors)
+          : followersOf(parent);
         if (followers === parent.followers) continue;
         parent.followers = followers;
-        if (parent.event !== undefined) open.push(parent.event);
+        if (parent.event !== undefined) toVisit.push(parent.event);
       }
     }
   }
@@ -141,22 +143,22 @@ export class CausalGraph {
    * 1962).
    */
   #recomputeDepths(): void {
-    const open = [...this.#stale];
+    const toVisit = [...this.#stale];
     this.#stale.clear();
-    const before = new Map(open.map((node) => [node, 0]));
-    for (let node = open.pop(); node !== undefined; node = open.pop()) {
+    const unvisitedParents = new Map(toVisit.map((node) => [node, 0]));
+    for (let node = toVisit.pop(); node !== undefined; node = toVisit.pop()) {
       for (const child of node.children) {
-        const count = before.get(child);
-        if (count === undefined) open.push(child);
-        before.set(child, (count ?? 0) + 1);
+        const count = unvisitedParents.get(child);
+        if (count === undefined) toVisit.push(child);
+        unvisitedParents.set(child, (count ?? 0) + 1);
       }
     }
-    const ready = [...before].flatMap(([node, count]) => (count === 0 ? [node] : []));
+    const ready = [...unvisitedParents].flatMap(([node, count]) => (count === 0 ? [node] : []));
     for (let node = ready.pop(); node !== undefined; node = ready.pop()) {
       if (node.event !== undefined) node.depth = this.#depthFromParents(node.event);
       for (const child of node.children) {
-        const left = (before.get(child) ?? 0) - 1;
-        before.set(child, left);
+        const left = (unvisitedParents.get(child) ?? 0) - 1;
+        unvisitedParents.set(child, left);
         if (left === 0) ready.push(child);
       }
     }

@@ -33,8 +33,8 @@ export interface UnclosedSession {
 interface UncompactedSession {
   readonly events: readonly SignedEvent[];
   /**
-   * The events that no other author's event follows. Only these can have been written after the
-   * snapshot.
+   * The events that have no descendant by another author. Only these can be late: written after the
+   * snapshot, or unseen by its voters.
    */
   readonly loose: readonly SignedEvent[];
   /**
@@ -56,6 +56,10 @@ const LEAF = /^[0-9a-f]{128}$/;
  */
 const MAX_HASHED = 20_000;
 
+/**
+ * A replica's knowledge of closed sessions: which are compacted, and which leaves each snapshot
+ * covers.
+ */
 export class Closing {
   readonly #state: Pick<AccountView, "closedRoot">;
   /** Session id → its leaves, for sessions whose events were dropped. */
@@ -140,8 +144,8 @@ export class Closing {
    */
   learn({ session, leaves }: ClosedSession): boolean {
     const root = this.#state.closedRoot(session);
-    const isWell = leaves.every((leaf) => LEAF.test(leaf));
-    if (root === undefined || !isWell || !equalBytes(rootOf(leaves), root)) return false;
+    const areWellFormed = leaves.every((leaf) => LEAF.test(leaf));
+    if (root === undefined || !areWellFormed || !equalBytes(rootOf(leaves), root)) return false;
     if (!this.isClosed(session)) this.#rememberLeaves(session, leaves);
     this.invalidate(session);
     return true;
@@ -165,14 +169,14 @@ export class Closing {
   #analyse(id: string, session: SessionIndex, root: Uint8Array): UncompactedSession {
     const events = session.candidates({ session: id });
     const loose = events.filter((event) => !session.isFollowed(event));
-    const found = this.#knownLeaves.has(id) ? undefined : leavesUnder(events, loose, root);
+    const found = this.#knownLeaves.has(id) ? undefined : guessCoveredLeaves(events, loose, root);
     if (found !== undefined) this.#rememberLeaves(id, found);
     const known = this.#knownLeaves.get(id);
     if (known === undefined) return { events, loose, isWhole: false, kept: events };
-    const here = events.filter((event) => known.has(leafOf(event)));
+    const covered = events.filter((event) => known.has(leafOf(event)));
     const late = events.filter((event) => !known.has(leafOf(event)));
-    const isWhole = here.length === known.size;
-    return { events, loose, isWhole, kept: [...survivingEvents(here), ...late] };
+    const isWhole = covered.length === known.size;
+    return { events, loose, isWhole, kept: [...survivingEvents(covered), ...late] };
   }
 }
 
@@ -185,13 +189,13 @@ function closedSession(
 
 /**
  * Finds the subset of `events` that a snapshot's root covers, and returns its leaves. A replica may
- * hold extra events that were written late and backdated, so this tries leaving out one loose
- * event, or an author's last loose events. The result depends only on the set of events, and is
- * `undefined` if no subset matches.
+ * hold extra events that were written late and backdated, so this tries leaving out one event of
+ * `loose`, or an author's last few. The result depends only on the set of events, and is
+ * `undefined` if no subset matches within the hashing budget.
  * @param loose the events that no other author's event follows. The voters would have seen all the
  * others
  */
-function leavesUnder(
+function guessCoveredLeaves(
   events: readonly SignedEvent[],
   loose: readonly SignedEvent[],
   root: Uint8Array,

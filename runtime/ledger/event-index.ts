@@ -69,12 +69,15 @@ export class EventIndex {
   readonly #recheckQueue: Candidate[] = [];
   /** The highest epoch of any admitted event, or `undefined` if it must be recomputed. */
   #epoch: number | undefined = 0;
+  /**
+   * The hashes that replicas compare when they synchronise. Built on first use, by {@link shared}.
+   */
   #comparedSet: SharedSet | undefined;
   /**
    * Set when a removed member's hash chain may continue through archived or expired events to
    * pending ones. {@link expire} then checks those again.
    */
-  #mayAdmitFormer = false;
+  #mustRecheckFormerMembers = false;
   /**
    * Set when a membership change has recounted the votes, so that archived votes may determine a
    * lock or counter again.
@@ -165,6 +168,7 @@ export class EventIndex {
     return !this.#has(hash) && !this.#pending.has(hash);
   }
 
+  /** Whether the event is admitted, late, dropped or expired. */
   #has(hash: string): boolean {
     return this.#inMemory.has(hash) || this.#closing.hasDropped(hash) || this.history.has(hash);
   }
@@ -208,8 +212,8 @@ export class EventIndex {
   checkpoint(): Checkpoint {
     const tree = this.shared();
     tree.digest();
-    // Save no digests if a session is closed: its part of the compared set depends on leaves that a
-    // restart may forget.
+    // Save no digests if a session is closed. Which of its events are in the compared set depends
+    // on knowing its snapshot's leaves, which a restart may forget.
     const hasClosed = this.sessions.some((id) => this.state.closedRoot(id) !== undefined);
     return {
       constitution: this.state.constitution.hash,
@@ -250,20 +254,22 @@ export class EventIndex {
   }
 
   /**
-   * Deletes the events of approved expiry lists, with {@link History.expire}. Their leaves fill
-   * gaps in hash chains, which may show that a removed member's pending events precede its removal.
-   * Returns whether any event may have been deleted or admitted.
+   * Deletes the events that a quorum has voted to expire, with {@link History.expire}. Their leaves
+   * fill gaps in hash chains, which may show that a removed member's pending events precede its
+   * removal, so those are checked again. Returns whether any event may have been deleted or
+   * admitted.
    */
   expire(): boolean {
-    const hasChanged = this.history.expire() || this.#mayAdmitFormer;
+    const hasChanged = this.history.expire() || this.#mustRecheckFormerMembers;
     if (hasChanged) this.#recheckFormerMembers();
-    this.#mayAdmitFormer = false;
+    this.#mustRecheckFormerMembers = false;
     return hasChanged;
   }
 
+  /** Pairs an event with its parsed payload (`fact`) if it is an account event. */
   #candidateOf(event: SignedEvent): Candidate {
-    const objection = checkForm(event, this.#account);
-    return "reason" in objection ? { event } : { event, ...objection };
+    const form = checkForm(event, this.#account);
+    return "reason" in form ? { event } : { event, ...form };
   }
 
   /** Loads a previously admitted event into memory, without checking it again. */
@@ -479,11 +485,15 @@ export class EventIndex {
     this.#invalidateClosed(id);
   }
 
+  /**
+   * Applies the admission rules to a new or pending event. An event that a membership change could
+   * make valid is quarantined and also kept pending.
+   */
   #admitDecoded(event: SignedEvent): Admission {
     const { bytes } = event;
-    const objection = checkForm(event, this.#account);
-    if ("reason" in objection) return this.#refuse(bytes, objection.reason, objection.detail);
-    const candidate: Candidate = { event, ...objection };
+    const form = checkForm(event, this.#account);
+    if ("reason" in form) return this.#refuse(bytes, form.reason, form.detail);
+    const candidate: Candidate = { event, ...form };
     const refusal = this.#refusalOf(candidate);
     if (refusal !== undefined) {
       if (refusal.mayChange) this.#addPending(candidate);
@@ -555,9 +565,13 @@ export class EventIndex {
     const before = event.previous === undefined ? undefined : this.#pending.get(event.previous);
     if (before !== undefined) this.#recheck([before]);
     else if (this.history.bridges(event.previous) && this.state.member(event.author) === undefined)
-      this.#mayAdmitFormer = true;
+      this.#mustRecheckFormerMembers = true;
   }
 
+  /**
+   * Adds an event to its session's index, and updates the highest epoch and the tracked expiry
+   * lists.
+   */
   #index(event: SignedEvent): void {
     getOrMake(this.#sessions, event.session, () => new SessionIndex()).add(event);
     this.#invalidateClosed(event.session);
@@ -618,11 +632,15 @@ export class EventIndex {
     this.#recheckAffected(this.state.change(event, fact, isAdded));
   }
 
-  /** Restarts from another roster of the same account. */
+  /**
+   * Continues as if the index had been created with this roster (trusted starting membership) of
+   * the same account. Events are admitted or retracted to match it.
+   */
   adopt(roster: AccountRoster): void {
     const before = this.state.constitution.members;
     const change = this.state.adopt(roster);
-    // A roster from another branch can give a member's id to another key.
+    // A roster from a conflicting membership history can give a member's id to another key, so that
+    // member's archived events must be checked again.
     const replaced = before
       .map(({ id }) => id)
       .filter(
@@ -679,9 +697,9 @@ export class EventIndex {
    * may admit another, through thousands.
    */
   #recheck(candidates: Iterable<Candidate>): void {
-    const isBusy = this.#recheckQueue.length > 0;
+    const isAlreadyRunning = this.#recheckQueue.length > 0;
     for (const candidate of candidates) this.#recheckQueue.push(candidate);
-    if (isBusy) return;
+    if (isAlreadyRunning) return;
     for (const candidate of this.#recheckQueue) this.#recheckOne(candidate);
     this.#recheckQueue.length = 0;
     if (this.#isRecounted) this.history.unarchiveNeededVotes();
@@ -697,9 +715,9 @@ export class EventIndex {
     // An earlier check in the queue may already have admitted or dropped this event.
     const isAdmitted = this.#inMemory.has(hash);
     if (!isAdmitted && !this.#pending.has(hash)) return;
-    const isGood = this.#refusalOf(candidate) === undefined;
-    if (isGood && !isAdmitted) this.#add(candidate);
-    if (!isGood && isAdmitted) this.#retract([candidate], (taken) => this.#addPending(taken));
+    const isValid = this.#refusalOf(candidate) === undefined;
+    if (isValid && !isAdmitted) this.#add(candidate);
+    if (!isValid && isAdmitted) this.#retract([candidate], (taken) => this.#addPending(taken));
   }
 
   #refuse(bytes: Uint8Array, reason: QuarantineReason, detail: string): Admission {

@@ -29,7 +29,7 @@ export class FixedLedger implements Ledger {
    * hash chains.
    */
   hasGaps = false;
-  readonly #store: WriteEvents;
+  readonly #writeEvents: WriteEvents;
   readonly #events = new Map<string, SignedEvent>();
   readonly #sessions = new Map<string, SessionIndex>();
   readonly #quarantine = new Quarantine();
@@ -43,7 +43,7 @@ export class FixedLedger implements Ledger {
   constructor(roster: AccountRoster, store: WriteEvents) {
     this.account = roster.account;
     this.state = new FixedState(roster);
-    this.#store = store;
+    this.#writeEvents = store;
   }
 
   get epoch(): number {
@@ -113,6 +113,10 @@ export class FixedLedger implements Ledger {
     return this.#session(session).nextNonce(author);
   }
 
+  /**
+   * Returns the author's last events. With gaps its chain cannot be followed, so the event admitted
+   * last is taken as the only end.
+   */
   ends(author: string): readonly string[] {
     if (this.hasGaps)
       return [...this.#events.values()]
@@ -206,7 +210,7 @@ export class FixedLedger implements Ledger {
   /** Stores the events before any subscriber sees them, or else withdraws them. */
   #commit(events: readonly SignedEvent[]): void {
     try {
-      if (events.length > 0) this.#store(events);
+      if (events.length > 0) this.#writeEvents(events);
     } catch (cause) {
       for (const event of events.toReversed()) {
         this.#events.delete(event.hash);

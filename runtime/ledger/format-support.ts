@@ -23,8 +23,9 @@ export { FORMAT_SESSION };
 const TYPE = "SupportFormat";
 
 /**
- * The step of this release's advertisement. Earlier releases use {@link TYPE} as the step, and read
- * only the type and the iteration.
+ * The step name of this release's advertisement, which signals that it can read `SessionComputed`
+ * records. Earlier releases advertise under the step {@link TYPE}. They read only an
+ * advertisement's type and its iteration, which holds the format number, so they understand both.
  */
 const WITH_COMPUTED = "SupportFormat.computed";
 
@@ -44,7 +45,10 @@ export function formatOf(ledger: Ledger, device: string): number {
     .reduce((newest, { iteration }) => Math.max(newest, iteration), 1);
 }
 
-/** False if the device has advertised only releases that do not know `SessionComputed` records. */
+/**
+ * Whether the device is assumed to read `SessionComputed` records, which carry hashes of locally
+ * computed values. True if it has advertised that it can, or has advertised nothing yet.
+ */
 export function mayReadComputed(ledger: Ledger, device: string): boolean {
   const steps = advertisedSteps(ledger, device);
   return steps.length === 0 || steps.includes(WITH_COMPUTED);

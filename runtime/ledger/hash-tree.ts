@@ -28,7 +28,10 @@ type Subtree = Leaf | Branch;
 const MAX_LEAF = 16;
 export const DIGITS: readonly string[] = "0123456789abcdef".split("");
 
-/** Digests are cached down to this prefix length, and the deep ones are dropped when there are too many. */
+/**
+ * Digests are cached for prefixes up to this length. Once there are more than `MAX_CACHED`, those
+ * of prefixes longer than 3 are dropped.
+ */
 const CACHED_DEPTH = 6;
 const MAX_CACHED = 1 << 15;
 
@@ -39,8 +42,10 @@ export class HashTree {
   readonly digests = new Map<string, Uint8Array>();
 
   /**
+   * Creates the set of `hashes` and of the keys of `tables`.
    * @param hashes hex, all of one length
-   * @param tables whose keys are further members. Call `delete` for a key that enters one, and `add` for one that leaves
+   * @param tables sorted tables whose keys also belong to the set, without being copied. Call
+   * `delete` when a hash moves into a table, and `add` when it moves out
    */
   constructor(hashes: Iterable<string> = [], tables: readonly SortedTable[] = []) {
     this.#tables = tables;
@@ -64,7 +69,7 @@ export class HashTree {
   }
 
   delete(hash: string): void {
-    if (this.#holds(hash)) this.#root = removeHash(this.#root, hash, 0);
+    if (this.#isInTree(hash)) this.#root = removeHash(this.#root, hash, 0);
     this.#invalidate(hash);
   }
 
@@ -84,7 +89,7 @@ export class HashTree {
     return [...this.#hashesInTree(prefix), ...this.#tables.flatMap((table) => table.keys(prefix))];
   }
 
-  #holds(hash: string): boolean {
+  #isInTree(hash: string): boolean {
     const tree = this.#subtreeAt(hash);
     return tree?.kind === "leaf" && tree.members.includes(hash);
   }

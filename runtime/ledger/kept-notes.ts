@@ -1,8 +1,9 @@
 /**
  * Copies of notes (signed records outside any protocol session) that must outlast their author,
- * such as those that a recovery needs. A removal retracts each event of the removed device that a
- * replica cannot link to its last one, as after a long absence. A copy is signed by the member that
- * keeps it, so it is not retracted.
+ * such as those needed to recover the account. When a device is removed, a replica retracts each of
+ * its events that it cannot link to the device's last valid one, for example because the replica
+ * was offline and has gaps. A copy is signed by the member that keeps it, so it survives that
+ * removal.
  */
 import type { FormerMember, Member } from "../account/constitution.ts";
 import { EVENT_LIMITS, isSignedBy, readEvent } from "../event/envelope.ts";
@@ -13,10 +14,11 @@ import type { Ledger } from "./ledger.ts";
 import { noteType } from "./notes.ts";
 import type { Note, NoteType } from "./notes.ts";
 
+/** The payload of a note that holds copies of other notes. */
 export interface Copies {
-  /** Hash of the latest constitution that the author has. */
+  /** Hash of the latest constitution (membership configuration) that the copying member knows. */
   readonly constitution: string;
-  /** Signed notes that the author had not copied before. */
+  /** The bytes of the signed notes that this member had not copied before. */
   readonly events: readonly Uint8Array[];
 }
 
@@ -26,6 +28,7 @@ export const copies: NoteType<Copies> = noteType(
   record<Copies>({ constitution: text({ max: 64 }), events: list(bytes()) }),
 );
 
+/** A note that is known from the ledger itself, from copies, or from both. */
 export interface KeptNote<Payload> {
   readonly note: Note<Payload>;
   /** Whether the original note is admitted on this ledger, and not only a copy. */
@@ -56,17 +59,17 @@ export function keptNotes<Payload>(
   ledger: Ledger,
   type: NoteType<Payload>,
 ): readonly KeptNote<Payload>[] {
-  const keys = new Map(
+  const signingKeys = new Map(
     currentAndFormerDevices(ledger).map(({ id, signingKey }) => [id, signingKey]),
   );
   const found = new Map<string, KeptNote<Payload> & { readonly keepers: string[] }>();
   for (const note of type.read(ledger))
-    if (keys.has(note.author)) found.set(note.hash, { note, isAdmitted: true, keepers: [] });
+    if (signingKeys.has(note.author)) found.set(note.hash, { note, isAdmitted: true, keepers: [] });
   for (const copy of copies.read(ledger)) {
-    if (!keys.has(copy.author) && ledger.state.member(copy.author) === undefined) continue;
+    if (!signingKeys.has(copy.author) && ledger.state.member(copy.author) === undefined) continue;
     for (const copied of copiedIn(copy)) {
       const { event: note } = copied;
-      const key = keys.get(note.author);
+      const key = signingKeys.get(note.author);
       if (key === undefined || copied.isSigned === false || !type.matches(note)) continue;
       copied.isSigned ??= note.account === ledger.account && isSignedBy(note, key);
       if (!copied.isSigned) continue;

@@ -34,7 +34,10 @@ export interface Peer {
   readonly send: (events: readonly SignedEvent[], sentTo: readonly string[]) => void;
 }
 
-/** Lets the device that owns a replica notice that it runs from an old copy, and stop writing. */
+/**
+ * Hooks by which a device notices that it runs from an old copy of its state, such as a restored
+ * backup, and stops writing.
+ */
 export interface WriteGuard {
   /** Throws to refuse a local write. */
   readonly beforeAppend: () => void;
@@ -130,7 +133,10 @@ export class MemoryLedger implements Ledger {
     this.#commit([], []);
   }
 
-  /** Constitutions that a quorum voted for in place of one that this replica has adopted. */
+  /**
+   * Returns the rival constitutions (membership configurations): those that also won a quorum, in
+   * place of one that this replica has adopted.
+   */
   rivals(): readonly Constitution[] {
     return this.index.state.authority.rivals;
   }
@@ -211,9 +217,9 @@ export class MemoryLedger implements Ledger {
   }
 
   learnClosed(closed: ClosedSession): boolean {
-    const isSigned = this.index.learnClosed(closed);
+    const matchesRoot = this.index.learnClosed(closed);
     this.#commit([], []);
-    return isSigned;
+    return matchesRoot;
   }
 
   /**
@@ -284,8 +290,9 @@ export class MemoryLedger implements Ledger {
   }
 
   /**
-   * Whether the bytes are a new event in an expired session. A device no longer knows what it
-   * signed there, so it could equivocate.
+   * Whether the bytes are a new event in an expired session, one whose events were deleted by age.
+   * `append` refuses those: the device no longer knows what it signed there, so it could
+   * equivocate.
    */
   #continuesExpired(bytes: Uint8Array): boolean {
     if (this.history.expiredIds.size === 0) return false;
@@ -310,31 +317,36 @@ export class MemoryLedger implements Ledger {
       for (const admission of admissions.toReversed()) {
         if (admission.status === "admitted") this.index.withdraw(admission.event);
       }
-      this.#withdrawOthers(changes);
+      this.#withdrawIndirectAdmissions(changes);
       throw notStoredError(cause);
     }
   }
 
   /**
-   * After a failed write, withdraws the events that the changes admitted indirectly, until no new
-   * event remains. Publishes a retraction for each earlier event that stays retracted.
+   * Completes the rollback of a failed write. The failed events may have admitted pending ones, for
+   * example by adding their author. Those are withdrawn too, and queued in `#unstored`. An event
+   * that was admitted before the write and is not readmitted by the rollback is published as
+   * retracted.
    */
-  #withdrawOthers(changes: readonly Change[]): void {
-    const before = new Map<SignedEvent, boolean>();
+  #withdrawIndirectAdmissions(changes: readonly Change[]): void {
+    const wasAdmittedBefore = new Map<SignedEvent, boolean>();
     let latest = [...changes, ...this.index.drain()];
     while (latest.length > 0) {
       for (const { kind, event } of latest) {
-        if (!before.has(event)) before.set(event, kind === "retracted");
+        if (!wasAdmittedBefore.has(event)) wasAdmittedBefore.set(event, kind === "retracted");
       }
       for (const { event } of latest) {
-        if (before.get(event) === true || this.index.find(event.hash) === undefined) continue;
+        if (wasAdmittedBefore.get(event) === true || this.index.find(event.hash) === undefined)
+          continue;
         this.index.withdraw(event);
         this.#unstored.push(event);
       }
       latest = [...this.index.drain()];
     }
     this.index.waiting.trim();
-    const gone = [...before].filter(([{ hash }, was]) => was && this.index.get(hash) === undefined);
+    const gone = [...wasAdmittedBefore].filter(
+      ([{ hash }, was]) => was && this.index.get(hash) === undefined,
+    );
     this.publish(gone.map(([event]) => ({ kind: "retracted", event })));
   }
 

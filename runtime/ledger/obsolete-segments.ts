@@ -16,9 +16,10 @@ import { groupEvents } from "./grouped.ts";
 export const WINDOW = 16;
 
 /**
- * Returns the ids of the obsolete segments, and of the sessions that they called. A restarted
- * device resumes in a segment until it has entered the next, so every device must also have ended a
- * later one.
+ * Returns the ids of the obsolete segments, and of the sessions that they called. A segment is
+ * obsolete once every device has ended both it and a later one: until then, a restarted device
+ * could resume in it. It is also obsolete once a segment at least `WINDOW` places later has
+ * completed.
  */
 export function obsoleteSessions(events: readonly SignedEvent[]): ReadonlySet<string> {
   const bySession = groupEvents(events, ({ session }) => session);
@@ -28,25 +29,32 @@ export function obsoleteSessions(events: readonly SignedEvent[]): ReadonlySet<st
   const segments = opened.flatMap(({ session }) => {
     const { id, segment } = session;
     if (segment === undefined) return [];
-    const deciders = castOf(session);
-    const cast = castOf(session, 1);
-    const isEnded = Object.keys(cast).every((role) =>
-      membersOf(cast, role).every(
+    const decidingParticipants = castOf(session);
+    const allParticipants = castOf(session, 1);
+    const isEnded = Object.keys(allParticipants).every((role) =>
+      membersOf(allParticipants, role).every(
         (device) =>
           has(id, completedStep(role), device) || has(segment.of, abortedStep(role), device),
       ),
     );
-    const { status } = sessionOutcome(bySession.get(id) ?? [], deciders, () => true);
+    const { status } = sessionOutcome(bySession.get(id) ?? [], decidingParticipants, () => true);
     // Identify a stream by its participants too, because a device could open a segment with other
     // participants, which must not count for the real stream.
-    const stream = JSON.stringify([segment.of, segment.loop, deciders, cast]);
+    const stream = JSON.stringify([
+      segment.of,
+      segment.loop,
+      decidingParticipants,
+      allParticipants,
+    ]);
     return { id, stream, index: segment.index, isEnded, isCompleted: status === "completed" };
   });
   const obsolete = new Set<string>();
   for (const { id, stream, index, isEnded } of segments) {
     const later = segments.filter((other) => other.stream === stream && other.index > index);
-    const isFar = later.some((other) => other.isCompleted && other.index >= index + WINDOW);
-    if (isFar || (isEnded && later.some((other) => other.isEnded))) obsolete.add(id);
+    const isOutsideWindow = later.some(
+      (other) => other.isCompleted && other.index >= index + WINDOW,
+    );
+    if (isOutsideWindow || (isEnded && later.some((other) => other.isEnded))) obsolete.add(id);
   }
   const calls = opened.map(({ session, origin }) => [session.id, callerOf(origin)] as const);
   for (const id of obsolete)

@@ -40,6 +40,7 @@ export function memberRefusal(
   return isSignedBy(event, signingKey) ? undefined : unsigned(event);
 }
 
+/** Returns the refusal for an event whose signature is not its author's. */
 export function unsigned({ hash, author }: SignedEvent): Refusal {
   return { reason: "BadSignature", detail: `${hash} is not signed by ${author}` };
 }

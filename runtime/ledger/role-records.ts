@@ -1,12 +1,13 @@
 /**
- * Reads the records with which a device ends its role in a session: its confirmation, completion and abort.
- *
- * Precedence. A role that has aborted can replay after a restart, find all its messages, and complete. It then has both records.
- * Its completion wins (`status`), except in decisions on side effects (`unopposedCompletion`): a peer may already have undone a
- * step because of the abort, and no later record may change that decision.
- *
- * Causal completeness. A record can arrive before the events that its author had seen. That is enough to stop waiting for the
- * author (`recordsIn`), but not to conclude what the author has sent or received (`causalRecords`).
+ * Reads the records with which a device ends its role in a session. A confirmation says that the
+ * script has run to its end and waits for the other roles to confirm, a completion that the role
+ * has succeeded, and an abort that it has failed.
+ * A role can have both an abort and a completion: after a restart it may replay, find all its
+ * messages, and complete. The completion then wins (`status`), except in decisions on side effects
+ * (`unopposedCompletion`), because a peer may already have undone a step on seeing the abort.
+ * A record can arrive before the events that its author had seen. That is enough to stop waiting
+ * for the author (`recordsIn`), but not to conclude what the author has sent or received
+ * (`causalRecords`).
  */
 import type { SignedEvent } from "../event/envelope.ts";
 import { abortedStep, completedStep, confirmedStep } from "../event/record.ts";

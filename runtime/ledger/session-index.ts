@@ -1,6 +1,7 @@
 /**
- * Indexes the admitted events of one session by author, step, type and slot, and detects forks and
- * equivocation.
+ * Indexes the admitted events of one session by author, step, type and slot (one author's place in
+ * one iteration of one step). It also detects forks, where an author uses a nonce twice, and
+ * equivocation, where it fills a slot with different content.
  */
 import { getOrMake } from "../get-or-make.ts";
 import { CausalGraph } from "./causal-graph.ts";
@@ -23,12 +24,12 @@ const FEW = 16;
 export class SessionIndex {
   readonly #events: SignedEvent[] = [];
   readonly #authors = new Map<string, AuthorLog>();
-  #madeTables: SessionTables | undefined;
-  readonly #floors: ReadonlyMap<string, number> | undefined;
+  #builtTables: SessionTables | undefined;
+  readonly #minimumDepths: ReadonlyMap<string, number> | undefined;
 
   /** @param floors the causal depths that events had before their ancestors were archived */
   constructor(events: Events = [], floors?: ReadonlyMap<string, number>) {
-    this.#floors = floors;
+    this.#minimumDepths = floors;
     for (const event of events) this.add(event);
   }
 
@@ -52,7 +53,7 @@ export class SessionIndex {
   add(event: SignedEvent): void {
     getOrMake(this.#authors, event.author, () => new AuthorLog()).add(event);
     this.#events.push(event);
-    this.#madeTables?.add(event);
+    this.#builtTables?.add(event);
   }
 
   /** Removes an event, if it is in the index. */
@@ -63,7 +64,7 @@ export class SessionIndex {
     const log = this.#authors.get(event.author);
     log?.remove(event);
     if (log?.events.length === 0) this.#authors.delete(event.author);
-    this.#madeTables?.remove(event);
+    this.#builtTables?.remove(event);
   }
 
   /** The events that pass the filter: in causal order, then by hash. */
@@ -121,8 +122,8 @@ export class SessionIndex {
   }
 
   get #tables(): SessionTables {
-    this.#madeTables ??= new SessionTables(this.#events, new CausalGraph(this.#floors));
-    return this.#madeTables;
+    this.#builtTables ??= new SessionTables(this.#events, new CausalGraph(this.#minimumDepths));
+    return this.#builtTables;
   }
 
   #listsOf(filter: EventFilter): readonly (readonly Events[] | undefined)[] {
@@ -162,13 +163,13 @@ class SessionTables {
   remove(event: SignedEvent): void {
     const { iteration, step, type } = event;
     const iterations = this.#steps.get(step);
-    const turn = iterations?.get(iteration) ?? [];
+    const sameIteration = iterations?.get(iteration) ?? [];
     const sameType = this.#types.get(type) ?? [];
-    for (const list of [turn, sameType]) list.splice(list.indexOf(event), 1);
-    if (turn.length === 0) iterations?.delete(iteration);
+    for (const list of [sameIteration, sameType]) list.splice(list.indexOf(event), 1);
+    if (sameIteration.length === 0) iterations?.delete(iteration);
     if (iterations?.size === 0) this.#steps.delete(step);
     if (sameType.length === 0) this.#types.delete(type);
-    this.slots.remove(event, turn);
+    this.slots.remove(event, sameIteration);
     this.graph.remove(event);
   }
 
@@ -210,6 +211,7 @@ export interface Fork {
   readonly hashes: readonly string[];
 }
 
+/** One author's events in a session, indexed by nonce. */
 export class AuthorLog {
   readonly events: SignedEvent[] = [];
   readonly #byNonce = new Map<number, SignedEvent>();
@@ -246,8 +248,9 @@ export class AuthorLog {
   }
 
   /**
-   * Returns every nonce that was used twice. Votes for constitutions are exempt: a device stores
-   * one before it appends it, and may honestly write another event in between.
+   * Returns every nonce that was used twice. Votes for a membership change are exempt: a device
+   * signs and saves such a vote before appending it, and may honestly use the same nonce for
+   * another event in between.
    */
   forks(): readonly Fork[] {
     return [...this.#forked].flatMap(([nonce, all]) => {
@@ -276,19 +279,20 @@ interface Content {
   readonly other?: SignedEvent | undefined;
 }
 
+/** Detects equivocation, with a summary of each slot's events. */
 class Slots {
   readonly #contents = new Map<string, Content>();
 
   add(event: SignedEvent): void {
-    const key = keyOf(event);
+    const key = slotKey(event);
     this.#contents.set(key, withEvent(this.#contents.get(key), event));
   }
 
   /** @param rest the remaining events of the same step and iteration */
   remove(event: SignedEvent, rest: readonly SignedEvent[]): void {
-    const content = this.#contents.get(keyOf(event));
+    const content = this.#contents.get(slotKey(event));
     if (event !== content?.lowest && event !== content?.other) return;
-    this.#contents.delete(keyOf(event));
+    this.#contents.delete(slotKey(event));
     for (const other of rest) if (other.author === event.author) this.add(other);
   }
 
@@ -297,7 +301,7 @@ class Slots {
    * slot. The same content signed twice is no equivocation.
    */
   equivocation(slot: Slot): readonly string[] {
-    const content = this.#contents.get(keyOf(slot));
+    const content = this.#contents.get(slotKey(slot));
     return content?.other === undefined ? [] : [content.lowest.hash, content.other.hash];
   }
 }
@@ -312,7 +316,7 @@ function withEvent(content: Content | undefined, event: SignedEvent): Content {
 }
 
 function sameContent(a: SignedEvent, b: SignedEvent): boolean {
-  return a.type === b.type && equalBytes(payloadOf(a), payloadOf(b));
+  return a.type === b.type && equalBytes(encodedPayload(a), encodedPayload(b));
 }
 
 /**
@@ -321,12 +325,12 @@ function sameContent(a: SignedEvent, b: SignedEvent): boolean {
  */
 const payloads = new WeakMap<SignedEvent, Uint8Array>();
 
-function payloadOf(event: SignedEvent): Uint8Array {
+function encodedPayload(event: SignedEvent): Uint8Array {
   const bytes = payloads.get(event) ?? encode(event.payload);
   payloads.set(event, bytes);
   return bytes;
 }
 
-function keyOf(slot: Slot): string {
+function slotKey(slot: Slot): string {
   return `${slot.step} ${slot.iteration} ${slot.author}`;
 }

@@ -25,20 +25,20 @@ export interface ClosedSession {
   readonly leaves: readonly string[];
 }
 
-const NONE = "0".repeat(64);
+const NO_PREVIOUS = "0".repeat(64);
 
 /**
  * Returns an event's Merkle leaf: its hex hash, followed by that of its author's previous event.
  */
 export function leafOf({ hash, previous }: Pick<SignedEvent, "hash" | "previous">): string {
-  return `${hash}${previous ?? NONE}`;
+  return `${hash}${previous ?? NO_PREVIOUS}`;
 }
 
 /** Splits a leaf into the event's hash and its `previous` hash. */
 export function eventOfLeaf(leaf: string): Pick<SignedEvent, "hash" | "previous"> {
   const hash = leaf.slice(0, 64);
   const previous = leaf.slice(64);
-  return { hash, ...(previous === NONE ? {} : { previous }) };
+  return { hash, ...(previous === NO_PREVIOUS ? {} : { previous }) };
 }
 
 /** Proof that an event was part of a session when it was closed. */
@@ -78,9 +78,10 @@ export function rootOf(leaves: readonly string[]): Uint8Array {
 }
 
 /**
- * Returns the events that survive compaction: the session's records, the evidence that its aborts
- * cite, and each author's last event, on which the account's epoch depends. At least one step is
- * kept if there was any, so that the session still counts as begun.
+ * Returns the events of a session that survive compaction: its opening and end records and all
+ * others that are not protocol steps, the evidence that its aborts cite, and each author's last
+ * event, on which the account's epoch depends. At least one step is kept if there was any, so that
+ * the session still counts as begun.
  */
 export function survivingEvents(events: readonly SignedEvent[]): readonly SignedEvent[] {
   const read = events.map((event) => ({ event, record: readRecord(event) }));

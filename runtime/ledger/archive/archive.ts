@@ -38,6 +38,7 @@ interface StepRange {
   decided: number;
 }
 
+/** The index entry of one segment file. `bytes` is the file's length. */
 export interface Segment {
   readonly id: number;
   readonly bytes: number;
@@ -56,12 +57,14 @@ const CACHED_SESSIONS = 32;
  * demand.
  */
 export class Archive {
+  /** Event hash → segment id and byte range of the event. */
   readonly events = new SortedTable(ROW_BYTES);
+  /** Session id → segment id and byte range of the session's events. */
   readonly sessions = new SortedTable(ROW_BYTES);
   readonly segments = new Map<number, Segment>();
   /** The segment files. Absent in an in-memory ledger, whose archive stays empty. */
   store: SegmentStore | undefined;
-  #loaded = boundedCache<SessionIndex>(CACHED_SESSIONS);
+  #sessionCache = boundedCache<SessionIndex>(CACHED_SESSIONS);
 
   event(hash: string): SignedEvent | undefined {
     return this.#readAt(this.events.get(hash)).find((event) => event.hash === hash);
@@ -69,7 +72,7 @@ export class Archive {
 
   session(id: string): SessionIndex | undefined {
     const place = this.sessions.get(id);
-    return place && this.#loaded.getOrMake(id, () => new SessionIndex(this.#readAt(place)));
+    return place && this.#sessionCache.getOrMake(id, () => new SessionIndex(this.#readAt(place)));
   }
 
   /** The segment that holds an event or a session. */
@@ -113,7 +116,7 @@ export class Archive {
     const events = this.read(segment).filter(({ hash }) => this.events.has(hash));
     this.events.delete(events.map(({ hash }) => hash));
     this.sessions.delete(events.map(({ session }) => session));
-    this.#loaded = boundedCache(CACHED_SESSIONS);
+    this.#sessionCache = boundedCache(CACHED_SESSIONS);
     return events;
   }
 
@@ -134,7 +137,7 @@ export class Archive {
       return session === undefined ? [] : [row(session, end - events.length, end)];
     });
     const oldest = Math.min(...units.map(({ epoch }) => epoch));
-    const segment: Segment = { id, bytes: offsets.at(-1) ?? 0, oldest, steps: rangesOf(units) };
+    const segment: Segment = { id, bytes: offsets.at(-1) ?? 0, oldest, steps: stepRanges(units) };
     return { segment, sessions, events: all.map(({ hash }, at) => row(hash, at, at + 1)) };
   }
 
@@ -167,7 +170,7 @@ function packIntoSegments(units: readonly EventUnit[]): readonly EventUnit[][] {
   return batches;
 }
 
-function rangesOf(units: readonly EventUnit[]): readonly StepRange[] {
+function stepRanges(units: readonly EventUnit[]): readonly StepRange[] {
   const ranges = new Map<string, StepRange>();
   for (const { events, hasQuorum } of units.filter(({ session }) => session === undefined)) {
     for (const { step, type, iteration } of events) {

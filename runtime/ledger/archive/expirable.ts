@@ -25,13 +25,13 @@ export function chooseEventsToExpire(
   const segments = [...history.archive.segments.values()]
     .filter(({ oldest }) => oldest < before)
     .sort((a, b) => b.oldest - a.oldest);
-  const old = (): readonly EventUnit[] =>
+  const expirableUnits = (): readonly EventUnit[] =>
     finishedInMemory(history, policy).filter(({ epoch }) => epoch < before);
-  let units = old();
+  let units = expirableUnits();
   for (
     ;
     segments.length > 0 && units.flatMap(({ events }) => events).length < MAX_LEAVES;
-    units = old()
+    units = expirableUnits()
   )
     history.unarchive(segments.pop());
   const chosen: SignedEvent[] = [];
@@ -69,6 +69,9 @@ export function canExpire(
   );
 }
 
+/**
+ * Builds the payload of an expiry list: the events' leaves, and the ids of their protocol sessions.
+ */
 export function expiryListFor(events: readonly SignedEvent[]): ExpiryListPayload {
   const sessions = events.flatMap(({ session, account }) => (session === account ? [] : [session]));
   return {
@@ -78,8 +81,9 @@ export function expiryListFor(events: readonly SignedEvent[]): ExpiryListPayload
 }
 
 /**
- * Returns the vote for an expiry list, encoded as a snapshot that "closes" the list's hash under a
- * fixed root.
+ * Returns the payload of a vote for an expiry list. It reuses the snapshot vote, `CommitSnapshot`:
+ * the list's hash takes the place of a closed session's id, and `EXPIRY_ROOT` that of its Merkle
+ * root.
  */
 export function expiryVote({ hash, iteration }: SignedEvent): AccountPayload<"CommitSnapshot"> {
   return {

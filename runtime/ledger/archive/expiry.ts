@@ -22,6 +22,10 @@ export const MAX_LEAVES = 640;
  */
 export const EXPIRY_ROOT = labelled("aura/expiry/v1");
 
+/**
+ * The leaves of the events to delete (64 bytes each) and the ids of their sessions (32 bytes each),
+ * both concatenated.
+ */
 export interface ExpiryListPayload {
   readonly leaves: Uint8Array;
   readonly sessions: Uint8Array;

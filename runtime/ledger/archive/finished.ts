@@ -25,25 +25,35 @@ export interface EventUnit {
   readonly events: readonly SignedEvent[];
   /** The epoch of the unit's newest event; `MAX_COUNT` if it must never expire. */
   readonly epoch: number;
+  /** Whether the unit holds a quorum of votes under one constitution. */
   readonly hasQuorum?: boolean;
 }
 
+/** The host's rules for keeping events that would otherwise be finished. */
 export interface KeepPolicy {
   /** The current epoch. */
   readonly now: number;
   /** Whether a finished session is still needed. The sessions that it called stay with it. */
   readonly keepsSession: (session: SessionState) => boolean;
+  /**
+   * Whether the event in which `author` published this sealing (encryption) key is still needed.
+   */
   readonly keepsOffer: (key: Uint8Array, author: string) => boolean;
 }
 
+/** The view of a ledger that is needed to find its finished events. */
 export interface Replica {
   readonly state: AccountState;
   /** The events in memory. */
   readonly events: readonly SignedEvent[];
+  /** Returns the hashes of the last events in an author's hash chain. */
   readonly ends: (author: string) => readonly string[];
   /** Whether the event's predecessor and, in a session, its parents have arrived. */
   readonly isLinked: (event: SignedEvent) => boolean;
-  /** Whether `id` is the id of an expired session, or the hash of an applied expiry list. */
+  /**
+   * Whether `id` is the id of a session that was deleted by age, or the hash of an applied expiry
+   * list (an event that names events to delete).
+   */
   readonly isExpired: (id: string) => boolean;
 }
 
@@ -51,9 +61,9 @@ export interface Replica {
  * The number of each author's latest events per account step that stay in memory. It exceeds the
  * number of sealing keys that a device keeps.
  */
-const LATEST = 10;
+const LATEST_KEPT = 10;
 /** Epochs by which a lease or ticket must have run out, to allow for clock skew. */
-const GRACE = 600;
+const GRACE_EPOCHS = 600;
 const GRANT = "GrantOperationLock.";
 const RELEASE = "ReleaseOperationLock.";
 const COUNTER = "Counter.";
@@ -78,7 +88,10 @@ export function stepsInSameUnit(step: string): readonly string[] {
   return step.startsWith(COUNTER) ? [step] : [];
 }
 
-/** The first iteration from which the step's decided votes determine the account's state. */
+/**
+ * Returns the lowest iteration of a lock's grants or a counter's votes on which the account's state
+ * still depends. `Infinity` for any other step.
+ */
 export function firstNeeded(state: AccountState, step: string): number {
   if (step.startsWith(GRANT)) return state.lock(step.slice(GRANT.length))?.token ?? 1;
   if (!step.startsWith(COUNTER)) return Infinity;
@@ -108,7 +121,7 @@ function hashesToKeep({ events, ends }: Replica): ReadonlySet<string> {
     ...[...groupEvents(events, signer).values()].flatMap((group) => highest(group, "epoch", 1)),
     ...[...groupEvents(account, signer).values()].flatMap((group) => highest(group, "nonce", 1)),
     ...[...groupEvents(account, ({ author, step }) => `${author} ${step}`).values()].flatMap(
-      (group) => highest(group, "iteration", LATEST),
+      (group) => highest(group, "iteration", LATEST_KEPT),
     ),
   ]);
 }
@@ -137,9 +150,9 @@ function sessionUnits(
     // An unbounded loop runs as a series of nested sessions, called segments. One that has
     // continued into the next is finished even while its caller runs, because a restart resumes in
     // the last segment.
-    const isLeft =
+    const hasContinued =
       isOver(session) && sessions.get(id)?.some(({ type }) => type === CONTINUED) === true;
-    if (opened?.session.segment !== undefined) return isLeft || isCallerFinished();
+    if (opened?.session.segment !== undefined) return hasContinued || isCallerFinished();
     return isOver(session) && isCallerFinished();
   };
   return [...sessions].flatMap(([session, events]) => {
@@ -194,13 +207,13 @@ function hasLapsed(
     case "GrantOperationLock":
       return (
         isPayloadOf(type, payload) &&
-        (payload.from + payload.lease + GRACE < now ||
+        (payload.from + payload.lease + GRACE_EPOCHS < now ||
           unit.some(
             (other) => other.type === "ReleaseOperationLock" && other.author === payload.holder,
           ))
       );
     case "CachePresenceTicket":
-      return isPayloadOf(type, payload) && payload.expires + GRACE < now;
+      return isPayloadOf(type, payload) && payload.expires + GRACE_EPOCHS < now;
     case "OfferSealingKey":
       return isPayloadOf(type, payload) && !keepsOffer(payload.key, event.author);
     case "CommitSnapshot":

@@ -1,8 +1,10 @@
 /**
  * Moves events between three places: memory, the archive (immutable files called segments), and
- * expiry (deleted, with only a leaf of two hashes left). An event is in exactly one of them. The
- * archive never changes: a segment that a new event or a removal affects first returns to memory,
- * where the ordinary rules apply.
+ * expiry (deleted, with only a leaf left: the event's hash and its predecessor's). An event is in
+ * exactly one of them. Events expire once a quorum has voted for an expiry list, an event that
+ * names them.
+ * A segment is never edited. If a new event or a member's removal affects it, its events first
+ * return to memory, where the ordinary rules apply.
  */
 import { fromHex, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -32,6 +34,7 @@ interface Memory extends Pick<Replica, "state" | "ends" | "isLinked"> {
   readonly evict: (events: readonly Link[]) => void;
 }
 
+/** A ledger's events that are no longer in memory: the archived and the expired ones. */
 export class History {
   readonly archive = new Archive();
   /** The leaves of expired events: each event's hash, then its predecessor's. */
@@ -46,12 +49,14 @@ export class History {
    */
   readonly #expiryLists = new Map<string, SignedEvent>();
   readonly memory: Memory;
+  /** Set when an expiry list or a vote has arrived since `expire` last ran. */
   #mayExpire = false;
 
   constructor(memory: Memory) {
     this.memory = memory;
   }
 
+  /** Whether the event is archived or expired. */
   has(hash: string): boolean {
     return this.archive.events.has(hash) || this.expired.has(hash);
   }
@@ -65,19 +70,23 @@ export class History {
   }
 
   /**
-   * Returns the archived account events that a query needs: the segments that hold its slot, or all
-   * segments if the results need their causal order.
+   * Returns the archived account events that a query needs. A filter with an iteration needs only
+   * the matching segments. Any other filter that matches a segment needs all of them, to put its
+   * results in causal order.
    */
   accountEvents(filter: EventFilter): readonly SignedEvent[] {
     const { archive } = this;
-    const near = archive.matching(filter);
+    const matchingSegments = archive.matching(filter);
     const segments =
-      near.length === 0 || filter.iteration !== undefined ? near : archive.matching({});
+      matchingSegments.length === 0 || filter.iteration !== undefined
+        ? matchingSegments
+        : archive.matching({});
     return segments.flatMap((segment) =>
       archive.read(segment).filter(({ session, account }) => session === account),
     );
   }
 
+  /** Moves a segment's events back into memory. */
   unarchive(segment: Segment | undefined): void {
     if (segment !== undefined)
       for (const event of this.archive.take(segment)) this.memory.load(event);
@@ -131,8 +140,8 @@ export class History {
   }
 
   /**
-   * Whether a removed member's hash chain can lead through this event, which is archived, expired
-   * or permanent, to earlier events that are still pending.
+   * Whether the event is archived, expired or permanent (see `isPermanent`). Such an event is never
+   * pending, but a removed member's hash chain can lead through it to earlier events that are.
    */
   bridges(hash = ""): boolean {
     const event = this.memory.get(hash);
@@ -166,13 +175,17 @@ export class History {
     return approved.length > 0;
   }
 
-  /** Deletes events that are in memory, and keeps their leaves. */
+  /**
+   * Marks events as expired: removes them from memory and keeps their leaves. `ids` are added to
+   * `expiredIds`.
+   */
   forget(leaves: readonly string[], ids: readonly string[]): void {
     this.expired.insert(leaves.map(fromHex));
     this.expiredIds.insert(ids.map(fromHex));
     this.memory.evict(leaves.map(eventOfLeaf));
   }
 
+  /** Moves every segment that holds the event of one of these leaves back into memory. */
   unarchiveLeaves(leaves: readonly string[]): void {
     for (const leaf of leaves)
       this.unarchive(this.archive.segmentOf("events", eventOfLeaf(leaf).hash));

@@ -28,10 +28,12 @@ export class SortedTable {
     return this.get(key) !== undefined;
   }
 
+  /** Returns the number of rows whose hex key starts with `prefix`. */
   count(prefix: string): number {
     return this.#bound(prefix, 1) - this.#bound(prefix, 0);
   }
 
+  /** Returns the hex keys that start with `prefix`, in ascending order. */
   keys(prefix: string): readonly string[] {
     const first = this.#bound(prefix, 0);
     return Array.from({ length: this.count(prefix) }, (_, at) => keyOf(this.#row(first + at)));

@@ -7,8 +7,9 @@ import { CLOSED_PREFIX, entriesOf, putEntries } from "./entries.ts";
 import { type Library, automerge } from "./library.ts";
 
 /**
- * The events that were ever put into a saved document, or that one change puts.
- *
+ * Returns the events in a chunk of Automerge data. With `isDocument`, the chunk is a saved
+ * document, and the result has every event that was ever put into it. Otherwise the chunk is one
+ * change.
  * @returns `undefined` if Automerge refuses the document, or cannot be loaded
  */
 export function eventsInChunk(

@@ -23,6 +23,7 @@ export class ArchiveFiles implements SegmentStore {
   readonly #folder: string;
   readonly #codec: RecordCodec;
   #nextId: number;
+  /** The id of the encryption key last used, and the first segment id written under it. */
   #key = { keyId: "", keyFrom: 0 };
 
   constructor(files: Files, folder: string, codec: RecordCodec) {
@@ -50,10 +51,14 @@ export class ArchiveFiles implements SegmentStore {
     return this.#key.keyFrom;
   }
 
-  /** The checkpoint, if it is intact and its segments exist. */
+  /**
+   * Reads the checkpoint, and restores from it which segments use the current key. Returns
+   * `undefined` if it is absent or damaged, or if a segment that it lists is missing, which is
+   * added to `problems`.
+   */
   checkpoint(): Checkpoint | undefined {
     if (!this.#files.list(this.#folder).includes(CHECKPOINT_FILE)) return undefined;
-    const path = this.#at(CHECKPOINT_FILE);
+    const path = this.#pathOf(CHECKPOINT_FILE);
     const stored = readCheckpoint(this.#codec, path, this.#files.read(path));
     if (stored === undefined) return undefined;
     this.#key = { keyId: stored.keyId, keyFrom: stored.keyFrom };
@@ -69,12 +74,15 @@ export class ArchiveFiles implements SegmentStore {
     return missing.length === 0 ? stored : undefined;
   }
 
-  /** All intact events of a segment that no checkpoint covers. */
+  /**
+   * Reads all intact events of a segment that no checkpoint covers, and adds any damage to
+   * `problems`.
+   */
   salvage(id: number): readonly Uint8Array[] {
     const file = segmentFile(id);
     const { records, damaged, torn } = this.#codec.read(
-      this.#at(file),
-      this.#files.read(this.#at(file)),
+      this.#pathOf(file),
+      this.#files.read(this.#pathOf(file)),
     );
     if (torn || damaged > 0)
       this.problems.push({
@@ -95,20 +103,23 @@ export class ArchiveFiles implements SegmentStore {
   }
 
   read(id: number, from: number, to: number): readonly Uint8Array[] {
-    const path = this.#at(segmentFile(id));
+    const path = this.#pathOf(segmentFile(id));
     try {
       const bytes =
         this.#files.readRange?.(path, from, to) ?? this.#files.read(path).subarray(from, to);
       const { records, damaged, torn } = this.#codec.read(path, bytes);
-      if (damaged > 0 || torn || bytes.length < to - from) this.#report(`${path} is damaged`);
+      if (damaged > 0 || torn || bytes.length < to - from) this.#reportDamage(`${path} is damaged`);
       return records.map(({ payload }) => payload);
     } catch (error) {
-      this.#report(`${path} cannot be read (${isError(error) ? error.message : "unknown"})`);
+      this.#reportDamage(`${path} cannot be read (${isError(error) ? error.message : "unknown"})`);
       return [];
     }
   }
 
-  /** Writes the checkpoint, and removes the segments that it does not list. Their events must be stored elsewhere. */
+  /**
+   * Writes the checkpoint, and removes the segment files that it does not list. The caller must
+   * already have stored their events elsewhere. A damaged file is renamed instead of removed.
+   */
   commit(checkpoint: Checkpoint): void {
     const files = this.#files;
     const stored = { ...checkpoint, keyFrom: this.keyFrom(), keyId: this.#codec.keyId };
@@ -117,8 +128,9 @@ export class ArchiveFiles implements SegmentStore {
     for (const file of this.ids()
       .filter((id) => !listed.has(id))
       .map(segmentFile)) {
-      if (this.problems.every((problem) => problem.file !== file)) files.remove(this.#at(file));
-      else files.rename(this.#at(file), this.#at(asideName(file, files.list(this.#folder))));
+      if (this.problems.every((problem) => problem.file !== file)) files.remove(this.#pathOf(file));
+      else
+        files.rename(this.#pathOf(file), this.#pathOf(asideName(file, files.list(this.#folder))));
     }
   }
 
@@ -127,10 +139,10 @@ export class ArchiveFiles implements SegmentStore {
    */
   discardCheckpoint(): void {
     if (this.#files.list(this.#folder).includes(CHECKPOINT_FILE))
-      this.#files.remove(this.#at(CHECKPOINT_FILE));
+      this.#files.remove(this.#pathOf(CHECKPOINT_FILE));
   }
 
-  #report(what: string): void {
+  #reportDamage(what: string): void {
     if (this.damage !== undefined) return;
     const todo =
       "Check the disk, then close and reopen the device: it keeps what is intact, and its peers resend the rest";
@@ -138,7 +150,7 @@ export class ArchiveFiles implements SegmentStore {
     this.onDamage?.(this.damage);
   }
 
-  #at(file: string): string {
+  #pathOf(file: string): string {
     return `${this.#folder}/${file}`;
   }
 }

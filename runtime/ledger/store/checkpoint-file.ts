@@ -12,6 +12,7 @@ import type { Checkpoint } from "../archive/checkpoint.ts";
 import type { RecordCodec } from "./codec.ts";
 
 export interface StoredCheckpoint extends Checkpoint {
+  /** The id of the key that encrypted the checkpoint; empty without encryption. */
   readonly keyId: string;
   /** Segments with a lower id were written under another key. */
   readonly keyFrom: number;

@@ -12,32 +12,38 @@ const MIN_EVENTS_ON_CLOSE = 128;
 
 export class CheckpointSchedule {
   readonly #ledger: StoredLedger;
-  #inMemory = 0;
-  #expired = 0;
-  #constitution = "";
+  #inMemoryAtCheckpoint = 0;
+  #expiredAtCheckpoint = 0;
+  #constitutionAtCheckpoint = "";
 
   constructor(ledger: StoredLedger, last: Checkpoint | undefined) {
     this.#ledger = ledger;
     if (last !== undefined) {
-      this.#inMemory = last.admitted.length;
-      this.#expired = (last.tables[2]?.length ?? 0) / LEAF_BYTES;
-      this.#constitution = last.constitution;
+      this.#inMemoryAtCheckpoint = last.admitted.length;
+      this.#expiredAtCheckpoint = (last.tables[2]?.length ?? 0) / LEAF_BYTES;
+      this.#constitutionAtCheckpoint = last.constitution;
     }
   }
 
+  /**
+   * Whether to write a checkpoint now. `isClosing` lowers the number of new events that it takes.
+   */
   isDue(isClosing: boolean): boolean {
     const { history, state, total } = this.#ledger;
     // Checkpoint at once after an expiry, so that deleted events leave the disk, and after a
     // membership change, because replaying a removal reads the whole archive.
-    if (history.expired.size !== this.#expired) return true;
-    if (history.archive.segments.size > 0 && state.constitution.hash !== this.#constitution)
+    if (history.expired.size !== this.#expiredAtCheckpoint) return true;
+    if (
+      history.archive.segments.size > 0 &&
+      state.constitution.hash !== this.#constitutionAtCheckpoint
+    )
       return true;
-    const added = this.#countInMemory() - this.#inMemory;
+    const added = this.#countInMemory() - this.#inMemoryAtCheckpoint;
     return (
       added >=
       (isClosing
         ? MIN_EVENTS_ON_CLOSE
-        : Math.max(MIN_EVENTS_WHILE_OPEN, this.#inMemory / 2, total / 256))
+        : Math.max(MIN_EVENTS_WHILE_OPEN, this.#inMemoryAtCheckpoint / 2, total / 256))
     );
   }
 
@@ -47,9 +53,9 @@ export class CheckpointSchedule {
    */
   reset(): void {
     const { history, state } = this.#ledger;
-    this.#inMemory = this.#countInMemory();
-    this.#expired = history.expired.size;
-    this.#constitution = state.constitution.hash;
+    this.#inMemoryAtCheckpoint = this.#countInMemory();
+    this.#expiredAtCheckpoint = history.expired.size;
+    this.#constitutionAtCheckpoint = state.constitution.hash;
   }
 
   #countInMemory(): number {

@@ -15,7 +15,7 @@ export interface LedgerKeys {
   readonly random: RandomBytes;
 }
 
-/** An encrypted record begins with its kind and a key id. */
+/** The length of an encrypted record's header: one byte for its kind, and eight for the key id. */
 const HEADER_BYTES = 9;
 
 export class RecordCodec {

@@ -1,4 +1,8 @@
-/** Reads and checks the files of a ledger folder, without modifying them. */
+/**
+ * Reads and checks the files of a ledger folder, without modifying them. The folder holds logs of
+ * events, an Automerge document per session as a spare copy, and a state file that lists the other
+ * files, so that losses are noticed.
+ */
 
 import { fileFault } from "../../../dsl/errors/file-error.ts";
 import type { ClosedSession } from "../snapshot.ts";
@@ -28,6 +32,7 @@ export interface FileProblem {
   readonly detail: string;
 }
 
+/** The content of one log file. `origin` is its header, which names the account and device. */
 interface EventsFile {
   readonly file: string;
   readonly origin: Origin | undefined;
@@ -59,6 +64,7 @@ interface FileReading {
   readonly state?: StoredState | undefined;
   readonly events?: EventsFile;
   readonly document?: DocumentFile;
+  /** The offset of a torn last record that ends in zeros, as a power cut can leave it. */
   readonly zeroFilledAt?: number | undefined;
   readonly problem?: Omit<FileProblem, "file"> | undefined;
 }
@@ -77,22 +83,26 @@ export function readFolder(
   refuseNewerFolder(files, folder);
   const names = [...files.list(folder)].sort();
   const problems: FileProblem[] = [];
-  const whole = new Map(names.map((file) => [file, readFile(files, folder, file, codec)]));
-  const cuts = [...whole.values()].flatMap(({ events, state }) => [
+  const readingsByFile = new Map(names.map((file) => [file, readFile(files, folder, file, codec)]));
+  const validLengths = [...readingsByFile.values()].flatMap(({ events, state }) => [
     ...(events?.origin?.cut ?? []),
     ...(state?.cut ?? []),
   ]);
-  for (const { file, bytes } of cuts) {
-    const reading = whole.get(file);
+  for (const { file, bytes } of validLengths) {
+    const reading = readingsByFile.get(file);
     if (reading?.events === undefined || reading.events.bytes <= bytes) continue;
-    whole.set(file, { ...readFile(files, folder, file, codec, bytes), problem: FAILED_WRITE });
+    readingsByFile.set(file, {
+      ...readFile(files, folder, file, codec, bytes),
+      problem: FAILED_WRITE,
+    });
   }
-  const readings = [...whole.values()];
+  const readings = [...readingsByFile.values()];
   const state = readings.flatMap((reading) => reading.state ?? [])[0];
   const listedBytes = (file: string): number =>
     state?.files.find((entry) => entry.file === file)?.bytes ?? 0;
-  for (const [file, { problem, zeroFilledAt = -1 }] of whole) {
-    // Zeros in place of bytes that are known to have been stored are damage.
+  for (const [file, { problem, zeroFilledAt = -1 }] of readingsByFile) {
+    // A zero-filled tail beyond the log's recorded length is only an interrupted write. Within that
+    // length, it is damage.
     const isInterrupted = kindOf(file) === "events" && zeroFilledAt >= listedBytes(file);
     if (problem) problems.push({ file, ...(isInterrupted ? FAILED_WRITE : problem) });
   }
@@ -137,8 +147,8 @@ function missingFiles(
   if (state !== undefined) {
     return state.files.map(({ file }) => file).filter((file) => !names.includes(file));
   }
-  const first = events.every(({ events: stored }) => stored.length === 0);
-  return first || names.includes(STATE_FILE) ? [] : [STATE_FILE];
+  const hasNoEvents = events.every(({ events: stored }) => stored.length === 0);
+  return hasNoEvents || names.includes(STATE_FILE) ? [] : [STATE_FILE];
 }
 
 function readFile(
@@ -159,10 +169,10 @@ function readFile(
   }
   const isDocument = kind === "document" ? !beginsRecord(bytes) : beginsDocument(bytes);
   if (isDocument && codec.keyId !== "") codec.hasReadStale = true;
-  if (isDocument) return documentIn(file, bytes);
+  if (isDocument) return readDocumentFile(file, bytes);
   const reading = codec.read(`${folder}/${file}`, bytes);
   const [copy] = payloads(reading.records, "copy");
-  if (copy !== undefined) return documentIn(file, copy);
+  if (copy !== undefined) return readDocumentFile(file, copy);
   const content = contentOf(folder, file, reading, bytes.length);
   return {
     ...content,
@@ -205,10 +215,10 @@ function contentOf(
   const [origin] = all("origin", readLogOrigin);
   const events = payloads(records, "event");
   const closed = all("closed", readClosed);
-  const isOfEvents = kindOf(file) === "events" || origin !== undefined || events.length > 0;
+  const isLog = kindOf(file) === "events" || origin !== undefined || events.length > 0;
   return {
     ...(state === undefined ? {} : { state }),
-    ...(isOfEvents ? { events: { file, origin, events, closed, bytes } } : {}),
+    ...(isLog ? { events: { file, origin, events, closed, bytes } } : {}),
   };
 }
 
@@ -216,7 +226,7 @@ function contentOf(
  * Reads an Automerge copy of a session's events. It may have been merged with other documents, so
  * any event of the named session confirms its name.
  */
-function documentIn(file: string, bytes: Uint8Array): FileReading {
+function readDocumentFile(file: string, bytes: Uint8Array): FileReading {
   const { events, damaged } = readDocument(bytes);
   let found: SignedEvent | undefined;
   for (const each of events) {

@@ -27,14 +27,16 @@ export class EventLog {
   readonly #folder: string;
   readonly #codec: RecordCodec;
   #origin: Omit<Origin, "part" | "cut">;
-  readonly #written = new Map<string, number>();
+  readonly #lengthsByFile = new Map<string, number>();
+  /** The number of files begun, which is the next file's part number. */
   #parts = 0;
-  #bytes = 0;
+  #currentBytes = 0;
   /**
    * The file being appended to. It is abandoned after a failed write, and the next file's header
    * records its valid length.
    */
   #current: RecordFile | undefined;
+  /** The names of the files whose last write failed. */
   readonly #failed = new Set<string>();
   #closed = false;
 
@@ -51,7 +53,7 @@ export class EventLog {
 
   /** The files written so far, with their lengths. */
   written(): readonly FileLength[] {
-    return [...this.#written].map(([file, bytes]) => ({ file, bytes }));
+    return [...this.#lengthsByFile].map(([file, bytes]) => ({ file, bytes }));
   }
 
   /**
@@ -86,13 +88,17 @@ export class EventLog {
 
   /** Stops tracking files that are about to be removed. */
   forget(files: readonly string[]): void {
-    for (const file of files) this.#written.delete(file);
+    for (const file of files) this.#lengthsByFile.delete(file);
   }
 
   close(): void {
     this.#closed = true;
   }
 
+  /**
+   * Appends to the current file. The file is marked as failed until the write returns, so a write
+   * that throws leaves it abandoned.
+   */
   #append(bytes: Uint8Array): void {
     if (this.#closed) {
       throw new ProtocolError({
@@ -101,15 +107,15 @@ export class EventLog {
         todo: "open it again",
       });
     }
-    if (this.#bytes >= FULL_BYTES) this.rotate();
+    if (this.#currentBytes >= FULL_BYTES) this.rotate();
     const file = this.#current ?? this.#begin();
     this.#current = undefined;
     this.#failed.add(file.name);
     file.append(bytes);
     this.#failed.delete(file.name);
     this.#current = file;
-    this.#bytes += bytes.length;
-    this.#written.set(file.name, this.#bytes);
+    this.#currentBytes += bytes.length;
+    this.#lengthsByFile.set(file.name, this.#currentBytes);
   }
 
   #begin(): RecordFile {
@@ -119,8 +125,8 @@ export class EventLog {
     const bytes = this.#codec.encode("origin", encodeOrigin(origin));
     this.#parts += 1;
     file.create(bytes);
-    this.#bytes = bytes.length;
-    this.#written.set(name, bytes.length);
+    this.#currentBytes = bytes.length;
+    this.#lengthsByFile.set(name, bytes.length);
     return file;
   }
 }

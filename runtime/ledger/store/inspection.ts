@@ -42,6 +42,7 @@ export interface LedgerInspection {
   readonly account: string;
   readonly device: string;
   readonly devices: readonly string[];
+  /** The number of times that the device has opened this ledger. */
   readonly incarnation: number;
   readonly epoch: number;
   /** Hash of the account's state: equal on two devices that hold the same events. */
@@ -53,7 +54,10 @@ export interface LedgerInspection {
   readonly lost: number;
   readonly sessions: readonly SessionInspection[];
   readonly quarantine: readonly Quarantined[];
-  /** Compacted sessions whose events in this folder differ from the account's record of them. */
+  /**
+   * Sessions that a snapshot has closed, but that cannot be compacted because their events in this
+   * folder do not match it.
+   */
   readonly unclosed: readonly UnclosedSession[];
   readonly problems: readonly FileProblem[];
 }

@@ -85,8 +85,13 @@ export interface OpenLedger {
 interface MaintenanceOptions {
   /** Returns the encryption keys. Called once the folder is locked. */
   readonly keys: () => LedgerKeys;
-  /** Called once the folder is known to be readable. It must lock out releases that would take these files for damage. */
+  /**
+   * Called once the folder is known to be readable, before the first write. It must stop older
+   * releases from opening the folder, because they would mistake its checkpoint, archive and
+   * encrypted records for damage.
+   */
   readonly beforeWriting: () => void;
+  /** Returns the rules for which finished events stay in memory at a checkpoint. */
   readonly policy: (ledger: MemoryLedger) => KeepPolicy;
   /**
    * Receives the error of a failed checkpoint, which loses no data, and of damage in the archive.
@@ -178,7 +183,9 @@ class FolderLedger {
   #earlierLogs: readonly FileLength[];
   /** The sessions whose Automerge copies are out of date. */
   readonly #staleCopies = new Set<string>();
-  /** Hashes of the events of closed sessions. */
+  /**
+   * Hashes of the events of the sessions that were already compacted when the folder was opened.
+   */
   readonly #dropped: ReadonlySet<string>;
   readonly #maintenance: MaintenanceOptions | undefined;
   readonly #codec: RecordCodec;
@@ -188,8 +195,9 @@ class FolderLedger {
    * Stored records that this release does not admit. They are copied whenever the log is rewritten.
    */
   readonly #unadmitted: readonly Uint8Array[];
+  /** The ids of the compacted sessions, whose leaves are copied whenever the log is rewritten. */
   readonly #closedSessions: string[];
-  #closed = false;
+  #isClosed = false;
 
   constructor(
     folder: string,
@@ -221,8 +229,8 @@ class FolderLedger {
     this.#unadmitted = found.unadmitted ?? [];
     this.#schedule = new CheckpointSchedule(ledger, resumed);
     ledger.onRetract(({ session }) => void this.#staleCopies.add(session));
-    ledger.onCompact = (ids) => this.#compacted(ids);
-    ledger.onAdopt = (next) => this.#reporting(() => this.#log.adopt(next));
+    ledger.onCompact = (ids) => this.#onCompacted(ids);
+    ledger.onAdopt = (next) => this.#runMaintenance(() => this.#log.adopt(next));
     refuseDowngrade(folder, this.ledger, device);
     const closed = contents.events.flatMap((file) => file.closed);
     for (const session of closed) this.ledger.restoreClosed(session);
@@ -256,7 +264,7 @@ class FolderLedger {
           ),
         )) ||
       archive.ids().length !== ledger.history.archive.segments.size;
-    this.#reporting(() => (needsRewrite ? this.#rewrite() : this.#checkpointIfDue(false)));
+    this.#runMaintenance(() => (needsRewrite ? this.#rewrite() : this.#checkpointIfDue(false)));
   }
 
   rekey(keys: LedgerKeys): void {
@@ -289,7 +297,7 @@ class FolderLedger {
     if (this.#maintenance !== undefined) this.#later(() => this.#checkpointIfDue(false));
   }
 
-  #compacted(ids: readonly string[]): void {
+  #onCompacted(ids: readonly string[]): void {
     this.#log.appendClosed(ids.flatMap((id) => this.ledger.closed(id) ?? []));
     for (const id of ids) this.#staleCopies.add(id);
     this.#closedSessions.push(...ids);
@@ -298,11 +306,11 @@ class FolderLedger {
 
   /** Runs `work` in a microtask, after the ledger has finished its current change. */
   #later(work: () => void): void {
-    void Promise.resolve().then(() => this.#closed || this.#reporting(work));
+    void Promise.resolve().then(() => this.#isClosed || this.#runMaintenance(work));
   }
 
   /** Runs maintenance work, and passes its error to `onError` instead of throwing. */
-  #reporting(work: () => void): void {
+  #runMaintenance(work: () => void): void {
     try {
       work();
     } catch (error) {
@@ -377,11 +385,11 @@ class FolderLedger {
   }
 
   close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     try {
       if (this.#archive.damage !== undefined) this.#archive.discardCheckpoint();
-      this.#reporting(() => this.#checkpointIfDue(true));
+      this.#runMaintenance(() => this.#checkpointIfDue(true));
       this.flush();
     } finally {
       this.#log.close();
@@ -400,10 +408,10 @@ class FolderLedger {
       ({ fault }) => fault !== "Missing" && fault !== "Stray" && fault !== "Unreadable",
     );
     const leaves = new Set(faulty.map(({ file }) => file));
-    const merged = contents.events.length >= MANY_FILES;
+    const mergesAll = contents.events.length >= MANY_FILES;
     const toRemove = contents.events.filter(
       ({ file, events }) =>
-        merged || leaves.has(file) || events.some((bytes) => this.#isDropped(bytes)),
+        mergesAll || leaves.has(file) || events.some((bytes) => this.#isDropped(bytes)),
     );
     const events = new Map<string, Uint8Array>();
     for (const bytes of [...toRemove.flatMap((file) => file.events), ...recovered]) {
@@ -447,6 +455,10 @@ class FolderLedger {
     return this.#dropped.has(hash) && this.ledger.get(hash) === undefined;
   }
 
+  /**
+   * Writes the state file: the folder's logs and copies, and the pending and quarantined events.
+   * `kept` are the logs of earlier incarnations, and copies in `toRemove` are not listed.
+   */
   #writeState(kept: readonly FileLength[], toRemove: ReadonlySet<string> = new Set()): void {
     const copies = this.#files
       .list(this.#folder)
@@ -499,8 +511,8 @@ function checkOwnership(
     }),
     ...documents.filter(({ account }) => account !== roster.account),
   ].map(({ file }) => file);
-  const own = state?.account === roster.account && state.device === device;
-  if (!own && (state !== undefined || foreign.length > 0)) {
+  const stateMatches = state?.account === roster.account && state.device === device;
+  if (!stateMatches && (state !== undefined || foreign.length > 0)) {
     throw new ProtocolError({
       code: "Storage",
       what: `${folder} holds the ledger of another account or device`,
