@@ -37,7 +37,7 @@ export const addAttack: AddCommand = (program, host, exit) => {
       const reports = await withProgress(host.status, (progress) =>
         runAttacks({ trial, options }, jobs, progress),
       );
-      const ranked = reports.toSorted((a, b) => rankOf(a) - rankOf(b));
+      const ranked = reports.toSorted((a, b) => severityRank(a) - severityRank(b));
       const lines = json === true ? [JSON.stringify(ranked, undefined, 2)] : reportLines(ranked);
       for (const line of lines) host.out(line);
       if (reports.some(({ harm }) => harm === "bad")) exit(1);
@@ -50,7 +50,7 @@ const marks = { bad: "BAD", unclear: "judge", none: "" } as const;
  * Returns a report's sort rank: harmful attacks first, then those that need human judgement, then
  * harmless ones that went unnoticed, then those that were noticed or failed.
  */
-function rankOf({ harm, noticed, failure }: AttackReport): number {
+function severityRank({ harm, noticed, failure }: AttackReport): number {
   if (harm !== "none") return harm === "bad" ? 0 : 1;
   return noticed.length === 0 && failure === undefined ? 2 : 3;
 }
@@ -59,8 +59,8 @@ function reportLines(reports: readonly AttackReport[]): readonly string[] {
   const [only] = reports;
   const header = ["", "attack", "noticed by", "blamed", "outcome"];
   const rows = reports.map(({ name, harm, noticed, blamed, outcome, failure }) => {
-    const own = failure === undefined ? [] : [`itself: ${failure}`];
-    const seen = [...noticed, ...own].join("; ");
+    const attackerFailure = failure === undefined ? [] : [`itself: ${failure}`];
+    const seen = [...noticed, ...attackerFailure].join("; ");
     const ended = outcome.replace(ABORTED_OUTCOME, "aborted");
     return [marks[harm], name, seen === "" ? "nobody" : seen, blamed.join(", "), ended];
   });

@@ -124,13 +124,14 @@ export function checkFiles(
       project.addSourceFileAtPathIfExists(path);
   // A file found by searching a folder may use the DSL without declaring a choreography. That is an
   // error only for a file named explicitly.
-  const given = new Set(files.map((file) => resolve(cwd, file)));
-  const taken = new Set<string>();
+  const explicitPaths = new Set(files.map((file) => resolve(cwd, file)));
+  const seenScriptKeys = new Set<string>();
   return [...named].flatMap(([path, file], done) => {
     onFile?.(done, named.size);
     const nameOf = (each: string) => named.get(each) ?? relative(cwd, each);
-    const { problems, ...rest } = checkFile(path, project, taken, nameOf);
-    if (!given.has(path) && problems.some(({ code }) => code === noChoreographyCode)) return [];
+    const { problems, ...rest } = checkFile(path, project, seenScriptKeys, nameOf);
+    if (!explicitPaths.has(path) && problems.some(({ code }) => code === noChoreographyCode))
+      return [];
     return [{ file, ...rest, problems: problems.map((problem) => withFiles(problem, nameOf)) }];
   });
 }
@@ -166,23 +167,28 @@ const noChoreographyCode = "AURA1805";
 /**
  * Compiles one TypeScript or Scribble file, and returns its problems, or else its choreographies'
  * durations and warnings.
+ * @param seenScriptKeys identifies the script paths of the choreographies checked so far, so that a
+ * clash between files is reported. This call adds to it
  */
 function checkFile(
   path: string,
   project: Project,
-  taken: Set<string>,
+  seenScriptKeys: Set<string>,
   nameOf: (path: string) => string,
 ): Omit<FileReport, "file"> {
   const places = [{ file: path, line: 1, column: 1 }] as const;
   const text = readText(path);
-  const wrong = (problems: readonly SourceProblem[]) => ({ problems, lengths: [] });
-  if (typeof text !== "string") return wrong([{ code: unreadableCode, ...text, places }]);
+  const rejectedWith = (problems: readonly SourceProblem[]) => ({ problems, lengths: [] });
+  if (typeof text !== "string") return rejectedWith([{ code: unreadableCode, ...text, places }]);
   // Scribble has no timeouts, so no durations are reported.
-  if (isScribble(path)) return wrong(compileScribble(text, path).problems);
+  if (isScribble(path)) return rejectedWith(compileScribble(text, path).problems);
   const misnamed = extensionProblem(path);
-  if (misnamed !== undefined) return wrong([{ code: unreadableCode, ...misnamed, places }]);
-  const { choreographies, locals, problems } = compile(project.addSourceFileAtPath(path), taken);
-  if (problems.length > 0) return wrong(problems);
+  if (misnamed !== undefined) return rejectedWith([{ code: unreadableCode, ...misnamed, places }]);
+  const { choreographies, locals, problems } = compile(
+    project.addSourceFileAtPath(path),
+    seenScriptKeys,
+  );
+  if (problems.length > 0) return rejectedWith(problems);
   if (choreographies.length > 0) {
     const lengths = choreographies.map(({ global }) => ({
       name: global.name,
@@ -194,7 +200,7 @@ function checkFile(
     return { problems, lengths, warnings: [...warningsIn(choreographies, nameOf), ...leaks] };
   }
   const { todo } = noChoreography(path);
-  return wrong([
+  return rejectedWith([
     { code: noChoreographyCode, what: "the file holds no choreography", todo, places },
   ]);
 }

@@ -46,18 +46,18 @@ export const addDevice: AddCommand = (program, host) => {
   command("create <name>", "create an account with this device, and run it")
     .option("--relay <address>", "the URL printed by `aura relay`")
     .option("--passphrase", PASSPHRASE)
-    .action((name: string, _: unknown, called: Command) =>
-      runDevice(name, called, host, async (home) => {
+    .action((name: string, _: unknown, invokedCommand: Command) =>
+      runDevice(name, invokedCommand, host, async (home) => {
         const { createAccount } = await import("../../hosts/device/index.ts");
-        await createAccount(home, name, called.opts<DeviceFlags>().relay);
+        await createAccount(home, name, invokedCommand.opts<DeviceFlags>().relay);
       }),
     );
   // The code is variadic, because the shell splits an invitation code that was wrapped across
   // lines.
   command("join <name> <code...>", "join an account with an invitation code, and run the device")
     .option("--passphrase", PASSPHRASE)
-    .action((name: string, code: readonly string[], _: unknown, called: Command) =>
-      runDevice(name, called, host, async (home) => {
+    .action((name: string, code: readonly string[], _: unknown, invokedCommand: Command) =>
+      runDevice(name, invokedCommand, host, async (home) => {
         const { joinAccount } = await import("../../hosts/device/index.ts");
         const onFingerprint = (digits: string): void =>
           host.out(`Asking to join. Type yes on the other devices, if they show ${digits}.`);
@@ -73,7 +73,9 @@ export const addDevice: AddCommand = (program, host) => {
     .option("--relay <address>", "use and save this relay URL, if the old one has changed")
     .option("--restored", "catch up before writing, as after restoring a disk image")
     .option("--no-restored", "treat a copied folder as the device's latest state")
-    .action((name: string, _: unknown, called: Command) => runDevice(name, called, host));
+    .action((name: string, _: unknown, invokedCommand: Command) =>
+      runDevice(name, invokedCommand, host),
+    );
 };
 
 /**
@@ -82,11 +84,11 @@ export const addDevice: AddCommand = (program, host) => {
  */
 async function runDevice(
   name: string,
-  called: Command,
+  invokedCommand: Command,
   host: CommandHost,
   setUp?: (home: HomeFolder) => Promise<void>,
 ): Promise<void> {
-  const flags = called.opts<DeviceFlags>();
+  const flags = invokedCommand.opts<DeviceFlags>();
   const { needsPassphrase } = await import("../../hosts/device/index.ts");
   const { DeviceConsole } = await import("../device/console.ts");
   const keyboard = new Keyboard(process.stdin, (line) => host.out(line));
@@ -98,7 +100,7 @@ async function runDevice(
       passphrase ??= await keyboard.secret("Passphrase:");
     else if (setUp === undefined) passphrase = undefined;
     else if (flags.passphrase === true) passphrase ??= await keyboard.newPassphrase();
-    if (passphrase === name && followsFlag(called, name))
+    if (passphrase === name && followsFlag(invokedCommand, name))
       throw takesNoValue("the passphrase would also be the device's name, which is not secret");
     const home = { folder, ...present({ passphrase }) };
     await setUp?.(home);

@@ -40,12 +40,12 @@ export const addExplore: AddCommand = (program, host, exit) => {
     .option("--no-open", "do not open a browser")
     .option(...forceFlag)
     .action(async (protocol: string, flags: ExploreFlags) => {
-      if (flags.out === undefined) exit(await show(protocol, flags, host));
-      else await write(protocol, flags, flags.out, host);
+      if (flags.out === undefined) exit(await servePage(protocol, flags, host));
+      else await writePage(protocol, flags, flags.out, host);
     });
 };
 
-async function write(protocol: string, flags: ExploreFlags, out: string, host: CommandHost) {
+async function writePage(protocol: string, flags: ExploreFlags, out: string, host: CommandHost) {
   const { explorerPage } = await import("../explorer/page.ts");
   const { page, doubts } = await explorerPage(protocol, flags, host.cwd);
   writeOutput(out, page, { cwd: host.cwd, force: flags.force, replaces: /^<!doctype html>/i });
@@ -57,7 +57,7 @@ async function write(protocol: string, flags: ExploreFlags, out: string, host: C
  * Serves the explorer page until the user interrupts the command.
  * @returns the exit code
  */
-async function show(protocol: string, flags: ExploreFlags, host: CommandHost): Promise<0 | 2> {
+async function servePage(protocol: string, flags: ExploreFlags, host: CommandHost): Promise<0 | 2> {
   const { openInBrowser, pageFor, startExplorer } = await import("../explorer/server.ts");
   const { followLedger } = await import("../explorer/live.ts");
   const { choreographyIn } = await import("../explorer/page.ts");
@@ -76,7 +76,7 @@ async function show(protocol: string, flags: ExploreFlags, host: CommandHost): P
       host.error(failure);
       return 2;
     }
-    const following = [
+    const watchers = [
       flags.watch === true
         ? followSources(folderOf(resolve(host.cwd, protocol)), server.update)
         : untilInterrupted(),
@@ -87,7 +87,7 @@ async function show(protocol: string, flags: ExploreFlags, host: CommandHost): P
     ];
     host.out(`${protocol} is shown at ${server.url} until you press Ctrl+C`);
     if (open) openInBrowser(server.url);
-    await Promise.all(following);
+    await Promise.all(watchers);
     return 0;
   } finally {
     server.close();

@@ -23,10 +23,10 @@ export const addLedger: AddCommand = (program, host, exit) => {
       const inspection = inspectWith(path, nodeFiles, accessToLedger(path));
       const lines = json ? [ledgerAsJson(inspection)] : ledgerAsText(inspection);
       for (const line of lines) host.out(line);
-      const evidence = inspection.sessions.some(
+      const hasEvidence = inspection.sessions.some(
         ({ equivocations, forks }) => equivocations.length > 0 || forks.length > 0,
       );
-      if (evidence || inspection.problems.length > 0 || inspection.lost > 0) exit(1);
+      if (hasEvidence || inspection.problems.length > 0 || inspection.lost > 0) exit(1);
     });
 };
 
@@ -70,8 +70,8 @@ function sessionLines(inspection: SessionInspection): readonly string[] {
 }
 
 /**
- * Lists the sessions whose stored events differ from their snapshot, with the events that no other
- * event follows.
+ * Lists the sessions whose stored events differ from their snapshot. For each it shows up to eight
+ * events that no other author's event follows, since an extra event is probably among those.
  */
 function unclosedLines({ unclosed }: LedgerInspection): readonly string[] {
   if (unclosed.length === 0) return [];
@@ -85,6 +85,7 @@ function unclosedLines({ unclosed }: LedgerInspection): readonly string[] {
   ];
 }
 
+/** Lists the input that the ledger refused to admit, with the reason for each. */
 function quarantineLines({ quarantine }: LedgerInspection): readonly string[] {
   if (quarantine.length === 0) return [];
   return [

@@ -11,7 +11,7 @@ import { languageNames, schemaNames } from "../../codegen/scribble/names.ts";
 import { reservedWords } from "../../codegen/write/imports.ts";
 import { commonJsNames } from "../../codegen/files/script-names.ts";
 import { ProtocolError } from "../../dsl/index.ts";
-import { readManifest, setUpProject } from "../starters/project-setup.ts";
+import { readPackageJson, setUpProject } from "../starters/project-setup.ts";
 import { contractStarter } from "../starters/contract.ts";
 import { inlineStarter } from "../starters/inline.ts";
 
@@ -35,7 +35,7 @@ export const addNew: AddCommand = (program, host) => {
       if (existsSync(join(host.cwd, folder))) {
         throw refused(`${folder} already exists`, "Choose another name, or remove it");
       }
-      const manifest = readManifest(host.cwd);
+      const manifest = readPackageJson(host.cwd);
       const constant = constantOf(name);
       const source = ["test", "main", "trial"].includes(name) ? "choreography.ts" : `${name}.ts`;
       const starter = inline === true ? inlineStarter : contractStarter;

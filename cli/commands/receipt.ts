@@ -20,10 +20,7 @@ import { accessToLedger } from "../loading/ledger-keys.ts";
 import { serverSignatures } from "../output/served-parties.ts";
 
 interface ReceiptFlags {
-  /**
-   * Verifies a receipt file and prints its summary. Returns true if it is valid and every signer's
-   * key is verified.
-   */
+  /** The path of a receipt file to verify. */
   readonly check?: string;
   readonly out?: string;
   readonly force?: boolean;
@@ -52,12 +49,17 @@ export const addReceipt: AddCommand = (program, host, exit) => {
           "missing ledger folder or session id",
           "Run aura receipt FOLDER SESSION, or pass --check or --page",
         );
-      } else write(resolve(host.cwd, folder), session.trim().toLowerCase(), flags, host);
+      } else exportReceipt(resolve(host.cwd, folder), session.trim().toLowerCase(), flags, host);
     });
 };
 
 /** Exports the receipt of the one session whose id has the given prefix. */
-function write(folder: string, idPrefix: string, flags: ReceiptFlags, host: CommandHost): void {
+function exportReceipt(
+  folder: string,
+  idPrefix: string,
+  flags: ReceiptFlags,
+  host: CommandHost,
+): void {
   const { ledger } = readWith(folder, nodeFiles, accessToLedger(folder));
   const ids = ledger.state.sessions().map(({ id }) => id);
   const [id, other] = ids.filter((each) => each.startsWith(idPrefix));
@@ -69,15 +71,15 @@ function write(folder: string, idPrefix: string, flags: ReceiptFlags, host: Comm
   }
   const receipt = makeReceipt(ledger, id);
   const file = flags.out ?? `receipt-${id.slice(0, 12)}.json`;
-  for (const line of summary(receipt)) host.out(line);
+  for (const line of summaryLines(receipt)) host.out(line);
   for (const segment of segmentsOf(ledger, id))
     host.out(`its stream continues in session ${segment}, which has a receipt of its own`);
   save(file, `${JSON.stringify(receipt, undefined, 2)}\n`, flags, host);
 }
 
 /**
- * Returns the ids of the sessions that continue this session's stream. Each segment of a stream is
- * a separate session.
+ * Returns the ids of the sessions that continue this session's stream. A stream is an unbounded
+ * loop, and it runs in segments, each of which is a separate session.
  */
 function segmentsOf(ledger: Ledger, session: string): readonly string[] {
   const openings = ledger.state
@@ -95,11 +97,15 @@ function save(file: string, text: string, { force }: ReceiptFlags, host: Command
   host.out(`written: ${file}`);
 }
 
+/**
+ * Verifies a receipt file and prints its summary. Returns true if it is valid and every signer's
+ * key is verified.
+ */
 function check(file: string, host: CommandHost): boolean {
   const text = requireText(file, host.cwd);
   try {
     const receipt = upgradeReceipt(text);
-    for (const line of summary(receipt)) host.out(line);
+    for (const line of summaryLines(receipt)) host.out(line);
     const unproved = receipt.members.filter(({ id }) => receipt.unproved.includes(id));
     for (const { id, key } of unproved)
       host.error(`Unverified signer: confirm that ${id} has the key ${key}.`);
@@ -113,7 +119,7 @@ function check(file: string, host: CommandHost): boolean {
   }
 }
 
-function summary(receipt: Receipt): readonly string[] {
+function summaryLines(receipt: Receipt): readonly string[] {
   const { protocol, session, calledBy, account, participants } = receipt;
   const { events, outcome, faults, calls = [] } = receipt;
   const roles = Object.entries(participants).map(

@@ -1,4 +1,7 @@
-/** The command `aura relay`: runs a relay and manages its credentials. */
+/**
+ * `aura relay`: runs a relay, the untrusted server that stores and forwards devices' encrypted
+ * messages. Its subcommands manage *credentials*: named access tokens, each with a storage quota.
+ */
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "commander";
@@ -29,18 +32,19 @@ interface RelayFlags {
   readonly maxConnections?: number;
 }
 
-const size = quantityParser(
+const parseSize = quantityParser(
   { b: 1, kb: 1e3, mb: 1e6, gb: 1e9, tb: 1e12, kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30 },
   "500MB, 2GB",
 );
-const time = quantityParser({ s: 1, min: 60, h: 3600, d: 86_400 }, "90m, 12h, 30d");
+const parseTimeWithUnit = quantityParser({ s: 1, min: 60, h: 3600, d: 86_400 }, "90m, 12h, 30d");
 /**
- * Parses a duration. The units of `time` ignore case and so omit `m`: otherwise `6M`, meant as
- * months, would delete messages after six minutes.
+ * Parses a retention period to seconds: first as an ordinary duration such as `90m`, and otherwise
+ * with `parseTimeWithUnit`. That parser ignores case, so it has no unit `m`: `6M`, meant as months,
+ * would delete messages after six minutes.
  */
-const duration = (text: string): number => {
+const parseRetention = (text: string): number => {
   const seconds = secondsOf(text.trim());
-  return time(seconds === undefined ? text : `${seconds}s`);
+  return parseTimeWithUnit(seconds === undefined ? text : `${seconds}s`);
 };
 
 export const addRelay: AddCommand = (program, host) => {
@@ -57,7 +61,7 @@ export const addRelay: AddCommand = (program, host) => {
     .option(
       "--retention <duration>",
       "how long messages are stored, such as 90m, 12h or unlimited (default: 30d)",
-      duration,
+      parseRetention,
     )
     .option("--max-connections <number>", "per issued credential (default: 256)", between(1, 1e6))
     .configureHelp({ showGlobalOptions: true })
@@ -66,7 +70,7 @@ export const addRelay: AddCommand = (program, host) => {
       const server = await startRelay({
         ...flags,
         folder: resolve(host.cwd, flags.folder),
-        tls: tlsOf(flags, host),
+        tls: readTlsFiles(flags, host),
         onError: ({ message }) => host.error(message),
       });
       const interrupted = untilInterrupted();
@@ -79,8 +83,14 @@ export const addRelay: AddCommand = (program, host) => {
   addCredentialCommands(relay, host);
 };
 
+/**
+ * Adds `issue`, `revoke`, `quota` and `list`. They open the relay's database directly, instead of
+ * contacting a running relay.
+ */
 function addCredentialCommands(relay: Command, host: CommandHost): void {
-  const manage = async <T>(work: (credentials: RelayCredentials) => Promise<T>): Promise<T> => {
+  const withCredentials = async <T>(
+    work: (credentials: RelayCredentials) => Promise<T>,
+  ): Promise<T> => {
     const flags = relay.opts<RelayFlags>();
     const folder = resolve(host.cwd, flags.folder);
     requireFolder(flags.folder, host.cwd);
@@ -111,31 +121,31 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
   relay
     .command("issue <name>")
     .description("print a new token for one account; its URL is wss://HOST/TOKEN")
-    .option("--quota <size>", "storage limit (default: 1GB)", size)
+    .option("--quota <size>", "storage limit (default: 1GB)", parseSize)
     .action(async (name: string, { quota }: { readonly quota?: number }) =>
-      host.out(await manage(({ issue }) => issue(name, { quotaBytes: quota }))),
+      host.out(await withCredentials(({ issue }) => issue(name, { quotaBytes: quota }))),
     );
   relay
     .command("revoke <name>")
     .description("refuse a token and close its connections")
     .option("--purge", "also delete its messages")
     .action(async (name: string, flags: { readonly purge?: boolean }) => {
-      await manage(({ revoke }) => revoke(name, flags));
+      await withCredentials(({ revoke }) => revoke(name, flags));
       host.out(`Revoked ${name}.`);
     });
   relay
     .command("quota <name>")
     .description("change a credential's storage limit")
-    .argument("<size>", "such as 500MB, or unlimited", size)
+    .argument("<size>", "such as 500MB, or unlimited", parseSize)
     .action(async (name: string, bytes: number) => {
-      await manage(({ setQuota }) => setQuota(name, bytes));
+      await withCredentials(({ setQuota }) => setQuota(name, bytes));
       host.out(`The quota of ${name} is ${megabytes(bytes)}.`);
     });
   relay
     .command("list")
     .description("show the credentials and their storage use")
     .action(async () => {
-      const rows = (await manage(({ list }) => list())).map((each) => [
+      const rows = (await withCredentials(({ list }) => list())).map((each) => [
         each.name,
         each.revoked ? "revoked" : "active",
         megabytes(each.usedBytes),
@@ -145,7 +155,7 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
     });
 }
 
-function tlsOf(
+function readTlsFiles(
   { tlsCert, tlsKey }: RelayFlags,
   { cwd }: CommandHost,
 ): { cert: Buffer; key: Buffer } | undefined {

@@ -33,6 +33,10 @@ interface RunFlags {
   readonly actions?: readonly string[];
   readonly protocol?: string;
   readonly port: number;
+  /**
+   * The minimum number of terminals to wait for, so that a role with several players can get more
+   * than one.
+   */
   readonly terminals: number;
 }
 
@@ -131,8 +135,9 @@ async function inTemporaryAccount(part: Part, port: number, host: CommandHost): 
 }
 
 /**
- * Announces this terminal in the lobby, where the terminals meet, and waits until all roles are
- * taken. The first terminal then starts the session, and the others join it.
+ * Announces this terminal in the lobby, the channel where the terminals meet, and waits until every
+ * role has a player and enough terminals have arrived. The first terminal then starts the session,
+ * and the others join it.
  */
 async function startOrJoin(
   part: Part,
@@ -142,10 +147,10 @@ async function startOrJoin(
 ): Promise<SessionRun<unknown>> {
   const { protocol, roles, params, inputs, actions, terminals, signal } = part;
   const seat = { card: await home.card(), digest: protocol.digest, roles, params, terminals };
-  const joining: object = { inputs, actions, signal };
+  const roleOptions: object = { inputs, actions, signal };
   let run: SessionRun<unknown> | undefined;
   home.handle(protocol, () => ({
-    ...joining,
+    ...roleOptions,
     onRun: (joined) => {
       run = joined;
       lobby.changes.notify();
@@ -158,7 +163,7 @@ async function startOrJoin(
   );
   const cast = await lobby.until(() => castOf(protocol, lobby.entries, seat));
   requireParams(protocol, cast.params);
-  if (cast.starter === seat.card) return home.start(protocol, { ...joining, ...cast });
+  if (cast.starter === seat.card) return home.start(protocol, { ...roleOptions, ...cast });
   return lobby.until(() => {
     if (run !== undefined || !lobby.entries.includes(cast.starter)) return run;
     throw invalid("the first terminal left without starting the session", "See the error there");

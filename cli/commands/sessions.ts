@@ -23,7 +23,10 @@ interface SessionsFlags extends Filter, PageFlags {
   readonly keyFile?: string;
 }
 
-/** Adds `aura sessions`, which exits with 1 if some stored sessions cannot be read. */
+/**
+ * Adds `aura sessions`. It exits with 1 if a listing meets sessions that cannot be read, or if
+ * `--keys` finds that a session's secret key is missing.
+ */
 export const addSessions: AddCommand = (program, host, exit) => {
   program
     .command("sessions")
@@ -71,7 +74,7 @@ export const addSessions: AddCommand = (program, host, exit) => {
         if ((flags.out ?? flags.source) !== undefined)
           throw invalid("--out and --source need a session", "Pass its id after the store");
         return exit(
-          print(await readStore(store, keys, (all) => listingOf(all, flags)), flags, host),
+          printListing(await readStore(store, keys, (all) => listingOf(all, flags)), flags, host),
         );
       }
       const session = await readStore(store, keys, (all) => findSession(all, id, flags.protocol));
@@ -80,7 +83,8 @@ export const addSessions: AddCommand = (program, host, exit) => {
     });
 };
 
-function print(listing: Listing, { json }: SessionsFlags, host: CommandHost): 0 | 1 {
+/** Prints the listing, and returns the exit code: 1 if some sessions could not be read. */
+function printListing(listing: Listing, { json }: SessionsFlags, host: CommandHost): 0 | 1 {
   const { sessions, unreadable } = listing;
   if (json === true) host.out(jsonOf(listing));
   else if (sessions.length > 0 || unreadable.length === 0)

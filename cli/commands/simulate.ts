@@ -1,6 +1,7 @@
 /**
  * `aura simulate`: runs a protocol in many scenarios with injected faults, and reports the
- * properties that are violated.
+ * properties that are violated. A *scenario* fixes one run's devices, faults and schedule. A
+ * *trial* is the optional fixture that supplies params and inputs.
  */
 import { extname, resolve } from "node:path";
 import { InvalidArgumentError, Option } from "commander";
@@ -19,7 +20,7 @@ import { mayNeedTrial } from "../loading/needs-trial.ts";
 import { withProgress } from "../terminal/progress.ts";
 import type { ProgressLine } from "../terminal/progress.ts";
 import {
-  expectSteps,
+  requireKnownSteps,
   readScenario,
   decodeScenario,
   encodeScenario,
@@ -65,11 +66,11 @@ export const addSimulate: AddCommand = (program, host, exit) => {
     .addOption(jobsOption())
     .option("--json", "print one JSON object")
     .action(async (protocol: string, options: SimulateOptions) => {
-      const setup = setupOf(protocol, options, host.cwd);
+      const setup = seriesSetupFromFlags(protocol, options, host.cwd);
       const batch = await batchOf(setup);
       const { trial, runOne } = batch;
       if (setup.file !== undefined && setup.replay === undefined)
-        expectSteps(setup.file, trial, protocol);
+        requireKnownSteps(setup.file, trial, protocol);
       // Only random scenarios are shrunk. A scenario file or replay code is reported as given.
       const isRandom = setup.file === undefined && setup.replay === undefined;
       const { series, findings } = await withProgress(host.status, async (progress) => {
@@ -88,9 +89,9 @@ export const addSimulate: AddCommand = (program, host, exit) => {
       const source = choreographyFile(resolve(host.cwd, place));
       // `aura explore` has no `--server` flag and would show a different run, so it is suggested
       // only without that flag.
-      const isShown = source !== undefined && options.server === undefined;
+      const canExplore = source !== undefined && options.server === undefined;
       const exploreLines = ({ scenario }: Report): readonly string[] =>
-        isShown
+        canExplore
           ? [`Explore: aura explore ${place}${flags} --replay ${encodeScenario(scenario)}`]
           : [];
       const lines =
@@ -101,22 +102,27 @@ export const addSimulate: AddCommand = (program, host, exit) => {
               ...findings.flatMap((each) => findingLines(each, exploreLines, replayCommand)),
             ];
       for (const line of lines) host.out(line);
-      const isBare = trial.begin === undefined;
-      const hasFailed = isBare && options.json !== true && series.broken.some(isOfReasons);
-      if (hasFailed && mayNeedTrial(trial, source)) host.out(WRITE_TRIAL_ADVICE);
+      const lacksFixture = trial.begin === undefined;
+      const mayLackInputs =
+        lacksFixture && options.json !== true && series.broken.some(violatesReasons);
+      if (mayLackInputs && mayNeedTrial(trial, source)) host.out(WRITE_TRIAL_ADVICE);
       if (series.broken.length > 0) exit(1);
     });
 };
 
 /**
- * Returns true for the property `reasons`, whose violation may only mean that the protocol needs a
- * trial (a fixture with params and inputs).
+ * Returns true if the violated property is `reasons`: an honest role aborted because its own code
+ * failed or its inputs were invalid. That may only mean that no trial supplies params and inputs.
  */
-const isOfReasons = ({ property }: BrokenRuns): boolean => property === "reasons";
+const violatesReasons = ({ property }: BrokenRuns): boolean => property === "reasons";
 const WRITE_TRIAL_ADVICE =
   "There is no trial, so the actions had neither params nor inputs. Write a trial.ts that gives them: docs/guides/testing.md";
 
-function setupOf(protocol: string, options: SimulateOptions, cwd: string): SeriesSetup {
+function seriesSetupFromFlags(
+  protocol: string,
+  options: SimulateOptions,
+  cwd: string,
+): SeriesSetup {
   const { runs, seed, replay, check = false, actions, params, server, ...limits } = options;
   const file =
     extname(protocol).toLowerCase() === ".toml" ? readScenario(protocol, cwd) : undefined;
@@ -132,6 +138,7 @@ function setupOf(protocol: string, options: SimulateOptions, cwd: string): Serie
   };
 }
 
+/** A violated property, with the smallest run found that violates it. */
 interface Finding extends BrokenRuns {
   readonly smallest: Report;
 }
@@ -159,9 +166,10 @@ async function shrinkFindings(
 }
 
 /**
- * Formats the number of runs and the counts of how the roles ended.
- * @param isWide true if the runs are random, which makes it meaningful to list endings that were
- * never reached
+ * Formats the number of runs and the counts of how the roles ended. `hasty` counts the timeouts in
+ * runs without any fault.
+ * @param isRandomSeries true if the runs are random, which makes it meaningful to list endings that
+ * were never reached
  */
 function summary(
   protocol: string,
@@ -226,9 +234,9 @@ function asJson(
 function parseFaultKinds(text: string): readonly FaultKind[] {
   const { faultKinds } = simulator;
   const names = text === "none" ? [] : text.split(",").map((name) => name.trim());
-  const strange = names.find((name) => !faultKinds.some((kind) => kind === name));
-  if (strange === undefined) return faultKinds.filter((kind) => names.includes(kind));
+  const unknownName = names.find((name) => !faultKinds.some((kind) => kind === name));
+  if (unknownName === undefined) return faultKinds.filter((kind) => names.includes(kind));
   throw new InvalidArgumentError(
-    `Unknown fault '${strange}'. Choose from ${faultKinds.join(", ")}, or pass none.`,
+    `Unknown fault '${unknownName}'. Choose from ${faultKinds.join(", ")}, or pass none.`,
   );
 }

@@ -37,6 +37,10 @@ interface VerifyCommandOptions {
   readonly json?: boolean;
 }
 
+/**
+ * The bounds of one model-checking problem, such as family sizes and loop iterations. Each model is
+ * checked once per number of crashes.
+ */
 type Model = Omit<VerifyOptions, "faults">;
 
 /** The result of checking one choreography in one model. */
@@ -47,6 +51,10 @@ interface CheckedModel extends Verification {
   readonly timeouts: Timeouts;
 }
 
+/**
+ * Adds `aura verify`. It exits with 1 if a property is violated, with 2 if the file does not
+ * compile, and with 3 if the search stopped at `--limit`.
+ */
 export const addVerify: AddCommand = (program, host, exit) => {
   program
     .command("verify")
@@ -58,7 +66,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
     .option(
       "--param <name=number>",
       "set a numeric parameter; quorums default to a majority",
-      param,
+      parseParam,
       {},
     )
     .option(
@@ -86,11 +94,11 @@ export const addVerify: AddCommand = (program, host, exit) => {
       );
       const [first] = protocols;
       if (first === undefined) throw noChoreography(file);
-      const modelsFor = (one: SymbolicProtocol) => modelsOf(one, symbolic, options);
+      const modelsFor = (one: SymbolicProtocol) => modelsByFamilySize(one, symbolic, options);
       if (options.promela !== undefined) {
         const target = options.promela;
-        const text = modelsFor(first).map((world) =>
-          promelaOf(new ModelSetting(first.scripts, world), options.faults[0] ?? 0),
+        const text = modelsFor(first).map((model) =>
+          promelaOf(new ModelSetting(first.scripts, model), options.faults[0] ?? 0),
         );
         writeOutput(target, text[0] ?? "", {
           cwd: host.cwd,
@@ -100,8 +108,8 @@ export const addVerify: AddCommand = (program, host, exit) => {
         host.out(`written ${target}`);
         return;
       }
-      const models = servedAmong(protocols, options).flatMap((one) =>
-        modelsFor(one).map((world) => ({ one, world })),
+      const models = withServerRoles(protocols, options).flatMap((one) =>
+        modelsFor(one).map((model) => ({ one, world: model })),
       );
       const results = await withProgress(host.status, (progress) =>
         checkAll(models, options.faults, progress),
@@ -129,7 +137,7 @@ function timeoutsOption(): Option {
  * Selects the choreographies that have the roles named by `--server`. If none has, returns them
  * all, so that the checker reports the error.
  */
-function servedAmong(
+function withServerRoles(
   protocols: readonly SymbolicProtocol[],
   { server = [] }: VerifyCommandOptions,
 ): readonly SymbolicProtocol[] {
@@ -140,10 +148,10 @@ function servedAmong(
 }
 
 /**
- * Returns one model per requested family size. A choreography without families needs only one
- * model.
+ * Returns one model per requested size of a family (a role with several players). A choreography
+ * without families needs only one model.
  */
-function modelsOf(
+function modelsByFamilySize(
   { families }: SymbolicProtocol,
   { meaning }: SymbolicScripts,
   options: VerifyCommandOptions,
@@ -168,7 +176,7 @@ function checkAll(
 ): readonly CheckedModel[] {
   const results: CheckedModel[] = [];
   const total = models.length * crashes.length;
-  for (const { one, world } of models) {
+  for (const { one, world: model } of models) {
     let states = 0;
     const onState = (): void => {
       states += 1;
@@ -176,8 +184,8 @@ function checkAll(
         `Model ${results.length + 1} of ${total} (${one.name}): ${states} states explored`,
       );
     };
-    const { devices, timeouts } = world;
-    const verify = verifierOf(one.scripts, { ...world, onState });
+    const { devices, timeouts } = model;
+    const verify = verifierOf(one.scripts, { ...model, onState });
     for (const faults of crashes) {
       results.push({ protocol: one.name, devices, faults, timeouts, ...verify(faults) });
       states = 0;
@@ -186,6 +194,10 @@ function checkAll(
   return results;
 }
 
+/**
+ * Explains that a search stopped at the state limit. If only the check of compensation (`undo`)
+ * stopped, it adds that the other properties hold.
+ */
 function limitError(results: readonly CheckedModel[], limit: number): string {
   return results.every(({ isExhaustive, unfinished }) => isExhaustive || unfinished !== undefined)
     ? `Not verified: the check of compensation stopped at ${limit} states. The other properties hold. Raise --limit, or test undo with aura simulate.`
@@ -253,7 +265,7 @@ function parseCount(text: string): number {
   );
 }
 
-function param(text: string, before: Readonly<Record<string, number>>) {
+function parseParam(text: string, before: Readonly<Record<string, number>>) {
   const [name = "", value = ""] = text.split("=");
   return { ...before, [name]: parseCount(value) };
 }

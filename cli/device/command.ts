@@ -13,6 +13,7 @@ export interface AskOptions extends Asking {
   readonly isRepeated?: boolean;
 }
 
+/** Puts a yes/no question to the user, and resolves with true for yes. */
 export type Ask = (question: string, options: AskOptions) => Promise<boolean>;
 
 export interface CommandContext {
@@ -47,6 +48,7 @@ interface Command {
 
 export type Commands = Readonly<Record<string, Command>>;
 
+/** Throws unless the account has the threshold key named `keyset`, such as `dkd` or `sig`. */
 export function requireKey({ constitution }: Home, keyset: string): void {
   if (constitution.keys.some((key) => key.keyset === keyset)) return;
   throw new ProtocolError({
@@ -67,7 +69,7 @@ export function parseDuration(name: string, word: string): Duration {
   });
 }
 
-export function toText(bytes: Uint8Array): string {
+export function toBase64Url(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("base64url");
 }
 
@@ -75,6 +77,6 @@ export function toText(bytes: Uint8Array): string {
  * Decodes a pasted base64url code, ignoring the label that it was printed with and any quotes or
  * spaces.
  */
-export function fromText(text: string): Uint8Array {
+export function fromPastedCode(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(text.replaceAll(/^.*:(?=.*\w)|[^\w-]/g, ""), "base64url"));
 }

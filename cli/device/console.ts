@@ -11,7 +11,7 @@ import { lockCommands, ticketCommands } from "./coordination.ts";
 import type { Keyboard } from "../terminal/keyboard.ts";
 import { keyCommands, linkCommands, sharingCommands } from "./keys.ts";
 import { memberCommands, recoveryCommands } from "./members.ts";
-import { askedPolicy } from "./policy.ts";
+import { interactivePolicy } from "./policy.ts";
 import { overrideCommands } from "./override.ts";
 import { Questions } from "./questions.ts";
 import { declinedLine, isSponsoring, removedLine } from "./recovery.ts";
@@ -28,7 +28,7 @@ export interface ConsoleOptions extends Omit<OpenHomeOptions, "policy" | "onErro
   readonly cooldown?: number | undefined;
 }
 
-const GROUPS = [
+const COMMAND_GROUPS = [
   statusCommands,
   memberCommands,
   recoveryCommands,
@@ -45,10 +45,13 @@ export class DeviceConsole {
   readonly #context: CommandContext;
   readonly #questions: Questions;
   readonly #commands: Commands;
-  readonly #running = new Set<AbortController>();
-  #isWatching = false;
-  /** True if the device is closing while it leads a recovery, which continues when it reopens. */
-  #closesAsSponsor = false;
+  readonly #pendingCommands = new Set<AbortController>();
+  #printsSteps = false;
+  /**
+   * True if the device is closing during a recovery that it started as a guardian. The recovery
+   * continues when it reopens, so the error of the pending `recover` command is not printed.
+   */
+  #closesDuringOwnRecovery = false;
 
   private constructor(
     host: CommandHost,
@@ -67,7 +70,7 @@ export class DeviceConsole {
     this.#context = context;
     this.#questions = questions;
     this.#commands = {
-      ...Object.fromEntries(GROUPS.flatMap((group) => Object.entries(group(context)))),
+      ...Object.fromEntries(COMMAND_GROUPS.flatMap((group) => Object.entries(group(context)))),
       sessions: {
         usage: "",
         summary: "list this device's running sessions",
@@ -92,33 +95,40 @@ export class DeviceConsole {
     });
   }
 
+  /**
+   * Opens the device with a policy that asks the user about each request. A `cooldown` option is
+   * also saved for later starts.
+   */
   static async open(
-    { agrees, cooldown: given, ...options }: ConsoleOptions,
+    { agrees, cooldown: cooldownFlag, ...options }: ConsoleOptions,
     host: CommandHost,
   ): Promise<DeviceConsole> {
-    const chosen = given ?? (await savedCooldown(options));
-    const cooldown = chosen ?? DEFAULT_COOLDOWN;
+    const configuredCooldown = cooldownFlag ?? (await savedCooldown(options));
+    const cooldown = configuredCooldown ?? DEFAULT_COOLDOWN;
     const questions = new Questions((line) => host.out(escaped(line)), options.time);
     const ask: Ask = async (...question) => agrees || questions.ask(...question);
     let opened: DeviceConsole | undefined = undefined;
-    const policy = askedPolicy({
+    const policy = interactivePolicy({
       ask,
       cooldown,
       own: () => (opened === undefined ? "" : opened.#context.home.id),
       onDeclined: (request) => {
-        if (opened !== undefined) void opened.#declined(request);
+        if (opened !== undefined) void opened.#printDeclined(request);
       },
     });
     const observe: Observer = (notice) => {
       options.observe?.(notice);
-      if (opened !== undefined && opened.#isWatching)
+      if (opened !== undefined && opened.#printsSteps)
         host.out(sessionLine(notice.session, notice.protocol, notice));
     };
     const onError = (error: unknown): void => host.error(messageOf(error));
     const home = await Home.open({ ...options, policy, observe, onError });
-    if (given !== undefined) await saveCooldown(options, given).catch(onError);
+    if (cooldownFlag !== undefined) await saveCooldown(options, cooldownFlag).catch(onError);
     host.out(`${home.id} is running. Type help to list the commands.`);
-    if (chosen === undefined && home.constitution.members.some(({ kind }) => kind === "guardian"))
+    if (
+      configuredCooldown === undefined &&
+      home.constitution.members.some(({ kind }) => kind === "guardian")
+    )
       host.out(
         `The recovery cooldown is ${DEFAULT_COOLDOWN}s. For a longer one, reopen with --cooldown, which is saved.`,
       );
@@ -147,8 +157,8 @@ export class DeviceConsole {
     const { home, print } = this.#context;
     const status = await this.#status();
     this.#questions.close();
-    this.#closesAsSponsor = isSponsoring(home.id, status);
-    if (this.#closesAsSponsor) print("The recovery continues when you reopen.");
+    this.#closesDuringOwnRecovery = isSponsoring(home.id, status);
+    if (this.#closesDuringOwnRecovery) print("The recovery continues when you reopen.");
     await home.close();
   }
 
@@ -161,7 +171,7 @@ export class DeviceConsole {
     return home.status().catch(home.snapshot);
   }
 
-  async #declined(request: RecoveryRequest): Promise<void> {
+  async #printDeclined(request: RecoveryRequest): Promise<void> {
     const { home, print } = this.#context;
     print(declinedLine(home.id, request, await this.#status()));
   }
@@ -170,10 +180,10 @@ export class DeviceConsole {
    * Prints a console-specific message for an error caused by closing or removing the device, where
    * the library's advice would mislead. Rethrows other errors.
    */
-  async #explain(command: string, error: unknown): Promise<void> {
+  async #explainError(command: string, error: unknown): Promise<void> {
     const { home, warn } = this.#context;
     if (!(error instanceof ProtocolError) || error.code === "InvalidInput") throw error;
-    if (command === "recover" && this.#closesAsSponsor) return;
+    if (command === "recover" && this.#closesDuringOwnRecovery) return;
     if (error.reason === "Paused")
       return warn(
         `The device closed during ${command}. Reopen it, and type status to see what is pending.`,
@@ -199,10 +209,10 @@ export class DeviceConsole {
     const cancel = new AbortController();
     const running = command.run({ words, text, signal: cancel.signal });
     if (running === undefined) return;
-    this.#running.add(cancel);
+    this.#pendingCommands.add(cancel);
     await running
-      .finally(() => this.#running.delete(cancel))
-      .catch((error: unknown) => this.#explain(own, error));
+      .finally(() => this.#pendingCommands.delete(cancel))
+      .catch((error: unknown) => this.#explainError(own, error));
   }
 
   async #passphrase(keyboard: Keyboard, words: readonly string[]): Promise<void> {
@@ -242,16 +252,16 @@ export class DeviceConsole {
   }
 
   #watch(): void {
-    this.#isWatching = !this.#isWatching;
-    this.#host.out(this.#isWatching ? "Watching. Type watch again to stop." : "Not watching.");
+    this.#printsSteps = !this.#printsSteps;
+    this.#host.out(this.#printsSteps ? "Watching. Type watch again to stop." : "Not watching.");
   }
 
   #cancel(id: string | undefined): void {
     const { home, print } = this.#context;
     const reason = `cancelled by the user of ${home.id}`;
     if (id === undefined) {
-      for (const command of this.#running) command.abort(reason);
-      return print(this.#running.size === 0 ? "No command is pending." : "Cancelled.");
+      for (const command of this.#pendingCommands) command.abort(reason);
+      return print(this.#pendingCommands.size === 0 ? "No command is pending." : "Cancelled.");
     }
     const runs = home.account.agent.playing.filter(({ session }) => session.id.startsWith(id));
     for (const run of runs) run.cancel(reason);
@@ -259,6 +269,10 @@ export class DeviceConsole {
   }
 }
 
+/**
+ * Checks that every `<required>` argument is present, and that a threshold or size is a positive
+ * integer. Extra words are allowed.
+ */
 function fitsUsage(words: readonly string[], usage: string): boolean {
   return usage.split(" ").every((name, index) => {
     const word = words[index];

@@ -1,6 +1,9 @@
-/** Commands for locks, counters and presence tickets. */
+/**
+ * The `aura device` commands for locks and counters that an account's devices share, and for
+ * presence tickets, which are expiring credentials for one device.
+ */
 import type { OwnLock } from "../../hosts/device/index.ts";
-import { parseDuration, fromText, toText } from "./command.ts";
+import { parseDuration, fromPastedCode, toBase64Url } from "./command.ts";
 import type { CommandContext, Commands } from "./command.ts";
 
 export function lockCommands({ home, print }: CommandContext): Commands {
@@ -56,14 +59,14 @@ export function ticketCommands({ home, print }: CommandContext): Commands {
       summary: "issue a presence ticket for this device, for a lifetime such as 10m (default: 1h)",
       run: async ({ words: [lifetime = "1h"] }) => {
         const ticket = await home.issueTicket({ lifetime: parseDuration("lifetime", lifetime) });
-        print(`Ticket: ${toText(ticket)}`);
+        print(`Ticket: ${toBase64Url(ticket)}`);
       },
     },
     "check-ticket": {
       usage: "<ticket>",
       summary: "verify a presence ticket",
       run: async ({ text, signal }) => {
-        const { device, expires } = await home.checkTicket(fromText(text), { signal });
+        const { device, expires } = await home.checkTicket(fromPastedCode(text), { signal });
         print(`The ticket of ${device} is valid until ${expires}.`);
       },
     },

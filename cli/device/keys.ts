@@ -1,10 +1,18 @@
-/** Commands that manage and use the account's keys. */
+/**
+ * The `aura device` commands that manage and use the account's threshold keys. Each key has a name
+ * (its *keyset*): `dkd` derives application keys, `sig` signs, and `link` computes secrets shared
+ * with other accounts.
+ */
 import { toHex } from "../../runtime/index.ts";
-import { parseDuration, fromText, requireKey, toText } from "./command.ts";
+import { parseDuration, fromPastedCode, requireKey, toBase64Url } from "./command.ts";
 import type { CommandContext, Commands } from "./command.ts";
 
+/**
+ * Returns the commands that decide who holds shares of a key: the account's devices, or its
+ * guardians (friends who can recover it).
+ */
 export function sharingCommands({ home, print }: CommandContext): Commands {
-  const ids = (kind: string): readonly string[] =>
+  const memberIds = (kind: string): readonly string[] =>
     home.constitution.members.filter((member) => member.kind === kind).map(({ id }) => id);
   const keysets = (): readonly string[] => home.constitution.keys.map(({ keyset }) => keyset);
   return {
@@ -13,7 +21,7 @@ export function sharingCommands({ home, print }: CommandContext): Commands {
       usage: "<threshold> [key]",
       summary: "generate or reshare a key among all devices: dkd (default) derives, sig signs",
       run: async ({ words: [threshold, keyset = "dkd"], signal }) => {
-        const sharing = { members: ids("device"), threshold: Number(threshold), signal };
+        const sharing = { members: memberIds("device"), threshold: Number(threshold), signal };
         await (keysets().includes(keyset)
           ? home.reshare(keyset, sharing)
           : home.makeKey(keyset, sharing));
@@ -36,7 +44,7 @@ export function sharingCommands({ home, print }: CommandContext): Commands {
       usage: "<threshold>",
       summary: "let this many guardians recover the account and all its keys",
       run: async ({ words, signal }) => {
-        const members = ids("guardian");
+        const members = memberIds("guardian");
         const threshold = Number(words[0]);
         if (members.length < threshold)
           return print(
@@ -85,7 +93,7 @@ export function keyCommands({ home, print, warn }: CommandContext): Commands {
       summary: "encrypt text for all devices of the account",
       run: async ({ text, signal }) =>
         print(
-          `Ciphertext: ${toText(await home.encrypt(new TextEncoder().encode(text), { signal }))}`,
+          `Ciphertext: ${toBase64Url(await home.encrypt(new TextEncoder().encode(text), { signal }))}`,
         ),
     },
     decrypt: {
@@ -93,12 +101,16 @@ export function keyCommands({ home, print, warn }: CommandContext): Commands {
       summary: "decrypt the output of encrypt",
       run: async ({ text, signal }) =>
         print(
-          `Plaintext: ${new TextDecoder().decode(await home.decrypt(fromText(text), { signal }))}`,
+          `Plaintext: ${new TextDecoder().decode(await home.decrypt(fromPastedCode(text), { signal }))}`,
         ),
     },
   };
 }
 
+/**
+ * Returns the commands by which two accounts exchange offers and compute a shared secret. This
+ * side's latest offer is kept only in memory.
+ */
 export function linkCommands({ home, print }: CommandContext): Commands {
   let own: Uint8Array | undefined;
   return {
@@ -113,7 +125,7 @@ export function linkCommands({ home, print }: CommandContext): Commands {
         const { offer, publicKey } = await home.offerLink({ until, signal });
         own = offer;
         print(
-          `On the other account, type offer and then: link ${toText(publicKey)} ${toText(offer)}`,
+          `On the other account, type offer and then: link ${toBase64Url(publicKey)} ${toBase64Url(offer)}`,
         );
       },
     },
@@ -124,7 +136,7 @@ export function linkCommands({ home, print }: CommandContext): Commands {
         if (own === undefined)
           return print("Type offer first, and send its output to the other account.");
         const link = await home.link(
-          { own, publicKey: fromText(key), offer: fromText(offer.join("")) },
+          { own, publicKey: fromPastedCode(key), offer: fromPastedCode(offer.join("")) },
           { signal },
         );
         print(

@@ -1,10 +1,14 @@
-/** Commands for membership and recovery. */
+/**
+ * The `aura device` commands for membership and recovery. In a recovery, guardians (friends'
+ * devices that hold recovery shares) give the account to a new device, after a cooldown in which
+ * the owner can veto.
+ */
 import type { DeviceInvitation } from "../../hosts/device/index.ts";
 import type { CommandContext, Commands } from "./command.ts";
 import { parseDuration } from "./command.ts";
 import { durationInWords } from "./recovery.ts";
 
-const LIFETIME = "3d";
+const INVITATION_LIFETIME = "3d";
 
 export function memberCommands({ home, print }: CommandContext): Commands {
   return {
@@ -13,7 +17,7 @@ export function memberCommands({ home, print }: CommandContext): Commands {
       summary:
         "invite a device, or a friend's device as a recovery guardian; the code lasts for a lifetime such as 1h (default: 3d)",
       run: async ({ words, signal }) => {
-        const lifetime = words.find((word) => /^-?\d/.test(word)) ?? LIFETIME;
+        const lifetime = words.find((word) => /^-?\d/.test(word)) ?? INVITATION_LIFETIME;
         const kind = words.find((word) => word !== lifetime) ?? "device";
         // Refuse unknown words: a misspelt "guardian" must not invite a friend as a voting device.
         if (kind !== "device" && kind !== "guardian")
@@ -73,10 +77,10 @@ export function recoveryCommands({ home, print, cooldown }: CommandContext): Com
         )
           return print(`Type it on a guardian's device: ${home.id} is not a guardian.`);
         const recovery = await home.recover(words.length === 0 ? undefined : words, {
-          lifetime: LIFETIME,
+          lifetime: INVITATION_LIFETIME,
           signal,
         });
-        showCode(print, recovery, LIFETIME);
+        showCode(print, recovery, INVITATION_LIFETIME);
         print(
           `The cooldown is ${durationInWords(cooldown)}, or three times that after a veto. Guardians with a longer --cooldown will refuse.`,
         );

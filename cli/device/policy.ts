@@ -4,23 +4,25 @@ import { accepted, rejected } from "../../dsl/index.ts";
 import type { Asking, RecoveryRequest } from "../../protocols/index.ts";
 import { keyFingerprint } from "../../runtime/index.ts";
 import type { Proposal } from "../../runtime/index.ts";
-import { toText } from "./command.ts";
+import { toBase64Url } from "./command.ts";
 import type { Ask } from "./command.ts";
 import { recoveryQuestion } from "./recovery.ts";
-import { anyOf } from "./status.ts";
+import { thresholdText } from "./status.ts";
 
 interface PolicyOptions {
   readonly ask: Ask;
   /**
-   * Returns this device's id, once it is open. Requests that this device started itself need no
-   * approval.
+   * Returns this device's id, or "" until it is open. A link or reshare that this device started
+   * itself needs no approval.
    */
   readonly own: () => string;
+  /** The number of epochs during which a recovery can be vetoed. */
   readonly cooldown: number;
+  /** Called when the user answers no to a recovery, but not when the question is withdrawn. */
   readonly onDeclined: (request: RecoveryRequest) => void;
 }
 
-export function askedPolicy({ ask, own, cooldown, onDeclined }: PolicyOptions): Policy {
+export function interactivePolicy({ ask, own, cooldown, onDeclined }: PolicyOptions): Policy {
   const verdict = async (question: string, asking: Asking) =>
     (await ask(question, asking)) ? accepted : rejected("Refused", "its user refused");
   return {
@@ -35,7 +37,7 @@ export function askedPolicy({ ask, own, cooldown, onDeclined }: PolicyOptions): 
       coordinator === own()
         ? accepted
         : verdict(
-            `${coordinator} wants to link with account ${peer}, whose key is ${toText(groupKey)}.`,
+            `${coordinator} wants to link with account ${peer}, whose key is ${toBase64Url(groupKey)}.`,
             asking,
           ),
     recovery: {
@@ -67,9 +69,9 @@ function keyChangeQuestion({ operation, proposer, keys, remove }: KeyChange): st
       operation === "replace"
         ? `a new ${keyset} key, so that keys derived from the old one are lost`
         : `the ${keyset} key`;
-    const now = before === undefined ? "" : ` (now ${anyOf(before)})`;
-    const entrusted = guardians === undefined ? "" : `, recoverable by ${anyOf(guardians)}`;
-    return `${anyOf(after)} to ${operation === "entrust" ? "be able to recover" : "use"} ${key}${now}${entrusted}`;
+    const now = before === undefined ? "" : ` (now ${thresholdText(before)})`;
+    const entrusted = guardians === undefined ? "" : `, recoverable by ${thresholdText(guardians)}`;
+    return `${thresholdText(after)} to ${operation === "entrust" ? "be able to recover" : "use"} ${key}${now}${entrusted}`;
   });
   return `${proposer} wants ${[...remove.map((id) => `to remove ${id}`), ...changes].join("; and ")}.`;
 }

@@ -7,6 +7,7 @@ import type { AskOptions } from "./command.ts";
 
 interface Question {
   readonly text: string;
+  /** True if the question is asked again after the device reopens, as one about a recovery is. */
   readonly isRepeated: boolean;
   readonly answer: (isYes: boolean) => void;
 }
@@ -20,8 +21,8 @@ const TYPING_GRACE = 5;
 export class Questions {
   readonly #say: (line: string) => void;
   readonly #time: TimeSource;
-  readonly #open: Question[] = [];
-  #doubtfulUntil = -Infinity;
+  readonly #queue: Question[] = [];
+  #ignoresYesUntil = -Infinity;
   #isClosing = false;
 
   constructor(say: (line: string) => void, time: TimeSource) {
@@ -38,16 +39,21 @@ export class Questions {
     return new Promise((answer) => {
       const question = { text, isRepeated, answer };
       signal.addEventListener("abort", () => this.#withdraw(question), { once: true });
-      if (this.#open.push(question) === 1) this.#show();
+      if (this.#queue.push(question) === 1) this.#show();
     });
   }
 
+  /**
+   * Applies the user's answer to the question on screen. A "yes" within `TYPING_GRACE` of a
+   * withdrawal is ignored once, and the question is shown again.
+   */
   answer(isYes: boolean): void {
-    const isDoubtful = isYes && this.#time.epoch() < this.#doubtfulUntil;
-    this.#doubtfulUntil = -Infinity;
-    if (this.#open.length === 0) this.#say("No question is pending.");
-    else if (isDoubtful) this.#say("The question has just changed. Read it, and answer again.");
-    else this.#open.shift()?.answer(isYes);
+    const mayBeForWithdrawn = isYes && this.#time.epoch() < this.#ignoresYesUntil;
+    this.#ignoresYesUntil = -Infinity;
+    if (this.#queue.length === 0) this.#say("No question is pending.");
+    else if (mayBeForWithdrawn)
+      this.#say("The question has just changed. Read it, and answer again.");
+    else this.#queue.shift()?.answer(isYes);
     this.#show();
   }
 
@@ -57,24 +63,24 @@ export class Questions {
    */
   close(): void {
     this.#isClosing = true;
-    if (this.#open[0]?.isRepeated === false) this.#say("That question was left unanswered.");
-    if (this.#open.some(({ isRepeated }) => isRepeated))
+    if (this.#queue[0]?.isRepeated === false) this.#say("That question was left unanswered.");
+    if (this.#queue.some(({ isRepeated }) => isRepeated))
       this.#say("You will be asked again when you reopen, unless the recovery has ended by then.");
   }
 
   #withdraw(question: Question): void {
-    const at = this.#open.indexOf(question);
+    const at = this.#queue.indexOf(question);
     if (at < 0) return;
-    this.#open.splice(at, 1);
+    this.#queue.splice(at, 1);
     question.answer(false);
     if (at > 0 || this.#isClosing) return;
-    this.#doubtfulUntil = this.#time.epoch() + TYPING_GRACE;
+    this.#ignoresYesUntil = this.#time.epoch() + TYPING_GRACE;
     this.#say("That question no longer needs an answer.");
     this.#show();
   }
 
   #show(): void {
-    const [first] = this.#open;
+    const [first] = this.#queue;
     if (first !== undefined && !this.#isClosing) this.#say(`${first.text} Type yes or no.`);
   }
 }

@@ -17,6 +17,10 @@ export function durationInWords(seconds: number): string {
   );
 }
 
+/**
+ * Words the request to approve a recovery. Guardians and new devices get a `code` to compare. The
+ * owner's existing devices get none, and their "no" is a veto.
+ */
 export function recoveryQuestion({
   sponsor,
   add,
@@ -33,7 +37,7 @@ export function recoveryQuestion({
 
 /** Describes the effect of declining a recovery, which depends on this device's part in it. */
 export function declinedLine(
-  own: string,
+  ownId: string,
   { sponsor, add, code }: RecoveryRequest,
   { recoveries }: HomeStatus,
 ): string {
@@ -44,27 +48,28 @@ export function declinedLine(
     return "You have declined, but the guardians have already committed this recovery. Contact them if it is wrong.";
   if (code === undefined)
     return "This device vetoes the recovery. Keep it open until status shows that the recovery has failed: after an earlier veto, that takes a quorum of your devices.";
-  if (add.includes(own))
+  if (add.includes(ownId))
     return `This device has declined the account. For another attempt, ${sponsor} must type recover again.`;
-  if (sponsor === own)
+  if (sponsor === ownId)
     return "You have declined this guardian's part. Type cancel-recovery to end the recovery for all, or recover to start again.";
-  return `You have declined only this guardian's part: the others may still complete the recovery. For ${own} to take part, ${sponsor} must type recover again.`;
+  return `You have declined only this guardian's part: the others may still complete the recovery. For ${ownId} to take part, ${sponsor} must type recover again.`;
 }
 
 /**
- * Returns a notice if a recovery has removed this device. The status must be searched for that,
- * because a removed device never adopts the recovery and its own ledger still lists it as a member.
+ * Returns a notice if a committed recovery has removed this device. The member list cannot show
+ * that: a removed device never adopts the new membership, so its own ledger still lists it.
  */
-export function removedLine(own: string, { recoveries }: HomeStatus): string | undefined {
+export function removedLine(ownId: string, { recoveries }: HomeStatus): string | undefined {
   const recovery = recoveries.find(
-    ({ state, remove }) => state === "committed" && remove.includes(own),
+    ({ state, remove }) => state === "committed" && remove.includes(ownId),
   );
   if (recovery === undefined) return undefined;
   return `This device was removed from the account by a recovery to ${recovery.add.join(", ")}. If you asked for that, join again from a new folder under a new name. If not, contact the guardians.`;
 }
 
-export function isSponsoring(own: string, { recoveries }: HomeStatus): boolean {
+/** Returns true if this device started a recovery that is still in progress. */
+export function isSponsoring(ownId: string, { recoveries }: HomeStatus): boolean {
   return recoveries.some(
-    ({ sponsor, state }) => sponsor === own && (state === "open" || state === "committed"),
+    ({ sponsor, state }) => sponsor === ownId && (state === "open" || state === "committed"),
   );
 }

@@ -33,10 +33,14 @@ export function statusCommands({ home, print }: CommandContext): Commands {
   };
 }
 
-export function anyOf({ threshold, members }: Sharing): string {
+export function thresholdText({ threshold, members }: Sharing): string {
   return `any ${threshold} of ${members.join(", ") || "nobody"}`;
 }
 
+/**
+ * Describes a device that is reported lost, and whether the two remaining devices have confirmed
+ * its removal.
+ */
 export function lossLine({ lost, survivors, confirmed }: HomeStatus["losses"][number]): string {
   const both = survivors.join(" and ");
   return confirmed
@@ -49,6 +53,10 @@ function withoutEpochs(text: string): string {
   return text.replaceAll(/\b(\d+) epochs\b/g, (_, count: string) => durationInWords(Number(count)));
 }
 
+/**
+ * Explains why a threshold key cannot be used: it is still being reshared or restored, or too few
+ * shares are left.
+ */
 function whyUnusable(keyset: string, { pending }: HomeStatus): string {
   const work = pending.filter(
     ({ kind, subject }) => subject === keyset && (kind === "reshare" || kind === "restore"),
@@ -72,8 +80,10 @@ function statusLines(status: HomeStatus): readonly string[] {
     ),
     ...status.keys.map((key) =>
       [
-        `Key ${key.keyset}: ${anyOf(key)}`,
-        key.guardians === undefined ? "not entrusted" : `guardians: ${anyOf(key.guardians)}`,
+        `Key ${key.keyset}: ${thresholdText(key)}`,
+        key.guardians === undefined
+          ? "not entrusted"
+          : `guardians: ${thresholdText(key.guardians)}`,
         ...(key.hasShare ? [] : ["no share on this device"]),
         ...(key.loweredFrom === undefined ? [] : [`threshold lowered from ${key.loweredFrom}`]),
         ...(key.missing === undefined ? [] : [`share lost on ${key.missing.join(", ")}`]),

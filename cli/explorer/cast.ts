@@ -28,10 +28,14 @@ export interface PlayedRole {
  * Returns a step's display name: its label, prefixed with the call path if the step is in a nested
  * call.
  */
-export function nameIn({ call }: PlayedRole, label: string): string {
+export function stepDisplayName({ call }: PlayedRole, label: string): string {
   return call === undefined ? label : `${call}.${label}`;
 }
 
+/**
+ * The wording of one row of the diagram: `text` follows the device's name, and `more` is optional
+ * detail.
+ */
 type Description = Pick<Moment, "kind" | "text"> & { readonly more?: string };
 
 /**
@@ -42,16 +46,19 @@ export class Cast {
   /**
    * The top-level role behind each script, keyed by "ROLE of PROTOCOL" and by "ROLE in CALL PATH".
    */
-  readonly #parts = new Map<string, PlayedRole>();
+  readonly #playedRoles = new Map<string, PlayedRole>();
   /** The call path of each nested session, by session id. */
-  readonly #calls = new Map<string, string>();
+  readonly #callPaths = new Map<string, string>();
   /** The names of the steps that send a message, including choices, which are announced by one. */
   readonly #messageSteps = new Set<string>();
-  readonly #computed = new Set<string>();
-  /** The names of the steps that have `failover`. */
+  readonly #computeSteps = new Set<string>();
+  /**
+   * The names of the steps with `failover`, at which a majority votes on whether one member's
+   * message counts.
+   */
   readonly #failoverSteps = new Set<string>();
   /** The sending role of each step, by step name. */
-  readonly #writers = new Map<string, string>();
+  readonly #senderRoles = new Map<string, string>();
   readonly #server: string | undefined;
 
   /** @param server the id of the device that acts as the server, if any */
@@ -65,7 +72,7 @@ export class Cast {
    * can be called at several steps with different roles.
    */
   enter(session: string, path: string): void {
-    this.#calls.set(session, path);
+    this.#callPaths.set(session, path);
   }
 
   /**
@@ -77,8 +84,10 @@ export class Cast {
     role,
     session = "",
   }: Pick<Notice, "protocol" | "role"> & { readonly session?: string }): PlayedRole | undefined {
-    const path = this.#calls.get(session);
-    return this.#parts.get(path === undefined ? `${role} of ${protocol}` : `${role} in ${path}`);
+    const path = this.#callPaths.get(session);
+    return this.#playedRoles.get(
+      path === undefined ? `${role} of ${protocol}` : `${role} in ${path}`,
+    );
   }
 
   /**
@@ -92,22 +101,27 @@ export class Cast {
 
   /** Returns the display names of the senders that a role receives from or waits for. */
   sendersIn({ step, from }: Extract<Notice, { kind: "waiting" | "received" }>): string[] {
-    const role = this.#writers.get(step) ?? "the server";
+    const role = this.#senderRoles.get(step) ?? "the server";
     return from.map((device) => (device === this.#server ? role : device));
   }
 
   /**
-   * Names the message that a role waits for. Returns "" if the role waits for its peers'
-   * confirmations.
+   * Names what a waiting role lacks: a message, votes on a message, or a race's winner. Returns ""
+   * if the role waits for its peers to confirm the end.
    */
   awaitedIn({ step, have, need }: Extract<Notice, { kind: "waiting" }>): string {
-    // A step with `failover` needs only one event, so a wait for more than one is a wait for votes.
+    // The message of a `failover` step is a single event, so a wait for more than one is a wait for
+    // the votes.
     if (this.#failoverSteps.has(step) && need > 1)
       return `${need - have > 1 ? "votes" : "vote"} on ${step}`;
     if (this.isRace(step)) return `the winner of ${step}`;
     return this.#messageSteps.has(step) ? step : "";
   }
 
+  /**
+   * Returns true if the step name stands for a race, in which blocks run concurrently and the first
+   * to end wins.
+   */
   isRace(step: string): boolean {
     return blocksOf(step).length > 1;
   }
@@ -142,7 +156,7 @@ export class Cast {
     switch (notice.kind) {
       case "computed":
         if (notice.undone) return { kind: "did", text: `undoes ${step}` };
-        return this.#computed.has(step) ? { kind: "did", text: `computes ${step}` } : undefined;
+        return this.#computeSteps.has(step) ? { kind: "did", text: `computes ${step}` } : undefined;
       case "wrote":
         return {
           kind: "wrote",
@@ -179,17 +193,17 @@ export class Cast {
 
   /** Indexes a script's steps, and those of the scripts that it calls. */
   #add(script: Script, part: PlayedRole): void {
-    this.#parts.set(`${script.role} of ${script.protocol}`, part);
-    if (part.call !== undefined) this.#parts.set(`${script.role} in ${part.call}`, part);
+    this.#playedRoles.set(`${script.role} of ${script.protocol}`, part);
+    if (part.call !== undefined) this.#playedRoles.set(`${script.role} in ${part.call}`, part);
     for (const node of allNodes(script.steps)) {
-      const name = nameIn(part, node.label ?? "");
-      if (node.instruction === "Compute") this.#computed.add(name);
-      if (isRaceNode(node) && node.first === script.role) this.#writers.set(name, part.role);
+      const name = stepDisplayName(part, node.label ?? "");
+      if (node.instruction === "Compute") this.#computeSteps.add(name);
+      if (isRaceNode(node) && node.first === script.role) this.#senderRoles.set(name, part.role);
       if ("failover" in node) this.#failoverSteps.add(name);
       if (node.instruction === "WriteToLedger" || node.instruction === "Branch") {
         this.#messageSteps.add(name);
         if (node.instruction === "WriteToLedger" || node.decide !== undefined)
-          this.#writers.set(name, part.role);
+          this.#senderRoles.set(name, part.role);
       }
       if (node.instruction === "RunSubProtocol") {
         this.#add(node.script, { role: part.role, call: name });

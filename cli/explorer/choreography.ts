@@ -67,8 +67,10 @@ class ChoreographyReader {
   readonly placed = new Set<SourceProblem>();
   readonly #choreography: SourceChoreography;
   readonly #problems: readonly SourceProblem[];
+  /** The values that are known before and after each step, and to which roles. */
   readonly #known: KnownWhere<SourceCode>;
   readonly #actionsByRole: ReadonlyMap<string, RoleActions>;
+  /** The `id` for the next step. Numbering continues through the steps of callees. */
   #count = 0;
   /** The words for the point from which finish times are measured. */
   #start = "the start";
@@ -113,6 +115,10 @@ class ChoreographyReader {
     };
   }
 
+  /**
+   * Describes a call, with the callee's steps if their source is available. The steps behind
+   * `acquire` and `release` are not shown.
+   */
   #describeCall({
     verb,
     label,
@@ -155,6 +161,10 @@ class ChoreographyReader {
     );
   }
 
+  /**
+   * Returns the named facts that the details panel shows for a step, omitting those that do not
+   * apply.
+   */
   #details(step: Step): readonly Detail[] {
     const { global } = this.#choreography;
     const fact = this.#known.after.get(step)?.get(step.label);
@@ -253,6 +263,10 @@ function passedActionText(step: Step): string | undefined {
 
 type EventStep = Extract<Step, { readonly event: SourceCode }>;
 
+/**
+ * Returns how many messages the step's receivers need, whether they can do without, and whether
+ * only one member receives.
+ */
 function quorumShown(step: EventStep): Pick<ShownStep, "need" | "isOptional" | "hasOneReceiver"> {
   const need = "only" in step ? 1 : "atLeast" in step ? step.atLeast : "all";
   return {
@@ -307,6 +321,7 @@ function isSame(one: SourceLocation | undefined, other: SourceLocation): boolean
   return one?.file === other.file && one.line === other.line && one.column === other.column;
 }
 
+/** Describes what one role does at each step, from its projection. */
 function roleActionsOf({ choreography: { global }, body }: ProjectedRole): RoleActions {
   const steps = stepsByLabel(global.steps);
   const doing = new Map<string, readonly string[]>();

@@ -34,10 +34,11 @@ export function diagramOfDevices(
 }
 
 /**
- * Builds the diagram of a served session. A server's roles share one chain of events, so causal
- * parents do not show who sent to whom.
- * Instead, each message gets an arrow to each receiver: immediately within the server, and
- * otherwise to the receiver's first event that causally follows the message.
+ * Builds the diagram of a session hosted by a server. The server's roles share one chain of events,
+ * so causal parents do not show who sent to whom.
+ * Instead, each message gets an arrow to each receiver. Between two roles of the server, the arrow
+ * leads to an extra "receives" row. Otherwise it leads to the receiver's first event that causally
+ * follows the message, if there is one.
  */
 export function diagramOfServedRoles(
   events: readonly ReceiptEvent[],
@@ -45,42 +46,45 @@ export function diagramOfServedRoles(
 ): Conversation {
   const moments: Moment[] = [];
   const arrows: Arrow[] = [];
-  const unseen = new Set<{ author: string; number: number; from: number; lane: number }>();
+  const pendingArrows = new Set<{ author: string; number: number; from: number; lane: number }>();
   const pasts = vectorClocks(events);
-  const ended = new Set<number>();
+  const endedLanes = new Set<number>();
   const places = events.map((event, at) => {
     const moment = momentOf(event, scene);
     const from = moments.push(moment) - 1;
     const sender = scene.lanes[moment.lane];
-    if (moment.kind === "aborted" || moment.kind === "returned") ended.add(moment.lane);
-    for (const sent of unseen) {
+    if (moment.kind === "aborted" || moment.kind === "returned") endedLanes.add(moment.lane);
+    for (const sent of pendingArrows) {
       if (sent.lane !== moment.lane || (pasts[at]?.get(sent.author) ?? 0) < sent.number) continue;
       arrows.push({ from: sent.from, to: from });
-      unseen.delete(sent);
+      pendingArrows.delete(sent);
     }
-    for (const lane of receiversOf(moment, event, scene).filter((each) => !ended.has(each))) {
+    for (const lane of receiverLanes(moment, event, scene).filter(
+      (each) => !endedLanes.has(each),
+    )) {
       if (sender?.isOnServer === true && scene.lanes[lane]?.isOnServer === true)
-        arrows.push({ from, to: moments.push(received(moment, lane, nameOf(sender))) - 1 });
-      else unseen.add({ author: event.author, number: at + 1, from, lane });
+        arrows.push({ from, to: moments.push(receiveMoment(moment, lane, nameOf(sender))) - 1 });
+      else pendingArrows.add({ author: event.author, number: at + 1, from, lane });
     }
     return from;
   });
   return { moments, arrows, places };
 }
 
-function received({ epoch = 0, step, winner }: Moment, lane: number, sender: string): Moment {
+function receiveMoment({ epoch = 0, step, winner }: Moment, lane: number, sender: string): Moment {
   const text = winner === undefined ? `receives ${step}` : `continues with the winner, ${winner}`;
   return { epoch, lane, kind: "heard", step, text, more: `from ${sender}` };
 }
 
-function receiversOf(
+/** Returns the indexes of the lanes that receive the event's message. */
+function receiverLanes(
   { slot, lane, addressee }: Moment,
   event: ReceiptEvent,
   scene: SignedScene,
 ): number[] {
   const { lanes, steps } = scene;
   const roles = steps.find(({ label }) => label === slot?.label)?.to ?? [];
-  // A session of a call with `each` involves only one member of the family, so only the call's
+  // A call with `each` runs one session per member of a role family, so only that session's
   // participants can be receivers.
   const call = callOf(scene, event);
   const players = call && Object.values(call.participants).flat();

@@ -1,6 +1,7 @@
 /**
- * Encodes a counterexample of `aura verify` as a replay code, and converts it to a run for the
- * explorer.
+ * Encodes a counterexample of `aura verify` as a *replay code*, one word for
+ * `aura explore --replay`, and converts it to a run for the explorer. A run has a *lane* (column)
+ * per device and a *moment* (row) per action.
  */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import * as v from "valibot";
@@ -12,6 +13,7 @@ import { inferredWaits } from "./inferred-waits.ts";
 import type { Arrow, Explored, Lane, Moment, ShownRun } from "./model.ts";
 import { stepOfFormat1 } from "./counterexample-format1.ts";
 
+/** The schema of one step of a trace. Replay codes of the older format 1 hold a string instead. */
 const stepShape: v.GenericSchema<unknown, TraceStep> = v.union([
   v.strictObject({
     device: v.string(),
@@ -102,7 +104,7 @@ export function runOfCounterexample(
       : [{ device: role, role }],
   );
   /** The indexes of the moments for each device, kind and label, one per iteration. */
-  const done = new Map<string, readonly number[]>();
+  const momentsByAction = new Map<string, readonly number[]>();
   const arrows: Arrow[] = [];
   const moments = steps.map(({ device, kind, label, from: authors, text, winner }, at): Moment => {
     const known = lanes.findIndex((lane) => lane.device === device);
@@ -110,12 +112,12 @@ export function runOfCounterexample(
     const step = withCallPaths(label);
     const moment = { lane, kind: momentKinds[kind], step, text: withCallPaths(text), more: "" };
     const key = `${device} ${kind} ${label}`;
-    const before = done.get(key) ?? [];
-    done.set(key, [...before, at]);
+    const before = momentsByAction.get(key) ?? [];
+    momentsByAction.set(key, [...before, at]);
     const turn = before.length;
     if (kind === "writes") return { ...moment, slot: { label, turn }, ...present({ winner }) };
     for (const author of authors) {
-      const writes = done.get(`${author} writes ${label}`);
+      const writes = momentsByAction.get(`${author} writes ${label}`);
       const from = writes?.[turn] ?? writes?.at(-1);
       if (from !== undefined) arrows.push({ from, to: at });
     }

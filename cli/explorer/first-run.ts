@@ -12,7 +12,7 @@ import { faultFreeWorld, play } from "./play.ts";
 /**
  * Simulates the trial (the protocol's simulation fixture) twice: once to learn which device plays
  * which role, and again with devices renamed after their roles, so that payloads and errors use
- * those names too.
+ * those names too. Returns the first run if the second fails or ends differently.
  * @param isContract true if the roles pass their actions at run time
  */
 export async function firstRun(trial: Trial, isContract: boolean): Promise<ShownRun> {
@@ -20,7 +20,8 @@ export async function firstRun(trial: Trial, isContract: boolean): Promise<Shown
   const world = defaultScenario(trial);
   const { devices } = world.scenario;
   const run = await play(trial, world);
-  // Keep the default names for an account's devices that play several roles each.
+  // If the participants are one account's devices, and not separate `parties`, keep the default
+  // names when any device plays several roles.
   if (!parties && devices.some((device) => rolesOf(device, run.lanes).length > 1)) return run;
   try {
     const ids = idsByRole(devices, run.lanes, server);
@@ -43,8 +44,8 @@ function defaultScenario({ scripts, server }: Trial): PlayedWorld {
   const count = Math.max(3, Object.keys(scripts).length - families + Math.min(families, 1));
   const world = faultFreeWorld(count);
   const simulated = deviceNames(count);
-  const isShort = world.scenario.devices.length < count;
-  return isShort || simulated.includes(server ?? "") ? withDevices(world, simulated) : world;
+  const hasTooFewNames = world.scenario.devices.length < count;
+  return hasTooFewNames || simulated.includes(server ?? "") ? withDevices(world, simulated) : world;
 }
 
 function withDevices(world: PlayedWorld, devices: readonly string[]): PlayedWorld {
@@ -71,6 +72,10 @@ function idsByRole(devices: readonly string[], lanes: readonly Lane[], server?: 
   });
 }
 
+/**
+ * Summarizes how a run ended, for comparison: the numbers of completed roles and of violated
+ * properties.
+ */
 function outcomeSignature({ moments, broken }: ShownRun): string {
   return `${moments.filter(({ kind }) => kind === "returned").length} ${broken.length}`;
 }

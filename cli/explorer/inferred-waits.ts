@@ -15,11 +15,11 @@ import type { ShownRun, ShownStep, ShownWait } from "./model.ts";
 type Written = Pick<ShownRun, "lanes" | "moments">;
 
 /** Maps each lane to the index of the moment at which it sent a step's message. */
-type Writes = ReadonlyMap<number, number>;
+type SendMoments = ReadonlyMap<number, number>;
 
 /** One iteration of a step, with the messages sent in it. */
-interface Visit extends ShownStep {
-  readonly writes: Writes;
+interface StepVisit extends ShownStep {
+  readonly writes: SendMoments;
 }
 
 /**
@@ -48,8 +48,8 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
     } of path) {
       if (from.includes(role)) now = Math.max(now, writes.get(lane) ?? end);
       if (!to.includes(role) || kind !== "message") continue;
-      // With `toOnly`, only the selected member waits, and only the event itself shows which member
-      // that is.
+      // If the message goes to one selected member of a role (`toOnly`), only that member waits.
+      // The event's addressee shows which.
       if (
         hasOneReceiver === true &&
         ![...writes.values()].some((at) => run.moments[at]?.addressee === self)
@@ -57,10 +57,10 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
         continue;
       const stop = Math.min(end, last < 0 ? Infinity : last);
       while (now < stop) {
-        const late = authors.filter(({ at }) => at > now);
-        const next = Math.min(stop, ...late.map(({ at }) => at));
-        const missing = late.map(({ name }) => name);
-        const have = authors.length - late.length;
+        const missingSenders = authors.filter(({ at }) => at > now);
+        const next = Math.min(stop, ...missingSenders.map(({ at }) => at));
+        const missing = missingSenders.map(({ name }) => name);
+        const have = authors.length - missingSenders.length;
         const wait = { lane, from: now, step: label, at: label, missing, have, need };
         waits.push(next === Infinity ? wait : { ...wait, to: next });
         now = next;
@@ -72,15 +72,17 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
 }
 
 /**
- * Adds to each visit the moment at which it ended: when enough messages had been sent, or when a
- * waiting role moved on, for example after a timeout. It works backwards, because a role's next
- * send shows that it has moved on.
+ * Adds to each visit the moment at which it ended (`end`): when enough messages had been sent, or
+ * when a waiting role moved on, for example after a timeout. `fails` means that a required quorum
+ * became unreachable and no such role moved on.
+ * It goes through the visits backwards, because only a role's next send shows that the role has
+ * moved on.
  */
-function withEndMoments(path: readonly Visit[], { lanes, moments }: Written) {
+function withEndMoments(path: readonly StepVisit[], { lanes, moments }: Written) {
   const movedOnAt = new Map<string, number>();
   const first = (roles: readonly string[]): number =>
     Math.min(...roles.map((role) => movedOnAt.get(role) ?? Infinity));
-  const leftAt = (lane: number): number => {
+  const abortedAt = (lane: number): number => {
     const at = moments.findIndex((moment) => moment.lane === lane && moment.kind === "aborted");
     return at < 0 ? Infinity : at;
   };
@@ -95,14 +97,14 @@ function withEndMoments(path: readonly Visit[], { lanes, moments }: Written) {
               role,
               name: nameOf(lanes[lane]),
               at: visit.writes.get(lane) ?? Infinity,
-              leftAt: visit.need === undefined ? Infinity : leftAt(lane),
+              leftAt: visit.need === undefined ? Infinity : abortedAt(lane),
             },
           ]
         : [],
     );
     const { isOptional = false } = visit;
     const need = typeof visit.need === "number" ? visit.need : authors.length;
-    const over = earliestEnd(
+    const quorumEnd = earliestEnd(
       { authors: authors.map(({ device }) => device), need, isOptional },
       authors,
     );
@@ -112,8 +114,8 @@ function withEndMoments(path: readonly Visit[], { lanes, moments }: Written) {
       visit.hasOneReceiver === true
         ? Infinity
         : first(visit.kind === "message" ? visit.to : visit.from);
-    const end = Math.min(over.at, continued);
-    const fails = over.isShort && !isOptional && continued === Infinity;
+    const end = Math.min(quorumEnd.at, continued);
+    const fails = quorumEnd.isShort && !isOptional && continued === Infinity;
     for (const { role, at } of authors) movedOnAt.set(role, Math.min(at, first([role])));
     return { ...visit, authors, need, end, fails };
   });
@@ -129,11 +131,13 @@ function earliestEnd(
   authors: readonly { readonly at: number; readonly leftAt: number }[],
 ): { readonly at: number; readonly isShort: boolean } {
   const changes = authors
-    .map(({ at, leftAt }) => Math.min(at, leftAt))
+    .map(({ at, leftAt: abortedAt }) => Math.min(at, abortedAt))
     .filter((at) => at < Infinity);
   for (const now of [0, ...changes.toSorted((a, b) => a - b)]) {
     const counted = authors.filter(({ at }) => at <= now).length;
-    const absent = authors.filter(({ at, leftAt }) => at > now && leftAt <= now).length;
+    const absent = authors.filter(
+      ({ at, leftAt: abortedAt }) => at > now && abortedAt <= now,
+    ).length;
     const status = waitStatus(quorum, { counted, declined: 0, absent });
     if (status !== "open") return { at: now, isShort: status === "short" };
   }
@@ -141,17 +145,20 @@ function earliestEnd(
 }
 
 /**
- * Lists the steps that take time, following the branches and iterations that the run took, up to
- * the first undecided choice.
+ * Lists the steps that take time (messages, sleeps and calls), following the branches and
+ * iterations that the run took, up to the first undecided choice or race.
+ * The taken branch is the one with the earliest send. In a race, only the winning block is walked,
+ * and the iteration numbers of the other blocks' steps advance by the race's `stride`, as they do
+ * at run time.
  */
-function visitedSteps({ moments }: Written, all: readonly ShownStep[]): readonly Visit[] {
+function visitedSteps({ moments }: Written, all: readonly ShownStep[]): readonly StepVisit[] {
   const slots = writesBySlot(moments);
-  const turns = new Map<string, number>();
-  const writesOf = ({ label }: ShownStep): Writes =>
-    slots.get(`${label} ${turns.get(label) ?? 0}`) ?? new Map();
-  const begun = (steps: readonly ShownStep[]): number =>
+  const iterations = new Map<string, number>();
+  const writesOf = ({ label }: ShownStep): SendMoments =>
+    slots.get(`${label} ${iterations.get(label) ?? 0}`) ?? new Map();
+  const firstSendIn = (steps: readonly ShownStep[]): number =>
     Math.min(...messageSteps(steps).flatMap((step) => [...writesOf(step).values()]));
-  const path: Visit[] = [];
+  const path: StepVisit[] = [];
   /**
    * Visits the steps in order.
    * @returns the step that stopped the walk, if any: an `again`, an abort or an undecided choice
@@ -160,30 +167,30 @@ function visitedSteps({ moments }: Written, all: readonly ShownStep[]): readonly
     steps.reduce<ShownStep | undefined>((exit, step) => exit ?? visit(step), undefined);
   const choose = (step: ShownStep): ShownStep | undefined => {
     const branches = step.parts.map(({ steps }) => steps);
-    const earliest = Math.min(...branches.map(begun));
-    const taken = branches.find((steps) => begun(steps) === earliest);
+    const earliest = Math.min(...branches.map(firstSendIn));
+    const taken = branches.find((steps) => firstSendIn(steps) === earliest);
     if (taken !== undefined && earliest < Infinity) return walk(taken);
     const firsts = branches.flatMap((steps) => messageSteps(steps).slice(0, 1));
     // Show the choice as pending only if every branch has a message. A branch without one may have
     // been taken unnoticed.
-    if (firsts.length === branches.length) path.push(openChoice(step, firsts));
+    if (firsts.length === branches.length) path.push(undecidedChoice(step, firsts));
     return step;
   };
-  const skip = ({ label }: ShownStep, count: number) =>
-    turns.set(label, (turns.get(label) ?? 0) + count);
+  const advanceIteration = ({ label }: ShownStep, count: number) =>
+    iterations.set(label, (iterations.get(label) ?? 0) + count);
   const race = (step: ShownStep, stride: number): ShownStep | undefined => {
     const writes = writesOf(step);
     const { winner } = moments[Math.min(...writes.values())] ?? {};
     for (const { label, steps } of step.parts)
       if (label === winner) walk(steps);
-      else for (const each of distinctSteps(steps)) skip(each, stride);
+      else for (const each of distinctSteps(steps)) advanceIteration(each, stride);
     path.push({ ...step, kind: "message", writes });
-    skip(step, 1);
+    advanceIteration(step, 1);
     return winner === undefined ? step : undefined;
   };
   const loop = (label: string, inside: readonly ShownStep[]): ShownStep | undefined => {
     for (;;) {
-      const isLast = begun(inside) === Infinity;
+      const isLast = firstSendIn(inside) === Infinity;
       const exit = walk(inside);
       if (isLast || exit?.kind !== "again" || exit.label !== label) return exit;
     }
@@ -204,7 +211,7 @@ function visitedSteps({ moments }: Written, all: readonly ShownStep[]): readonly
       case "sleeps":
       case "runs":
         path.push({ ...step, writes: writesOf(step) });
-        skip(step, 1);
+        advanceIteration(step, 1);
         return walk(inside);
       case "computes":
       case "check":
@@ -224,14 +231,15 @@ function distinctSteps(steps: readonly ShownStep[]): Iterable<ShownStep> {
  * Represents an undecided choice as one unsent message between the roles of its branches' first
  * steps.
  */
-function openChoice(step: ShownStep, firsts: readonly ShownStep[]): Visit {
+function undecidedChoice(step: ShownStep, firsts: readonly ShownStep[]): StepVisit {
   const from = firsts.flatMap((each) => each.from);
   const to = firsts.flatMap((each) => each.to);
   return { ...step, kind: "message", from, to, writes: new Map() };
 }
 
-function writesBySlot(moments: Written["moments"]): ReadonlyMap<string, Writes> {
-  const slots = new Map<string, Writes>();
+/** Groups the sends by step and iteration, under the key "LABEL ITERATION". */
+function writesBySlot(moments: Written["moments"]): ReadonlyMap<string, SendMoments> {
+  const slots = new Map<string, SendMoments>();
   for (const [at, { lane, slot }] of moments.entries()) {
     if (slot === undefined) continue;
     const key = `${slot.label} ${slot.turn}`;

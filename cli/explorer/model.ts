@@ -37,16 +37,17 @@ export interface Finding {
 
 export interface ShownStep {
   /**
-   * For a race: the amount by which the iteration numbers of a losing block's steps advance, so
-   * that a late event cannot count for the next run of the race. Absent for other steps.
+   * Set only for a race, whose blocks run concurrently until the first ends. When a block loses,
+   * its steps' iteration numbers advance by this amount, so that a late event cannot count when a
+   * loop repeats the race.
    */
   readonly stride?: number;
   /** The step's index among all steps, from 0. */
   readonly id: number;
   readonly label: string;
   /**
-   * The kind of step. `tells` is any message, `looks` a `check`, `side by side` a parallel or a
-   * race, `runs` a call or a lock operation, and `gives up` an abort.
+   * The kind of step. `message` is any step that sends, `parallel` includes a race, and `runs` is a
+   * call or a lock operation.
    */
   readonly kind:
     | "message"
@@ -78,6 +79,7 @@ export interface ShownStep {
    */
   readonly does: Readonly<Record<string, string>>;
   readonly details: readonly Detail[];
+  /** The nested lists of steps: a choice's branches, a parallel step's blocks, or a loop's body. */
   readonly parts: readonly ShownPart[];
   readonly findings: readonly Finding[];
   readonly called?: ShownCall;
@@ -91,6 +93,7 @@ export interface ShownCall {
   readonly steps: readonly ShownStep[];
 }
 
+/** A named fact about a step, such as "Times out", for the details panel. */
 export interface Detail {
   readonly name: string;
   readonly text: string;
@@ -153,7 +156,7 @@ export interface Lane {
 
 /** One action of one lane, which is a row of the sequence diagram. */
 export interface Moment {
-  /** For an arbiter's record: the block that won the race. */
+  /** The block that won, if this moment records the result of a race. */
   readonly winner?: string;
   /** The moment's time. Absent if the run has only an order, as a counterexample does. */
   readonly epoch?: number;
@@ -198,6 +201,7 @@ export interface ShownWait {
   readonly at: string;
   /** The names of the senders whose messages have not arrived yet. */
   readonly missing: readonly string[];
+  /** The number of messages that have arrived, out of the `need` that end the wait. */
   readonly have: number;
   readonly need: number;
   /**

@@ -7,7 +7,7 @@ import { forceBranches } from "../../runtime/simulator/edit.ts";
 import { runScenario } from "../../runtime/simulator/index.ts";
 import type { Scenario, Trial } from "../../runtime/simulator/index.ts";
 import { durationText } from "../output/duration.ts";
-import { missingParams, rolesNeedingActions, requirePassed } from "../loading/contract-actions.ts";
+import { missingParams, rolesNeedingActions, requireActions } from "../loading/contract-actions.ts";
 import { Cast } from "./cast.ts";
 import { withPlaceholders } from "./placeholder-trial.ts";
 import type { ShownRun, PlayedWorld } from "./model.ts";
@@ -15,8 +15,10 @@ import { Recorder } from "./recorder.ts";
 import { withDurations } from "./reworded.ts";
 
 /**
- * Simulates a trial (the protocol's simulation fixture) and records the run. Falls back to
- * placeholder payloads if the protocol lacks the actions, params or trial that it needs.
+ * Simulates a trial (the protocol's simulation fixture) and records the run.
+ * Unless `world.usesPlaceholders` decides, it falls back to placeholder payloads if actions or
+ * params are missing, or if the trial has no `begin` to supply inputs and the real run violates a
+ * property.
  */
 export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> {
   const { scenario, branches, usesPlaceholders } = world;
@@ -25,10 +27,10 @@ export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> 
     if (lacksActions || missingParams(trial) !== undefined)
       return play(trial, { ...world, usesPlaceholders: true });
     const run = await play(trial, { ...world, usesPlaceholders: false });
-    const canRun = trial.begin !== undefined || run.broken.length === 0;
-    return canRun ? run : play(trial, { ...world, usesPlaceholders: true });
+    const isUsable = trial.begin !== undefined || run.broken.length === 0;
+    return isUsable ? run : play(trial, { ...world, usesPlaceholders: true });
   }
-  if (!usesPlaceholders) requirePassed(trial.scripts, Object.keys(trial.scripts));
+  if (!usesPlaceholders) requireActions(trial.scripts, Object.keys(trial.scripts));
   const { streamIterations } = trial;
   const played = usesPlaceholders
     ? {
@@ -40,8 +42,10 @@ export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> 
   const recorder = new Recorder(new Cast(scripts, usesPlaceholders ? undefined : trial.server));
   const { broken } = await runScenario({ ...played, scripts }, scenario, recorder);
   const run = recorder.run(scenario.devices);
-  const lack = lacksActions ? "there are no actions; pass --actions" : "there is no trial.ts";
-  const note = usesPlaceholders ? [`placeholder payloads: ${lack}`] : [];
+  const placeholderReason = lacksActions
+    ? "there are no actions; pass --actions"
+    : "there is no trial.ts";
+  const note = usesPlaceholders ? [`placeholder payloads: ${placeholderReason}`] : [];
   const title = [titleOf(scenario, run.lanes), ...quorumIn(run.waits), ...note].join("; ");
   return { ...run, title, broken: broken.map(({ what }) => withDurations(what)), world };
 }

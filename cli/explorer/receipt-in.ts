@@ -33,7 +33,8 @@ export function signedRunIn(
   { name, steps }: Pick<Explored, "name" | "steps">,
 ): ShownRun {
   const folder = ledgerFolder(path);
-  const receipt = folder === undefined ? receiptIn(path) : lastIn(folder, name);
+  const receipt =
+    folder === undefined ? readReceiptFile(path) : latestReceiptInLedger(folder, name);
   if (receipt === undefined) {
     const title = `the ledger holds no session of ${name}`;
     return { title, lanes: [], moments: [], arrows: [], waits: [], broken: [] };
@@ -51,10 +52,10 @@ export function signedRunIn(
  * of many protocols.
  */
 export function protocolOfRun(path: string): string | undefined {
-  return ledgerFolder(path) === undefined ? receiptIn(path).protocol : undefined;
+  return ledgerFolder(path) === undefined ? readReceiptFile(path).protocol : undefined;
 }
 
-function receiptIn(path: string): Receipt {
+function readReceiptFile(path: string): Receipt {
   const text = requireText(path, ".");
   try {
     return upgradeReceipt(text);
@@ -65,14 +66,18 @@ function receiptIn(path: string): Receipt {
   }
 }
 
-function lastIn(folder: string, protocol: string): Receipt | undefined {
+/**
+ * Returns a receipt for the protocol's most recently started session, ignoring sessions whose
+ * events were dropped by compaction.
+ */
+function latestReceiptInLedger(folder: string, protocol: string): Receipt | undefined {
   const { ledger } = readWith(folder, nodeFiles, accessToLedger(folder));
-  const begun = (id: string): number => ledger.events({ session: id })[0]?.epoch ?? -1;
+  const startEpoch = (id: string): number => ledger.events({ session: id })[0]?.epoch ?? -1;
   const ids = ledger.state
     .sessions()
     .flatMap((session) =>
       session.protocol === protocol && ledger.closed(session.id) === undefined ? [session.id] : [],
     );
-  const last = ids.toSorted((one, other) => begun(other) - begun(one))[0];
+  const last = ids.toSorted((one, other) => startEpoch(other) - startEpoch(one))[0];
   return last === undefined ? undefined : makeReceipt(ledger, last);
 }

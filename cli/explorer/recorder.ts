@@ -11,11 +11,12 @@ import { readRecord } from "../../runtime/event/record.ts";
 import { eventInWords } from "../../runtime/receipt/words.ts";
 import type { Onlooker } from "../../runtime/simulator/index.ts";
 import { durationText } from "../output/duration.ts";
-import { nameIn } from "./cast.ts";
+import { stepDisplayName } from "./cast.ts";
 import type { Cast, PlayedRole } from "./cast.ts";
 import type { Arrow, Lane, Moment, ShownRun, ShownWait } from "./model.ts";
 import { payloadText } from "./reworded.ts";
 
+/** A wait whose end (`to`) is filled in later. */
 type OpenWait = { -readonly [Key in keyof ShownWait]: ShownWait[Key] };
 
 export class Recorder implements Onlooker {
@@ -27,12 +28,12 @@ export class Recorder implements Onlooker {
   /** The current wait of each lane, by lane index. */
   readonly #openWaits = new Map<number, OpenWait>();
   /**
-   * The moment at which each event was sent, under three keys: its hash, "SESSION STEP AUTHOR", and
-   * the latter with the iteration.
+   * The index of the moment at which each event was sent, under three keys: its hash, "SESSION STEP
+   * AUTHOR" for the latest send, and "SESSION STEP AUTHOR ITERATION".
    */
-  readonly #written = new Map<string, number>();
+  readonly #sendMoments = new Map<string, number>();
   /** The number of iterations of each step that each lane has received. */
-  readonly #heard = new Map<string, number>();
+  readonly #receiveCounts = new Map<string, number>();
 
   constructor(cast: Cast) {
     this.#cast = cast;
@@ -45,7 +46,7 @@ export class Recorder implements Onlooker {
   notice(given: Notice, written?: SignedEvent, iteration: number = written?.iteration ?? 0): void {
     const part = this.#cast.partOf(given);
     if (part === undefined) return;
-    const notice = { ...given, step: nameIn(part, given.step) };
+    const notice = { ...given, step: stepDisplayName(part, given.step) };
     if (notice.kind === "waiting") this.#recordWait(part, notice);
     else this.#recordMoment(part, notice, written, iteration);
   }
@@ -53,20 +54,26 @@ export class Recorder implements Onlooker {
   error(epoch: number, device: string, error: ProtocolError): void {
     const { protocol = "", role = "", step = "" } = error.where;
     const part = this.#cast.partOf({ protocol, role });
-    const said = this.#cast.reportOf(error);
-    if (part === undefined || said === undefined) return;
+    const description = this.#cast.reportOf(error);
+    if (part === undefined || description === undefined) return;
     const lane = this.#laneOf(device, part.role);
     this.#endWait(lane);
-    this.#moments.push({ epoch, lane, step: nameIn(part, step), more: "", ...said });
+    this.#moments.push({
+      epoch,
+      lane,
+      step: stepDisplayName(part, step),
+      more: "",
+      ...description,
+    });
   }
 
   fault(epoch: number, device: string, text: string): void {
-    const hit = this.#lanes.flatMap((lane, at) => (lane.device === device ? [at] : []));
-    if (hit.length === 0) hit.push(this.#laneOf(device, ""));
+    const deviceLanes = this.#lanes.flatMap((lane, at) => (lane.device === device ? [at] : []));
+    if (deviceLanes.length === 0) deviceLanes.push(this.#laneOf(device, ""));
     // Only a power loss stops all of a device's roles. A disconnected device keeps waiting.
-    const isOff = text === "loses power";
-    for (const lane of isOff ? hit : hit.slice(-1)) {
-      if (isOff) this.#endWait(lane);
+    const isPowerLoss = text === "loses power";
+    for (const lane of isPowerLoss ? deviceLanes : deviceLanes.slice(-1)) {
+      if (isPowerLoss) this.#endWait(lane);
       this.#moments.push({ epoch, lane, kind: "fault", step: "", text, more: "" });
     }
   }
@@ -102,37 +109,38 @@ export class Recorder implements Onlooker {
     written: SignedEvent | undefined,
     iteration: number,
   ): void {
-    const said = this.#cast.wordsOf(notice);
-    if (said === undefined) return;
+    const description = this.#cast.wordsOf(notice);
+    if (description === undefined) return;
     const { session, step, device, epoch } = notice;
     const lane = this.#laneOf(device, part.role);
     const place = (author: string): string => `${session} ${step} ${author}`;
     const before = this.#moments.at(-1);
-    const isMore = before?.lane === lane && before.text === said.text && notice.kind === "wrote";
+    const repeatsSend =
+      before?.lane === lane && before.text === description.text && notice.kind === "wrote";
     // Show the messages to all members of a family as a single send.
-    if (isMore && written === undefined) return;
+    if (repeatsSend && written === undefined) return;
     this.#endWait(lane);
     const at = this.#moments.length;
-    const more = written === undefined ? (said.more ?? "") : contentOf(written);
-    const moment = { epoch, lane, step, ...said, more };
+    const more = written === undefined ? (description.more ?? "") : contentOf(written);
+    const moment = { epoch, lane, step, ...description, more };
     if (notice.kind === "wrote") {
       // Drop the call path, because injected faults target the label that the event has in its own
       // session.
-      const label = step.slice(nameIn(part, "").length);
+      const label = step.slice(stepDisplayName(part, "").length);
       this.#moments.push({ ...moment, slot: { label, turn: iteration } });
-      this.#written.set(place(device), at);
-      if (written) this.#written.set(written.hash, at).set(`${place(device)} ${iteration}`, at);
+      this.#sendMoments.set(place(device), at);
+      if (written) this.#sendMoments.set(written.hash, at).set(`${place(device)} ${iteration}`, at);
     } else if (notice.kind === "blamed") {
-      const evidence = notice.blame.evidence.flatMap((hash) => this.#written.get(hash) ?? []);
+      const evidence = notice.blame.evidence.flatMap((hash) => this.#sendMoments.get(hash) ?? []);
       this.#moments.push({ ...moment, evidence });
     } else this.#moments.push(moment);
     if (notice.kind !== "received") return;
-    const hearer = `${place(device)} ${notice.role}`;
-    const turn = this.#heard.get(hearer) ?? 0;
-    this.#heard.set(hearer, turn + 1);
+    const receiverKey = `${place(device)} ${notice.role}`;
+    const turn = this.#receiveCounts.get(receiverKey) ?? 0;
+    this.#receiveCounts.set(receiverKey, turn + 1);
     for (const author of notice.from) {
       const from =
-        this.#written.get(`${place(author)} ${turn}`) ?? this.#written.get(place(author));
+        this.#sendMoments.get(`${place(author)} ${turn}`) ?? this.#sendMoments.get(place(author));
       if (from !== undefined) this.#arrows.push({ from, to: at });
     }
   }

@@ -29,13 +29,14 @@ export interface ExplorerServer {
   readonly close: () => void;
 }
 
-interface MadePage {
+interface BuiltPage {
   readonly page: string;
+  /** The error message, if the build failed. `page` then displays it. */
   readonly failure?: string;
 }
 
 export async function startExplorer(
-  makePage: () => Promise<MadePage>,
+  makePage: () => Promise<BuiltPage>,
   port: number,
   random: RandomBytes,
 ): Promise<ExplorerServer> {
@@ -104,13 +105,13 @@ async function listen(server: Server, port: number): Promise<number> {
  * user's modules.
  * @param args the arguments of `aura explore`, without `--out`
  */
-export function pageFor(args: readonly string[]): Promise<MadePage> {
+export function pageFor(args: readonly string[]): Promise<BuiltPage> {
   const main = fileURLToPath(new URL("../main.js", import.meta.url));
   const folder = mkdtempSync(join(tmpdir(), "aura-explore-"));
   const file = join(folder, "page.html");
   return new Promise((resolve) => {
-    execFile(process.execPath, [main, "explore", ...args, "--out", file], (error, _, said) => {
-      const failure = said.trim();
+    execFile(process.execPath, [main, "explore", ...args, "--out", file], (error, _, stderr) => {
+      const failure = stderr.trim();
       resolve(
         error === null
           ? { page: readFileSync(file, "utf8") }

@@ -9,7 +9,10 @@ import type { Lane } from "./model.ts";
 /** Returns the name of the user on whose behalf a party plays a role. */
 export type UserNames = (party: string, role: string) => string | undefined;
 
-/** Matches the generated id of a client or a contact. */
+/**
+ * Matches the generated id of a server's client or of another account's device: a short name, a
+ * hyphen and hex digits.
+ */
 const GENERATED_ID = /\b[a-z\d-]{1,15}-[\da-f]{16,24}\b/g;
 
 /**
@@ -42,7 +45,7 @@ export function withNames(text: string, lanes: readonly Lane[]): string {
 /**
  * Replaces the server's party ids in a timeout's "not heard from" list with the names of its roles.
  */
-export function withLateNames(
+export function withServerRoleNames(
   reason: string,
   lanes: readonly Lane[],
   roles?: readonly string[],

@@ -35,20 +35,28 @@ export interface SignedScene {
 
 type MomentParts = Pick<Moment, "text"> & Partial<Moment>;
 
+/**
+ * Converts an event to a row of the diagram. If its author has no lane yet, this adds one to
+ * `scene.lanes`.
+ */
 export function momentOf(event: ReceiptEvent, scene: SignedScene): Moment {
   const { lanes, start } = scene;
   const call = callOf(scene, event);
   const own = { ...event, step: ownStep(event, call) };
-  const place = sessionOfCall(call, scene.steps);
-  const lane = laneOf(event.author, lanes, writersOf(own.step, place) ?? place.players);
-  const { more = "", ...deed } =
-    describeMessage(own, place, scene) ??
-    describeRaceDecision(own, place) ??
+  const eventSession = sessionOfCall(call, scene.steps);
+  const lane = laneOf(
+    event.author,
+    lanes,
+    possibleAuthorRoles(own.step, eventSession) ?? eventSession.players,
+  );
+  const { more = "", ...description } =
+    describeMessage(own, eventSession, scene) ??
+    describeRaceDecision(own, eventSession) ??
     (call && describeCallRecord(own, call, scene)) ??
-    describeRuntimeRecord(own, place, scene);
+    describeRuntimeRecord(own, eventSession, scene);
   const epoch = event.epoch - start;
   const step = call?.step ?? "";
-  return { epoch, lane, kind: "wrote", step, ...deed, more: withNames(more, lanes) };
+  return { epoch, lane, kind: "wrote", step, ...description, more: withNames(more, lanes) };
 }
 
 /** The session that an event belongs to: the top-level one or a nested call. */
@@ -112,7 +120,7 @@ function describeRaceDecision(
   { step, says, turn }: ReceiptEvent,
   { prefix, steps }: EventSession,
 ): MomentParts | undefined {
-  const { label: race = "", parts = [] } = raceOf(step, steps) ?? {};
+  const { label: race = "", parts = [] } = raceDecidedBy(step, steps) ?? {};
   const label = prefix + race;
   const block = parts.find((part) => says === valueInWords({ block: part.label }))?.label;
   if (block === undefined) return undefined;
@@ -125,7 +133,7 @@ function describeRaceDecision(
   };
 }
 
-function raceOf(record: string, steps: readonly ShownStep[]): ShownStep | undefined {
+function raceDecidedBy(record: string, steps: readonly ShownStep[]): ShownStep | undefined {
   return steps.find(({ label, stride }) => stride !== undefined && isRulingOf(record, label));
 }
 
@@ -180,7 +188,8 @@ function describeRuntimeRecord(
     return { kind: "did", text: "begins", more: "the server has opened the session" };
   if (step === openedStep) return { kind: "did", text: "opens the session" };
   if (isClockStep(step)) return { kind: "did", text: "keeps track of commit points" };
-  if (callsRole(step) !== undefined) return { kind: "did", text: "counts its completed calls" };
+  if (roleOfCallCount(step) !== undefined)
+    return { kind: "did", text: "counts its completed calls" };
   if (isComputedStep(step)) return { kind: "did", text: "commits to its computed values" };
   if (continuingRole(step) !== undefined) return { kind: "did", text: "continues the stream" };
   if (kind === "confirmed") return { kind: "returned", text: "confirms the end" };
@@ -194,16 +203,21 @@ function describeRuntimeRecord(
 
 /**
  * Returns the top-level roles that may have written an event with this step name, if that is known.
+ * This selects the lane for a device with several roles. A runtime record's name contains either
+ * its role or the step that it accompanies.
  */
-function writersOf(step: string, place: EventSession): readonly string[] | undefined {
-  const { steps, roles } = place;
+function possibleAuthorRoles(
+  step: string,
+  eventSession: EventSession,
+): readonly string[] | undefined {
+  const { steps, roles } = eventSession;
   const message = clockedStep("past", step) ?? clockedStep("commit", step);
-  if (message !== undefined) return writersOf(message, place);
-  const role = recordStep(step)?.role ?? continuingRole(step) ?? callsRole(step);
+  if (message !== undefined) return possibleAuthorRoles(message, eventSession);
+  const role = recordStep(step)?.role ?? continuingRole(step) ?? roleOfCallCount(step);
   if (role === undefined && isComputedStep(step))
-    return writersOf(step.slice(computedStep("").length), place);
+    return possibleAuthorRoles(step.slice(computedStep("").length), eventSession);
   return role === undefined
-    ? (raceOf(step, steps) ?? stepOf(votedLabel(step) ?? step, steps))?.from
+    ? (raceDecidedBy(step, steps) ?? stepOf(votedLabel(step) ?? step, steps))?.from
     : [roles?.[role] ?? role];
 }
 
@@ -211,11 +225,15 @@ function writersOf(step: string, place: EventSession): readonly string[] | undef
  * Returns the role named in a record that counts its completed calls, or `undefined` for another
  * step.
  */
-function callsRole(step: string): string | undefined {
+function roleOfCallCount(step: string): string | undefined {
   const role = step.split(".")[1] ?? "";
   return /^[a-z]/.test(role) && step === callsStep(role) ? role : undefined;
 }
 
+/**
+ * Returns the role named in a record that continues a stream (an unbounded loop) in a new session,
+ * or `undefined` for another step.
+ */
 function continuingRole(step: string): string | undefined {
   return /^continued\.([^.]+)\./.exec(step)?.[1];
 }

@@ -1,6 +1,7 @@
 /**
- * Converts a receipt to a run for the explorer, showing what each device signed and what it had
- * seen by then.
+ * Converts a receipt, the signed transcript of a session, to a run for the explorer. It shows what
+ * each device signed and what it had seen by then, as *moments* (rows) in *lanes* (one column per
+ * party and role).
  */
 import { readEvents } from "../../hosts/wire/ledger.ts";
 import { fromHex } from "../../runtime/crypto/hash.ts";
@@ -11,7 +12,7 @@ import { diagramOfDevices, diagramOfServedRoles } from "./conversation.ts";
 import { inferredWaits } from "./inferred-waits.ts";
 import { withCalledSteps } from "./model.ts";
 import type { Lane, Moment, ShownRun, ShownStep } from "./model.ts";
-import { partyName, signedLanes, withLateNames, withNames } from "./signed-lanes.ts";
+import { partyName, signedLanes, withServerRoleNames, withNames } from "./signed-lanes.ts";
 import type { UserNames } from "./signed-lanes.ts";
 import { laneOf } from "./signed-moment.ts";
 import type { SignedScene } from "./signed-moment.ts";
@@ -29,20 +30,20 @@ export function runOfReceipt(
   const { participants, events, faults, session, outcome } = sortedByEpoch(receipt);
   const scene = sceneOf(receipt, withCalledSteps(steps), userOf);
   const { lanes, epochMs } = scene;
-  const between = isServed(participants) ? diagramOfServedRoles : diagramOfDevices;
-  const { moments: eventMoments, arrows, places } = between(events, scene);
+  const buildDiagram = isServed(participants) ? diagramOfServedRoles : diagramOfDevices;
+  const { moments: eventMoments, arrows, places } = buildDiagram(events, scene);
   const inferred = inferredWaits({ lanes, moments: eventMoments }, steps);
   // The earliest step whose wait ended in an abort. A party with several roles that is blamed
   // without evidence is shown in this step's sending role.
   const abortedAtStep = scene.steps.find(({ label }) =>
     inferred.some(({ at, to }) => at === label && eventMoments[to ?? -1]?.kind === "aborted"),
   );
-  const named = eventMoments.map((moment) =>
+  const namedMoments = eventMoments.map((moment) =>
     moment.kind === "aborted"
-      ? { ...moment, more: withLateNames(moment.more, lanes, abortedAtStep?.from) }
+      ? { ...moment, more: withServerRoleNames(moment.more, lanes, abortedAtStep?.from) }
       : moment,
   );
-  const blamed = faults.map((fault): Moment => {
+  const blameMoments = faults.map((fault): Moment => {
     const evidence = fault.events.flatMap((number) => places[number - 1] ?? []);
     const proof = eventMoments[evidence.at(-1) ?? -1];
     const roles =
@@ -59,7 +60,15 @@ export function runOfReceipt(
   const [signers = "each participant signed its own events"] = serverSignatures(participants);
   const title = `session ${session.slice(0, 12)}; ${signers}`;
   const broken = receipt.doubts.map((doubt) => `Not fully verified: ${withNames(doubt, lanes)}`);
-  return { title, lanes, moments: [...named, ...blamed], arrows, waits, broken, epochMs };
+  return {
+    title,
+    lanes,
+    moments: [...namedMoments, ...blameMoments],
+    arrows,
+    waits,
+    broken,
+    epochMs,
+  };
 }
 
 /** Returns the earliest epoch in a receipt, from which the run's times are measured. */
@@ -67,6 +76,10 @@ export function startOf({ events }: Receipt): number {
   return events.reduce((first, { epoch }) => Math.min(first, epoch), Infinity);
 }
 
+/**
+ * Collects the lanes, decoded records and time base that are needed to describe the receipt's
+ * events.
+ */
 function sceneOf(receipt: Receipt, steps: readonly ShownStep[], userOf?: UserNames): SignedScene {
   const signed = readEvents(receipt.proof.events.map((hex) => fromHex(hex)));
   const records = new Map(signed.map((event) => [event.hash, readRecord(event)]));

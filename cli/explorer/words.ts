@@ -7,23 +7,24 @@ import { secondsOf } from "../../dsl/model/duration.ts";
 import { UNTIL_CANCELLED } from "../../dsl/model/stream.ts";
 import { durationText } from "../output/duration.ts";
 
-type Kinds = GlobalType<unknown>["roles"];
+/** Maps each role to "one", or to "many" for a *family*, a role that several devices play. */
+type RoleKinds = GlobalType<unknown>["roles"];
 
 /** Describes a step in one sentence, without its full stop. */
-export function sentenceOf(step: GlobalStep<unknown>, kinds: Kinds): string {
-  const sentence = actionOf(step, kinds);
+export function sentenceOf(step: GlobalStep<unknown>, kinds: RoleKinds): string {
+  const sentence = verbText(step, kinds);
   if (!isEventStep(step)) return sentence;
   if (step.interrupts === true) return `${sentence}, at any time while another block can end`;
   return step.until === undefined ? sentence : `${sentence}, at any time ${untilText(step.until)}`;
 }
 
-function actionOf(step: GlobalStep<unknown>, kinds: Kinds): string {
+function verbText(step: GlobalStep<unknown>, kinds: RoleKinds): string {
   const the = (role: string) => roleText(role, kinds);
   switch (step.verb) {
     case "broadcast":
-      return `${writer(step, kinds)} broadcasts${step.failover ? `; a majority of ${step.by} decides whether it counts` : ""}`;
+      return `${senderText(step, kinds)} broadcasts${step.failover ? `; a majority of ${step.by} decides whether it counts` : ""}`;
     case "send":
-      return `${writer(step, kinds)} sends to ${receiver(step, kinds)}${sealedText(step)}`;
+      return `${senderText(step, kinds)} sends to ${receiverText(step, kinds)}${sealedText(step)}`;
     case "collect":
       return `${the(step.by)} broadcasts; ${quorumText(step.atLeast)}`;
     case "distribute":
@@ -37,7 +38,7 @@ function actionOf(step: GlobalStep<unknown>, kinds: Kinds): string {
     case "check":
       return `${the(step.at)} checks for ${step.of} without waiting`;
     case "choice":
-      return `${writer(step, kinds)} chooses ${step.by === everyone ? "the same" : "a"} branch`;
+      return `${senderText(step, kinds)} chooses ${step.by === everyone ? "the same" : "a"} branch`;
     case "rec":
       if (step.atMost === UNTIL_CANCELLED) return "repeats until cancelled";
       return `repeats up to ${amountText(step.atMost)} times`;
@@ -63,15 +64,18 @@ function actionOf(step: GlobalStep<unknown>, kinds: Kinds): string {
 }
 
 /** Returns a role's name for use in a sentence, with "each" before a family. */
-function roleText(role: string, kinds: Kinds): string {
+function roleText(role: string, kinds: RoleKinds): string {
   return kinds[role] === "many" ? `each ${role}` : role;
 }
 
-function writer({ by, only }: { readonly by: string; readonly only?: unknown }, kinds: Kinds) {
+function senderText(
+  { by, only }: { readonly by: string; readonly only?: unknown },
+  kinds: RoleKinds,
+) {
   return only === undefined ? roleText(by, kinds) : `one selected ${by}`;
 }
 
-function receiver({ by, to, toOnly }: Send<unknown>, kinds: Kinds): string {
+function receiverText({ by, to, toOnly }: Send<unknown>, kinds: RoleKinds): string {
   if (toOnly !== undefined) return `one selected ${to}`;
   return by === to ? `each other ${to}` : roleText(to, kinds);
 }

@@ -1,6 +1,6 @@
 /**
- * The `--server` option, which simulates a session with the outcome rule of `serve`: the server's
- * end decides what is undone.
+ * The `--server` option, which checks a protocol as if `serve` hosted some of its roles. There, the
+ * server's outcome alone decides whether side effects are kept or undone.
  */
 import { Option } from "commander";
 import { ProtocolError } from "../../dsl/errors/errors.ts";

@@ -20,6 +20,7 @@ export interface BatchSource {
 
 export interface WorkerData extends BatchSource {
   readonly count: number;
+  /** The shared memory that holds the counters at `BEGUN` and `CLAIMS`. */
   readonly counters: Int32Array;
   readonly port: MessagePort;
 }
@@ -54,8 +55,9 @@ export function isWorkerMessage<Result>(message: unknown): message is WorkerMess
 const BEGUN = 0;
 const CLAIMS = 1;
 /**
- * The number of items per block: small enough that few results queue up for the main thread, and
- * large enough that it seldom collides with the workers.
+ * The number of consecutive items in a block, the unit in which workers run ahead of the main
+ * thread (see `claim`). It is small enough that few results queue up, and large enough that a
+ * worker seldom duplicates the main thread's item.
  */
 const BLOCK = 512;
 
@@ -63,6 +65,9 @@ export function newCounters(): Int32Array {
   return new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT));
 }
 
+/**
+ * Tells the workers that the main thread has reached `index`, so that they skip the items up to it.
+ */
 export function markBegun(counters: Int32Array, index: number): void {
   Atomics.store(counters, BEGUN, index + 1);
 }

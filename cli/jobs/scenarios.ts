@@ -8,13 +8,14 @@ import { loadTrial } from "../loading/load.ts";
 import type { TrialSource } from "../loading/load.ts";
 import { requireRunnableTrial } from "../loading/contract-actions.ts";
 import type { ProgressLine } from "../terminal/progress.ts";
-import { expecting, scenarioAt } from "../loading/scenario-text.ts";
+import { withExpectation, scenarioAt } from "../loading/scenario-text.ts";
 import type { ScenarioFile } from "../loading/scenario-text.ts";
 import { served } from "../flags/server.ts";
 import type { Batch } from "./batch.ts";
 import { runJobs } from "./jobs.ts";
 
 export interface SeriesSetup {
+  /** The location of the protocol's simulation fixture, which each thread loads for itself. */
   readonly trial: TrialSource;
   /** True to run each scenario twice and report nondeterminism. */
   readonly check: boolean;
@@ -30,9 +31,17 @@ export interface SeriesSetup {
 export interface ScenarioBatch extends Batch<RunSummary> {
   readonly trial: Trial;
   readonly runOne: RunScenario;
+  /**
+   * Runs the scenario with this index and returns its full report. `run` returns only a summary
+   * that can be sent between threads.
+   */
   reportAt(index: number): Promise<Report>;
 }
 
+/**
+ * Loads the protocol and returns its scenarios as a batch. Each worker imports this function by
+ * name to rebuild the same batch.
+ */
 export async function batchOf(setup: SeriesSetup): Promise<ScenarioBatch> {
   const { check, file, replay, random } = setup;
   const loaded = requireRunnableTrial(
@@ -40,7 +49,7 @@ export async function batchOf(setup: SeriesSetup): Promise<ScenarioBatch> {
   );
   const trial = setup.server === undefined ? loaded : served(loaded, setup.server);
   const plain: RunScenario = check ? runTwice(trial) : (scenario) => runScenario(trial, scenario);
-  const runOne = file === undefined ? plain : expecting(file.expect, plain);
+  const runOne = file === undefined ? plain : withExpectation(file.expect, plain);
   const reportAt = (index: number): Promise<Report> =>
     runOne(replay ?? (file ? scenarioAt(file, index) : swarm(random.seed + index, random.limits)));
   const count = replay === undefined ? (file ?? random).runs : 1;
@@ -48,6 +57,7 @@ export async function batchOf(setup: SeriesSetup): Promise<ScenarioBatch> {
   return { trial, runOne, reportAt, count, run };
 }
 
+/** Runs all scenarios on up to `jobs` threads, and tallies their outcomes and violations. */
 export async function runScenarios(
   batch: ScenarioBatch,
   setup: SeriesSetup,

@@ -25,14 +25,16 @@ export interface Additions {
  */
 export function actionsIn(exported: Exports, roles: readonly string[]): ActionsByRole {
   // A CommonJS module's default export contains all its exports, including its own default.
-  const fallback = own(exported, "default");
-  const holders = [exported, fallback, own(fallback, "default")].flatMap((each) => [
-    own(each, "actions"),
+  const fallback = ownProperty(exported, "default");
+  const holders = [exported, fallback, ownProperty(fallback, "default")].flatMap((each) => [
+    ownProperty(each, "actions"),
     each,
   ]);
   return Object.fromEntries(
     roles.flatMap((role) => {
-      const found = holders.map((each) => own(each, role)).find((each) => each !== undefined);
+      const found = holders
+        .map((each) => ownProperty(each, role))
+        .find((each) => each !== undefined);
       return found === undefined ? [] : [[role, found]];
     }),
   );
@@ -56,13 +58,13 @@ export function actionsOfTrial({ contract }: Trial, roles: readonly string[]): A
  */
 export function withAdditions(trial: Trial, { modules, params }: Additions): Trial {
   const begin: Trial["begin"] = async (setting) => ({ ...(await trial.begin?.(setting)), params });
-  const begun = params === undefined ? trial : { ...trial, begin };
-  if (modules.length === 0) return begun;
+  const trialWithParams = params === undefined ? trial : { ...trial, begin };
+  if (modules.length === 0) return trialWithParams;
   const { scripts } = trial.contract ?? trial;
   const roles = Object.keys(scripts);
   const actions = { ...actionsOfTrial(trial, roles), ...actionsInAll(modules, roles) };
-  requirePassed(scripts, roles, actions);
-  return { ...begun, scripts: withActions(scripts, actions) };
+  requireActions(scripts, roles, actions);
+  return { ...trialWithParams, scripts: withActions(scripts, actions) };
 }
 
 /** Returns the roles that have a step whose action must still be passed. */
@@ -77,7 +79,7 @@ export function rolesNeedingActions(
  * Checks that actions are given for every role that needs them.
  * @throws ProtocolError `InvalidInput` if one of `roles` needs actions and has none
  */
-export function requirePassed(
+export function requireActions(
   scripts: Trial["scripts"],
   roles: string[],
   actions: ActionsByRole = {},
@@ -112,13 +114,13 @@ export function missingParams({ scripts, begin }: Trial): ProtocolError | undefi
  * @throws ProtocolError `InvalidInput` if actions or params are missing
  */
 export function requireRunnableTrial(trial: Trial): Trial {
-  requirePassed(trial.scripts, Object.keys(trial.scripts));
+  requireActions(trial.scripts, Object.keys(trial.scripts));
   const error = missingParams(trial);
   if (error !== undefined) throw error;
   return trial;
 }
 
-function own(value: unknown, name: string): unknown {
+function ownProperty(value: unknown, name: string): unknown {
   if (typeof value !== "object" || value === null || !Object.hasOwn(value, name)) return undefined;
   return Reflect.get(value, name);
 }

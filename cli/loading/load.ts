@@ -55,6 +55,10 @@ export async function loadTrial(
   return withAdditions(trial, { modules, params });
 }
 
+/**
+ * Returns the trial with the actions and params from `--actions` and `--params`, which override its
+ * own.
+ */
 export async function withFlags(trial: Trial, flags: TrialFlags, cwd: string): Promise<Trial> {
   const params = readJson("--params", flags.params, cwd);
   const modules = await loadActions(flags.actions ?? [], Object.keys(trial.scripts), cwd);
@@ -136,7 +140,7 @@ export async function findTrial(path: string, cwd: string): Promise<FoundTrial> 
     if (!Object.values(exported).some(isChoreography)) throw noTrial(relative(cwd, place));
   }
   const folder = isFolder ? place : dirname(place);
-  return (await trialInFolder(folder, cwd)) ?? generatedScripts(folder, cwd);
+  return (await trialInFolder(folder, cwd)) ?? trialFromGenerated(folder, cwd);
 }
 
 /**
@@ -203,7 +207,7 @@ function isChoreography(value: unknown): boolean {
 }
 
 /** Builds a trial from the scripts in a folder's `generated/`. */
-async function generatedScripts(folder: string, cwd: string): Promise<FoundTrial> {
+async function trialFromGenerated(folder: string, cwd: string): Promise<FoundTrial> {
   const place = join(folder, "generated");
   const all = existsSync(place) ? readdirSync(place).filter((name) => !isRoleModule(name)) : [];
   const sources = all.filter(isTypeScript);
@@ -231,18 +235,18 @@ interface SyncHooks {
   readonly registerHooks?: (given: typeof hooks) => void;
 }
 
-let readsTypeScript = false;
+let hasTypeScriptLoader = false;
 
 /** Imports a user's module, first installing the loader hooks that run TypeScript. */
 async function importFile(path: string, cwd: string): Promise<Exports> {
   // If the CLI itself is running from TypeScript source, a TypeScript loader is already installed.
-  if (!readsTypeScript && import.meta.url.endsWith(".js")) {
+  if (!hasTypeScriptLoader && import.meta.url.endsWith(".js")) {
     const { registerHooks }: typeof loader & SyncHooks = loader;
     if (registerHooks === undefined) loader.register("./typescript-hooks.js", import.meta.url);
     else registerHooks(hooks);
     process.setSourceMapsEnabled(true);
   }
-  readsTypeScript = true;
+  hasTypeScriptLoader = true;
   try {
     return v.parse(exportsShape, await import(pathToFileURL(path).href));
   } catch (cause) {

@@ -5,7 +5,7 @@ import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts"
 import { takesActions } from "../../runtime/session/actions/empty-message.ts";
 import { bindRoles, requireNoPrompts } from "../../runtime/session/host/passed-actions.ts";
 import { loadActions, trialBeside } from "./load.ts";
-import { actionsInAll, actionsOfTrial, requirePassed } from "./contract-actions.ts";
+import { actionsInAll, actionsOfTrial, requireActions } from "./contract-actions.ts";
 import type { ActionsByRole } from "./contract-actions.ts";
 
 interface Sources {
@@ -33,10 +33,10 @@ export async function actionsToPlay(
     modules === undefined
       ? await fromTrial(protocol, roles, file, host)
       : actionsInAll(await loadActions(modules, Object.keys(scripts), host.cwd), roles);
-  requirePassed(scripts, roles, actions);
+  requireActions(scripts, roles, actions);
   requireNoPrompts(bindRoles(scripts, roles, actions));
-  // List every played role, even without actions, because a handler declines a role that its
-  // `actions` omit.
+  // List every played role, even one without actions, because a terminal would decline to join as a
+  // role that `actions` omits.
   return { ...Object.fromEntries(roles.map((role) => [role, {}])), ...actions };
 }
 

@@ -1,6 +1,6 @@
 /**
- * The two text forms of a simulator scenario: TOML files that people write, and compact replay
- * codes for the command line.
+ * The two text forms of a simulator scenario (one run's devices, faults and schedule): TOML files
+ * that people write, and compact replay codes for the command line.
  */
 import { dirname, isAbsolute, join } from "node:path";
 import { deflateRawSync, inflateRawSync } from "node:zlib";
@@ -46,6 +46,10 @@ const network = v.strictObject({
   capacity: v.exactOptional(count),
 });
 
+/**
+ * The schema of an injected fault. `at` and `until` are epochs. `aim` ties the fault to a protocol
+ * step instead.
+ */
 const fault = v.pipe(
   v.strictObject({
     kind: v.picklist(faultKinds),
@@ -115,8 +119,8 @@ function inconsistencyIn(scenario: Scenario, blamed: readonly string[] = []): st
   const { devices: all, threshold, faults } = scenario;
   if (threshold > all.length) return "threshold: exceeds the number of devices";
   const named = [...faults.flatMap((each) => each.devices), ...blamed];
-  const strangers = named.filter((each) => !all.includes(each));
-  return strangers.length === 0 ? "" : `devices: there is no '${strangers.join("', '")}'`;
+  const unknownDevices = named.filter((each) => !all.includes(each));
+  return unknownDevices.length === 0 ? "" : `devices: there is no '${unknownDevices.join("', '")}'`;
 }
 
 /**
@@ -128,8 +132,8 @@ export function readScenario(path: string, cwd: string): ScenarioFile {
   if (lookUp(path, cwd) === undefined) throw malformed(`${path} does not exist`, "Name a scenario");
   const text = requireText(path, cwd);
   const read = parsed(file, parseToml(text, path), path);
-  const misfit = inconsistencyIn(read, read.expect.blamed);
-  if (misfit !== "") throw malformed(`${path}: ${misfit}`);
+  const inconsistency = inconsistencyIn(read, read.expect.blamed);
+  if (inconsistency !== "") throw malformed(`${path}: ${inconsistency}`);
   const protocol = read.protocol.replaceAll("\\", "/");
   const isRelative = !isAbsolute(protocol) && !isBuiltIn(protocol);
   return { ...read, protocol: isRelative ? join(dirname(path), protocol) : protocol };
@@ -140,13 +144,20 @@ export function readScenario(path: string, cwd: string): ScenarioFile {
  * injected.
  * @throws ProtocolError `InvalidInput` if the scripts of `trial` send no such step
  */
-export function expectSteps({ faults }: ScenarioFile, { scripts }: Trial, path: string): void {
+export function requireKnownSteps(
+  { faults }: ScenarioFile,
+  { scripts }: Trial,
+  path: string,
+): void {
   const labels = writtenSteps(scripts);
-  const strange = faults
+  const unknownStep = faults
     .map(({ step, aim }) => step ?? aim?.step)
     .find((step) => typeof step === "string" && !labels.includes(step));
-  if (strange === undefined) return;
-  throw malformed(`${path}: step: nobody writes '${strange}'`, `Name one of ${labels.join(", ")}`);
+  if (unknownStep === undefined) return;
+  throw malformed(
+    `${path}: step: nobody writes '${unknownStep}'`,
+    `Name one of ${labels.join(", ")}`,
+  );
 }
 
 /** Returns the scenario for one of the file's runs. The runs differ only in their seeds. */
@@ -159,15 +170,18 @@ export function scenarioAt(read: ScenarioFile, run: number): Scenario {
  * Wraps `run` so that an unexpected outcome or blame is reported as a violation of the property
  * "expectation".
  */
-export function expecting({ end, blamed }: ScenarioFile["expect"], run: RunScenario): RunScenario {
+export function withExpectation(
+  { end, blamed }: ScenarioFile["expect"],
+  run: RunScenario,
+): RunScenario {
   return async (scenario) => {
     const report = await run(scenario);
     const healthy = healthyIn(scenario);
-    const others = report.ends
+    const wrongEndings = report.ends
       .filter(({ device }) => healthy.includes(device))
       .filter(({ error }) => (error === undefined) !== (end === "result"));
     const unexpected = [
-      ...others.map(
+      ...wrongEndings.map(
         ({ device, error }) =>
           `${device} ended with ${error?.message.replace(/\.$/, "") ?? "a result"}`,
       ),
@@ -204,8 +218,8 @@ export function encodeScenario(scenario: Scenario): string {
  */
 export function decodeScenario(word: string): Scenario {
   const scenario = parsed(scenarioShape, jsonIn(word), "--replay");
-  const misfit = inconsistencyIn(scenario);
-  if (misfit !== "") throw malformed(`--replay: ${misfit}`);
+  const inconsistency = inconsistencyIn(scenario);
+  if (inconsistency !== "") throw malformed(`--replay: ${inconsistency}`);
   return scenario;
 }
 
@@ -236,10 +250,10 @@ function parsed<const Schema extends v.GenericSchema>(
   // shows the typo.
   const issue = result.issues.find(({ expected }) => expected === "never") ?? result.issues[0];
   const field = v.getDotPath(issue);
-  throw malformed(`${source}: ${field === null ? "" : `${field}: `}${wordsOf(issue)}`);
+  throw malformed(`${source}: ${field === null ? "" : `${field}: `}${issueText(issue)}`);
 }
 
-function wordsOf({ type, expected, message }: v.BaseIssue<unknown>): string {
+function issueText({ type, expected, message }: v.BaseIssue<unknown>): string {
   if (type !== "strict_object") return message;
   return expected === "never" ? "there is no such field" : "this field is missing";
 }

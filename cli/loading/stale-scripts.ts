@@ -13,7 +13,8 @@ import { requireReadableImports } from "../../codegen/check/warnings.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 
 /**
- * Checks that the generated scripts beside `path` match their choreographies.
+ * Checks that the generated scripts beside `path` match their choreographies. Scripts in the older
+ * format 1 pass if they still match their source. A path that does not exist passes too.
  * @throws ProtocolError `InvalidInput` if a script is out of date, or a choreography's own error if
  * it is invalid
  * @param path a folder, or a file in it, relative to `cwd`

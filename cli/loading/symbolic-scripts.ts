@@ -1,6 +1,7 @@
 /**
- * Builds symbolic scripts directly from a choreography's source, for the model checker. Their
- * actions cannot be called, and they have no delays, because the model has no durations.
+ * Builds *symbolic* scripts for the model checker, directly from a choreography's source. They have
+ * the instructions of real scripts, but every user function is a placeholder that must not be
+ * called, and delays are dropped, because the model has no durations.
  */
 import { posix } from "node:path";
 import type { Project } from "ts-morph";
@@ -22,6 +23,7 @@ import type { StepMeaning } from "../../runtime/verify/model-setting.ts";
 /** A choreography in the form that the model checker takes. */
 export interface SymbolicProtocol {
   readonly name: string;
+  /** The roles that several devices play. */
   readonly families: readonly string[];
   readonly scripts: Readonly<Record<string, Script>>;
 }
@@ -68,7 +70,7 @@ export class SymbolicScripts {
       steps: this.#body(body, posix.dirname(file)),
       recursions: recursionsOf(global, body).map(({ atMost, ...recursion }) => ({
         ...recursion,
-        ...(atMost === undefined ? {} : { atMost: amountIn(atMost) }),
+        ...(atMost === undefined ? {} : { atMost: symbolicAmount(atMost) }),
       })),
     };
   }
@@ -89,7 +91,7 @@ export class SymbolicScripts {
       case "AwaitEvent":
       case "AwaitThreshold": {
         const { accept: _, only, toOnly, delay: _delay, ...more } = node;
-        const within = amountIn(node.within);
+        const within = symbolicAmount(node.within);
         const wait = {
           ...more,
           ...withPlaceholderSelectors(only, toOnly),
@@ -98,7 +100,7 @@ export class SymbolicScripts {
         };
         return wait.instruction === "AwaitEvent"
           ? wait
-          : { ...wait, atLeast: amountIn(wait.atLeast) };
+          : { ...wait, atLeast: symbolicAmount(wait.atLeast) };
       }
       case "Compute": {
         const { undo, retry: _, ...compute } = node;
@@ -116,7 +118,7 @@ export class SymbolicScripts {
       case "Loop":
         return {
           ...node,
-          atMost: amountIn(node.atMost),
+          atMost: symbolicAmount(node.atMost),
           steps: this.#body(node.steps, folder),
         };
       case "Fork":
@@ -126,13 +128,13 @@ export class SymbolicScripts {
         const quorum =
           atLeast === undefined
             ? {}
-            : { atLeast: amountIn(atLeast), within: amountIn(within ?? 0) };
-        const script = this.#called(choreography, as, folder);
+            : { atLeast: symbolicAmount(atLeast), within: symbolicAmount(within ?? 0) };
+        const script = this.#calleeScript(choreography, as, folder);
         return { ...call, ...quorum, script, params: notRun };
       }
       case "AwaitAbort": {
         const { delay: _, ...wait } = node;
-        return { ...wait, within: amountIn(node.within) };
+        return { ...wait, within: symbolicAmount(node.within) };
       }
       case "Return": {
         const { label } = node;
@@ -146,7 +148,7 @@ export class SymbolicScripts {
   /**
    * Builds the script of a role in a nested choreography, by compiling that choreography's source.
    */
-  #called(
+  #calleeScript(
     { scripts, text, place }: ProjectedCall<SourceCode>["choreography"],
     role: string,
     folder: string,
@@ -177,8 +179,8 @@ function notRun(): never {
 }
 
 /**
- * Replaces the `only` and `toOnly` selectors with placeholders. The model checker lets any member
- * be selected.
+ * Replaces `only` and `toOnly`, the functions that select one sending or receiving member of a
+ * role, with placeholders. The model checker lets any member be selected.
  */
 function withPlaceholderSelectors(only: SourceCode | undefined, toOnly?: SourceCode) {
   return { ...(only && { only: notRun }), ...(toOnly && { toOnly: notRun }) };
@@ -192,7 +194,7 @@ function symbolicWrite(
   node: Extract<ProjectedNode<SourceCode>, { readonly instruction: "WriteToLedger" }>,
 ): ScriptNode {
   const { accept: _, retry: _retry, undo, only, toOnly, within, delay: _delay, ...write } = node;
-  const wait = within === undefined ? {} : { within: amountIn(within) };
+  const wait = within === undefined ? {} : { within: symbolicAmount(within) };
   return {
     ...write,
     ...withPlaceholderSelectors(only, toOnly),
@@ -208,15 +210,15 @@ function symbolicWait({
   atLeast = 1,
   ...wait
 }: Extract<ProjectedNode<SourceCode>, { readonly instruction: "WaitEpochs" }>): ScriptNode {
-  const sleep = { ...wait, epochs: amountIn(wait.epochs) };
-  return vetoedBy === undefined ? sleep : { ...sleep, vetoedBy, atLeast: amountIn(atLeast) };
+  const sleep = { ...wait, epochs: symbolicAmount(wait.epochs) };
+  return vetoedBy === undefined ? sleep : { ...sleep, vetoedBy, atLeast: symbolicAmount(atLeast) };
 }
 
 /**
  * Returns a literal amount unchanged. A computed one becomes a placeholder, for which the model
  * supplies a value.
  */
-function amountIn(amount: AmountCode<SourceCode>): AnyAmount {
+function symbolicAmount(amount: AmountCode<SourceCode>): AnyAmount {
   return typeof amount === "object" ? notRun : amount;
 }
 

@@ -16,7 +16,7 @@ const packageRoot = new URL("../../../", import.meta.url).href;
  * A URL suffix that marks JSON imported by a TypeScript source. As in CommonJS and bundlers, such
  * an import needs no attribute.
  */
-const asModule = "?as-module";
+const JSON_MODULE_SUFFIX = "?as-module";
 const resolver = new Resolver();
 
 /**
@@ -33,11 +33,12 @@ export function resolve<Found>(
     return next(specifier, { ...context, parentURL: import.meta.url });
   }
   const source =
-    sourceOf(specifier, context.parentURL ?? packageRoot) ?? configured(specifier, context);
+    typeScriptUrlFor(specifier, context.parentURL ?? packageRoot) ??
+    resolveByTsconfig(specifier, context);
   if (source === undefined) return next(specifier, context);
   const inPackage = source.startsWith(packageRoot) ? source.slice(packageRoot.length) : "";
-  const [, own] = /^((?:dsl|runtime)\/.*)\.ts$/.exec(inPackage) ?? [];
-  return next(own === undefined ? source : `${packageRoot}dist/${own}.js`, context);
+  const [, runtimePath] = /^((?:dsl|runtime)\/.*)\.ts$/.exec(inPackage) ?? [];
+  return next(runtimePath === undefined ? source : `${packageRoot}dist/${runtimePath}.js`, context);
 }
 
 export function load<Loaded>(
@@ -45,7 +46,7 @@ export function load<Loaded>(
   context: LoadHookContext,
   next: (url: string, context: LoadHookContext) => Loaded,
 ): Loaded | LoadFnOutput {
-  if (url.endsWith(asModule)) {
+  if (url.endsWith(JSON_MODULE_SUFFIX)) {
     return { format: "module", shortCircuit: true, source: jsonModule(fileURLToPath(url)) };
   }
   if (!isSource(url)) return next(url, context);
@@ -61,7 +62,7 @@ function isSource(url: string): boolean {
  * Returns the URL of the TypeScript file that a relative import refers to. TypeScript importers
  * prefer it to compiled output, which may be stale.
  */
-function sourceOf(specifier: string, parent: string): string | undefined {
+function typeScriptUrlFor(specifier: string, parent: string): string | undefined {
   if (!/^(?:\.|file:)/.test(specifier) || !parent.startsWith("file:")) return undefined;
   const { href } = new URL(specifier, parent);
   const isFile = (url: string): boolean =>
@@ -78,16 +79,20 @@ function sourceOf(specifier: string, parent: string): string | undefined {
  * Resolves an import to one of the user's files according to their tsconfig.json, for example
  * through a path alias.
  */
-function configured(
+function resolveByTsconfig(
   specifier: string,
   { parentURL = packageRoot, conditions }: ResolveHookContext,
 ): string | undefined {
   if (!isSource(parentURL) || new Set(conditions).has("require")) return undefined;
   const found = resolver.resolve(specifier, fileURLToPath(parentURL).replaceAll("\\", "/"));
   if (found.kind !== "own" || found.path === found.types) return undefined;
-  return pathToFileURL(found.path).href + (found.path.endsWith(".json") ? asModule : "");
+  return pathToFileURL(found.path).href + (found.path.endsWith(".json") ? JSON_MODULE_SUFFIX : "");
 }
 
+/**
+ * Converts a JSON file to an ES module, with the value as its default export and each top-level key
+ * as a named one.
+ */
 function jsonModule(path: string): string {
   const text = readSource(path);
   const value: unknown = JSON.parse(text);

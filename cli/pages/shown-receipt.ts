@@ -1,4 +1,7 @@
-/** Renders a verified receipt as DOM nodes for the receipt page. */
+/**
+ * Renders a receipt, the signed transcript of a session, as DOM nodes for the page that verifies
+ * receipts. Its signatures have already been checked.
+ */
 import type { Receipt, ReceiptEvent, ReceiptFault } from "aura-choreography/runtime";
 import { valueInWords } from "../../runtime/receipt/words.ts";
 import { callInWords, callOf, ownStep } from "../output/receipt-calls.ts";
@@ -24,13 +27,17 @@ export function renderReceipt(receipt: Receipt): readonly Node[] {
       `It has ${events.length} events, each signed with the key of the device that it names.`,
     ),
     ...receipt.doubts.map((doubt) => element("p", "warning", `But ${doubt}.`)),
-    element("h3", "", `${protocol}, ${ending(receipt)}`),
+    element("h3", "", `${protocol}, ${outcomeText(receipt)}`),
     element("ul", "roles", ...roles, ...signers, element("li", "quiet", params), ...caller),
-    ...callsOf(receipt),
+    ...renderCalls(receipt),
     ...(faults.length > 0 ? [element("h3", "", "Who is at fault")] : []),
-    ...faults.map((fault) => faultOf(fault, name)),
+    ...faults.map((fault) => renderFault(fault, name)),
     element("h3", "", "Events in causal order"),
-    element("ol", "events", ...events.map((event, at) => eventOf(event, at + 1, name, receipt))),
+    element(
+      "ol",
+      "events",
+      ...events.map((event, at) => renderEvent(event, at + 1, name, receipt)),
+    ),
     ...assumptions(receipt),
   ];
 }
@@ -41,7 +48,7 @@ function verdict({ unproved, doubts }: Receipt): Node {
   return element("h2", "verdict good", "Valid receipt");
 }
 
-function ending({ outcome }: Receipt): string {
+function outcomeText({ outcome }: Receipt): string {
   if (outcome.status === "open") return "still open";
   const by = outcome.by.join(" and ");
   return outcome.status === "completed"
@@ -49,7 +56,7 @@ function ending({ outcome }: Receipt): string {
     : `aborted according to ${by}`;
 }
 
-function callsOf({ calls }: Receipt): readonly Node[] {
+function renderCalls({ calls }: Receipt): readonly Node[] {
   if (calls === undefined) return [];
   const items = calls.map((call) =>
     element(
@@ -62,9 +69,9 @@ function callsOf({ calls }: Receipt): readonly Node[] {
   return [element("h3", "", "Calls"), element("ol", "calls", ...items)];
 }
 
-type Naming = (id: string) => Node;
+type RenderDevice = (id: string) => Node;
 
-function faultOf({ device, what, events, saidBy }: ReceiptFault, name: Naming): Node {
+function renderFault({ device, what, events, saidBy }: ReceiptFault, name: RenderDevice): Node {
   const where =
     events.length === 0 ? "" : ` See ${events.map((one) => `event ${one}`).join(" and ")}.`;
   const source =
@@ -74,7 +81,12 @@ function faultOf({ device, what, events, saidBy }: ReceiptFault, name: Naming): 
   return element("p", "fault", name(device), ` ${what}. ${source}${where}`);
 }
 
-function eventOf(event: ReceiptEvent, number: number, name: Naming, receipt: Receipt): Node {
+function renderEvent(
+  event: ReceiptEvent,
+  number: number,
+  name: RenderDevice,
+  receipt: Receipt,
+): Node {
   const { author, step, turn, says, after, epoch } = event;
   const call = callOf(receipt, event);
   const isEvidence = receipt.faults.some(({ events }) => events.includes(number));

@@ -23,6 +23,10 @@ const CHANNEL = "lobby";
  * The longest time that the hosting terminal keeps the relay running for other terminals to finish.
  */
 const LINGER_MS = 60_000;
+/**
+ * The schema of a lobby message: a terminal's card alone when it leaves, or its *seat* (card,
+ * protocol digest and roles) when it arrives.
+ */
 const entry = v.union([
   v.string(),
   v.object({
@@ -38,9 +42,11 @@ export class Lobby {
   readonly url: string;
   readonly entries: Entry[] = [];
   readonly changes = new Notifier();
+  /** The relay, if this terminal hosts it. */
   readonly #relay: RelayServer | undefined;
   readonly #client: WebSocketLogClient;
   readonly #clock = wallClock({ epochMs: 1 });
+  /** This terminal's card, once it has been announced. */
   #card: string | undefined;
   #failure: ProtocolError | undefined;
 
@@ -104,16 +110,16 @@ export class Lobby {
   }
 
   /**
-   * Announces this terminal's departure, and disconnects. The hosting terminal first waits for the
-   * others to leave, since they need its relay.
+   * Announces this terminal's departure, and disconnects. The hosting terminal first waits up to
+   * `LINGER_MS` for the others to leave, since they need its relay.
    */
   async leave(): Promise<void> {
     const { entries } = this;
     const epoch = this.#clock.epoch() + (this.#relay === undefined ? 0 : LINGER_MS);
-    const isEmpty = (): boolean =>
+    const haveAllLeft = (): boolean =>
       entries.every((each) => typeof each === "string" || entries.includes(each.card));
     if (this.#card !== undefined) this.#append(this.#card);
-    await waitUntil(() => isEmpty() || this.#failure !== undefined, {
+    await waitUntil(() => haveAllLeft() || this.#failure !== undefined, {
       watch: this.changes.watch,
       deadline: { time: this.#clock, epoch },
     });

@@ -1,6 +1,7 @@
 /**
- * Assigns roles to the terminals of `aura run`. Every terminal reads the same lobby log, so all
- * reach the same assignment.
+ * Assigns roles to the terminals of `aura run`. Terminals announce themselves in an append-only
+ * log, the *lobby*, each identified by the contact *card* that addresses its device. All read the
+ * same log, so all reach the same assignment.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { AnyProtocol } from "../../runtime/session/parties/requirements.ts";
@@ -26,6 +27,7 @@ export interface Seat {
 export type Entry = Seat | string;
 
 interface Cast {
+  /** The card of the terminal that starts the session: the earliest one still present. */
   readonly starter: string;
   readonly participants: Participants;
   readonly params: unknown;
@@ -50,7 +52,7 @@ export function castOf(
       seats = seats.filter(({ card }) => card !== entry);
       continue;
     }
-    const conflict = conflictOf(protocol, seats, entry);
+    const conflict = describeConflict(protocol, seats, entry);
     if (conflict !== undefined && entry.card === own.card)
       throw invalid(conflict, "Match the other terminals, or use another --port");
     if (conflict === undefined) seats = [...seats, entry];
@@ -76,7 +78,7 @@ export function castOf(
   return undefined;
 }
 
-function conflictOf(
+function describeConflict(
   protocol: AnyProtocol,
   seats: readonly Seat[],
   { digest, roles, params }: Seat,

@@ -19,6 +19,10 @@ export interface GivenKey extends ServerKey {
   readonly source: string;
 }
 
+/**
+ * Returns a PostgreSQL URL unchanged, or resolves a folder's path. Refuses any other connection
+ * string.
+ */
 export function storeOf(argument: string, cwd: string): string {
   if (isPostgresUrl(argument)) return argument;
   if (argument.trim() !== "" && !isConnectionString(argument, SQLITE_FILE, cwd))
@@ -30,8 +34,9 @@ export function storeOf(argument: string, cwd: string): string {
 }
 
 /**
- * Collects the keys from the environment and `--key-file`. Like the option `previousKeys`, setting
- * `AURA_PREVIOUS_KEYS` excludes the store's own key, even if it is empty.
+ * Collects the server's secret keys from the environment and `--key-file`. `usesStoredKey` says
+ * whether to also try the key that a server keeps in its store. Setting `AURA_PREVIOUS_KEYS`, even
+ * to "", turns that off, as the server option `previousKeys` does.
  */
 export function secretKeys(
   file: string | undefined,

@@ -16,6 +16,7 @@ import { restore } from "../../runtime/value/snapshot.ts";
 
 export type State = "stalled" | "open" | "ended";
 
+/** A role of the session, and the user who plays it. */
 export interface Player {
   readonly role: string;
   /** The id of the party that plays the role. Absent until an invited client connects. */
@@ -24,6 +25,10 @@ export interface Player {
   readonly name?: string | undefined;
 }
 
+/**
+ * One thing that a session waits for: a person's `answer` to a prompt, a `message`, a client's
+ * `connection`, or a `timer`.
+ */
 export interface Waiting {
   readonly kind: "answer" | "message" | "connection" | "timer";
   readonly step: string | undefined;
@@ -31,6 +36,7 @@ export interface Waiting {
   readonly deadline: Date | undefined;
 }
 
+/** The summary of one session, as `aura sessions` prints it. */
 export interface Entry extends Omit<OpenSession, "clients" | "waiting"> {
   /** The session's row id in the store's tables. */
   readonly key: string;
@@ -50,6 +56,7 @@ export interface Entry extends Omit<OpenSession, "clients" | "waiting"> {
      */
     readonly detail?: string;
   };
+  /** The message of the application error that failed the session, with passwords removed. */
   readonly cause?: string;
 }
 
@@ -65,6 +72,7 @@ export function stateOf(manifest: Manifest): State {
   return isOpen(manifest) ? "open" : "ended";
 }
 
+/** Builds the summary from a session's manifest, its stored state apart from its events. */
 export function entryOf(id: string, manifest: Manifest, protocol: string | undefined): Entry {
   const {
     clients: _,
@@ -113,9 +121,14 @@ export function playersOf({ start, seats }: Manifest): readonly Player[] {
   );
   return [...others, ...seated].map(({ role, party, user }) => {
     const value = user === undefined ? undefined : restore(user);
-    const first = (fields: readonly string[]): string | undefined =>
+    const firstField = (fields: readonly string[]): string | undefined =>
       fields.map((field) => textOf(fieldOf(value, field))).find(Boolean);
-    return { role, party, user: textOf(value) ?? first(ID_FIELDS), name: first(NAME_FIELDS) };
+    return {
+      role,
+      party,
+      user: textOf(value) ?? firstField(ID_FIELDS),
+      name: firstField(NAME_FIELDS),
+    };
   });
 }
 
@@ -154,11 +167,11 @@ function mergeWaits(waits: readonly Waiting[]): readonly Waiting[] {
   const all = new Map<string, Waiting>();
   for (const wait of waits) {
     const key = `${wait.kind} ${wait.step}`;
-    const first = all.get(key) ?? wait;
+    const firstField = all.get(key) ?? wait;
     const players = new Map(
-      [...first.from, ...wait.from].map((each) => [JSON.stringify(each), each]),
+      [...firstField.from, ...wait.from].map((each) => [JSON.stringify(each), each]),
     );
-    all.set(key, { ...first, from: [...players.values()] });
+    all.set(key, { ...firstField, from: [...players.values()] });
   }
   return [...all.values()];
 }

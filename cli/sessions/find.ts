@@ -17,7 +17,7 @@ export interface FoundSession extends StoredSession {
 export async function findSession(
   services: readonly ServiceReader[],
   id: string,
-  wanted: string | undefined,
+  protocolName: string | undefined,
 ): Promise<FoundSession> {
   const found: FoundSession[] = [];
   let failure: ProtocolError | undefined;
@@ -32,7 +32,7 @@ export async function findSession(
         if (!(error instanceof ProtocolError)) throw error;
         failure ??= error;
       }
-  const matches = narrowed(found, wanted);
+  const matches = filterByProtocol(found, protocolName);
   const [session, other] = matches;
   if (session === undefined)
     throw (
@@ -52,12 +52,15 @@ export async function findSession(
   );
 }
 
-/** Filters sessions by protocol name. If none matches, returns those whose protocol is unknown. */
-function narrowed(
+/**
+ * Keeps the sessions of the wanted protocol, if one is named. If none matches, returns those whose
+ * protocol is unknown.
+ */
+function filterByProtocol(
   found: readonly FoundSession[],
-  wanted: string | undefined,
+  protocolName: string | undefined,
 ): readonly FoundSession[] {
-  if (wanted === undefined) return found;
-  const exact = found.filter(({ entry }) => entry.protocol === wanted);
+  if (protocolName === undefined) return found;
+  const exact = found.filter(({ entry }) => entry.protocol === protocolName);
   return exact.length > 0 ? exact : found.filter(({ entry }) => entry.protocol === undefined);
 }

@@ -11,6 +11,12 @@ interface KeyUse extends KeyCount {
   readonly sources: readonly string[];
 }
 
+/**
+ * Returns the number of open and ended sessions under each server key, including keys that no
+ * session needs.
+ * @param given the keys from the environment and `--key-file`
+ * @param stored the key kept in the store itself, if any
+ */
 export async function keyUses(
   services: readonly ServiceReader[],
   given: readonly GivenKey[],

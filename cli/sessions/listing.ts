@@ -6,6 +6,10 @@ import { getOrMake } from "../../runtime/get-or-make.ts";
 import { entryOf, playersOf, stateOf } from "./entry.ts";
 import type { Entry, State } from "./entry.ts";
 
+/**
+ * The states of a session, in the order of the listing. A session is stalled while it waits for a
+ * retry after a failure.
+ */
 export const STATES: readonly State[] = ["stalled", "open", "ended"];
 
 export interface Filter {
@@ -39,6 +43,7 @@ interface Ranked {
   readonly entry: Entry;
 }
 
+/** The sessions of one state: how many match, and the best-ranked candidates so far. */
 interface Group {
   count: number;
   kept: Ranked[];
@@ -59,7 +64,7 @@ export async function listingOf(
     states.map((state) => [state, { count: 0, kept: [], cutOff: Infinity }]),
   );
   const unreadable = new Map<string, { count: number; error: string }>();
-  const first = (ranked: readonly Ranked[]): Ranked[] =>
+  const bestRanked = (ranked: readonly Ranked[]): Ranked[] =>
     ranked.toSorted((a, b) => a.rank - b.rank).slice(0, filter.limit);
   for await (const found of matching(services, filter)) {
     if (found instanceof ProtocolError) {
@@ -73,10 +78,10 @@ export async function listingOf(
     if (rank >= group.cutOff) continue;
     group.kept.push({ rank, entry: entryOf(found.id, found.manifest, found.protocol) });
     if (group.kept.length <= 2 * filter.limit) continue;
-    group.kept = first(group.kept);
+    group.kept = bestRanked(group.kept);
     group.cutOff = group.kept.at(-1)?.rank ?? -Infinity;
   }
-  const shown = [...groups.values()].flatMap(({ kept }) => first(kept));
+  const shown = [...groups.values()].flatMap(({ kept }) => bestRanked(kept));
   return {
     sessions: shown.map(({ entry }) => entry),
     counts: Object.fromEntries([...groups].map(([state, { count }]) => [state, count])),
@@ -103,8 +108,8 @@ async function* matching(
 }
 
 /**
- * Returns a session's sort rank: oldest first for open sessions, and most recently ended first for
- * the others.
+ * Returns a session's sort rank, lowest first: ended sessions by most recent end, and open or
+ * stalled ones by earliest start.
  */
 function rankOf(manifest: Manifest): number {
   const { since, order = since * 1e6, overAt = since } = manifest;

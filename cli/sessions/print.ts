@@ -2,7 +2,7 @@
 import { aligned } from "../terminal/table.ts";
 import type { Entry } from "./entry.ts";
 import type { Listing } from "./listing.ts";
-import { ageText, fewOf, shortened, statusOf, userText } from "./words.ts";
+import { ageText, abbreviatedList, shortened, statusOf, userText } from "./words.ts";
 
 const COLUMNS = ["STATE", "PROTOCOL", "ID", "AGE", "USERS", "STATUS"];
 const MAX_CELL = 64;
@@ -16,7 +16,7 @@ export function tableOf({ sessions, counts }: Listing, now: number): readonly st
     shortened(entry.protocol ?? "?", MAX_CELL),
     idText(entry),
     ageText(entry.since, now),
-    fewOf([...new Set(entry.users.flatMap((user) => userText(user) ?? []))]) || "-",
+    abbreviatedList([...new Set(entry.users.flatMap((user) => userText(user) ?? []))]) || "-",
     statusOf(entry, now).join("; "),
   ]);
   const totals = Object.entries(counts).map(([state, count]) => `${count} ${state}`);
@@ -27,8 +27,9 @@ export function tableOf({ sessions, counts }: Listing, now: number): readonly st
 }
 
 /**
- * Formats a session's id for display. The text begins with an id that can be passed back to the
- * command.
+ * Formats a session's id so that it can be passed back to the command. Uses the application's own
+ * `id` if it prints unchanged. Otherwise uses a prefix of the store's row id (`key`), with the
+ * shortened id or the room's name in parentheses.
  */
 export function idText({ id, key, room }: Entry): string {
   if (id !== key && shortened(id, MAX_CELL) === id) return id;

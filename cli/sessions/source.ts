@@ -22,7 +22,8 @@ const OTHER_VERSION =
   "The session began under another version of this choreography, so its steps may differ. Name that version with --source.";
 
 /**
- * Returns the choreography with this digest, or else one with the same name and a warning.
+ * Returns the choreography with this digest (its version hash). Failing that, returns another
+ * version with the same name, with a warning in `doubts`.
  * @param place a file, or a folder to search
  */
 export function sourceOf(
@@ -33,7 +34,7 @@ export function sourceOf(
 ): Shown {
   const project = openProject();
   let problem: SourceProblem | undefined;
-  let other: Shown | undefined;
+  let otherVersion: Shown | undefined;
   for (const path of filesIn(place, cwd).filter((each) => readSource(each).includes(name ?? ""))) {
     const source = project.addSourceFileAtPath(path);
     ownModules(source);
@@ -42,10 +43,10 @@ export function sourceOf(
     for (const each of compiled.choreographies) {
       const shown = explored(each, compiled, leadingComment(source));
       if (digestOf(each).digest === digest) return { ...shown, doubts: [] };
-      if (shown.name === name) other ??= { ...shown, doubts: [OTHER_VERSION] };
+      if (shown.name === name) otherVersion ??= { ...shown, doubts: [OTHER_VERSION] };
     }
   }
-  if (other !== undefined) return other;
+  if (otherVersion !== undefined) return otherVersion;
   if (problem !== undefined) throw errorOf(problem);
   throw invalid(
     `the choreography ${printable(name ?? "of the session")} is not in ${resolve(cwd, place)}`,

@@ -1,6 +1,6 @@
 /**
- * Converts a stored session to a run for the explorer: its receipt, plus the users and waits that
- * only the store knows.
+ * Converts a server's stored session to a run for the explorer: its signed events (the receipt),
+ * plus the users and waits that only the store knows.
  */
 import { NEVER } from "../../hosts/server/state/manifest.ts";
 import type { ShownRun, ShownStep, ShownWait } from "../explorer/model.ts";
@@ -32,7 +32,12 @@ export function storedRun(
   return { ...run, title: `stored as ${idText(entry)}; ${run.title}`, status, waits };
 }
 
-/** Adds deadlines to the waits inferred from the receipt, and a wait for each open prompt. */
+/**
+ * Adds the stored deadlines to the unfinished waits that were inferred from the receipt, and adds a
+ * wait for each prompt that a person has yet to answer. If the session has ended, closes all waits
+ * instead.
+ * @param start the time of the first event in seconds, from which deadlines are measured
+ */
 function currentWaits(
   { lanes, moments, waits }: ShownRun,
   { entry: { waiting, state }, manifest }: FoundSession,
@@ -40,23 +45,25 @@ function currentWaits(
 ): readonly ShownWait[] {
   const last = moments.length - 1;
   if (state === "ended") return waits.map((wait) => ({ to: last, ...wait }));
-  const untilOf = (step: string): number | undefined => {
+  const deadlineAfterStart = (step: string): number | undefined => {
     const deadline = waiting.find((wait) => wait.step === step)?.deadline;
-    const inner = manifest.waits?.find((wait) => wait.step === step)?.deadline ?? NEVER;
-    const second = deadline === undefined ? inner : deadline.getTime() / 1000;
+    const manifestDeadline = manifest.waits?.find((wait) => wait.step === step)?.deadline ?? NEVER;
+    const second = deadline === undefined ? manifestDeadline : deadline.getTime() / 1000;
     return second < NEVER ? Math.floor(second) - start : undefined;
   };
   const prompts = waiting.flatMap(({ kind, step = "", from }) =>
     lanes.flatMap(({ device, role }, lane): ShownWait[] => {
       const isAsked = from.some((each) => each.role === role && (each.party ?? device) === device);
-      const wait = { lane, from: last, step, at: step, until: untilOf(step) };
+      const wait = { lane, from: last, step, at: step, until: deadlineAfterStart(step) };
       return kind === "answer" && isAsked
         ? [{ ...wait, missing: [], have: 0, need: 1, isPrompt: true }]
         : [];
     }),
   );
   return [
-    ...waits.map((wait) => (wait.to === undefined ? { ...wait, until: untilOf(wait.step) } : wait)),
+    ...waits.map((wait) =>
+      wait.to === undefined ? { ...wait, until: deadlineAfterStart(wait.step) } : wait,
+    ),
     ...prompts,
   ];
 }

@@ -30,6 +30,7 @@ export function statusOf(entry: Entry, now: number): readonly string[] {
   return clauses.length === 0 ? ["waits for the server"] : clauses.map(printable);
 }
 
+/** Formats the time between `then` and `now`, in either direction. */
 export function ageText(then: Date, now: number): string {
   return durationText(Math.round(Math.abs(now - then.getTime()) / 1000), 2);
 }
@@ -42,11 +43,12 @@ export function shortened(text: string, most: number): string {
   return printable(text.length > most ? `${text.slice(0, most - 1)}…` : text);
 }
 
-export function fewOf(names: readonly string[]): string {
+export function abbreviatedList(names: readonly string[]): string {
   const more = names.length - MAX_PLAYERS;
   return names.slice(0, MAX_PLAYERS).join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
+/** Describes the failure after which a session is stalled, that is, waits for a retry. */
 function stallText({ step, attempts, cause }: NonNullable<Entry["stalled"]>): string {
   if (step === undefined) return `cannot run: ${cause}`;
   return `${step} failed after ${attempts} ${attempts === 1 ? "attempt" : "attempts"}: ${cause}`;
@@ -65,7 +67,7 @@ function waitText({ kind, step, from }: Waiting): string {
   const who = [...new Set(from.map(({ role }) => role))]
     .map((role) => {
       const names = from.flatMap((each) => (each.role === role ? (userText(each) ?? []) : []));
-      return names.length === 0 ? role : `${fewOf(names)} as ${role}`;
+      return names.length === 0 ? role : `${abbreviatedList(names)} as ${role}`;
     })
     .join(" and ");
   return {

@@ -11,7 +11,7 @@ const manifestShape = v.looseObject({
   type: v.optional(v.string()),
   scripts: v.optional(v.record(v.string(), v.string())),
 });
-type Manifest = v.InferOutput<typeof manifestShape>;
+type PackageJson = v.InferOutput<typeof manifestShape>;
 
 const generateAndCompile = "aura generate && tsc";
 
@@ -19,7 +19,7 @@ const generateAndCompile = "aura generate && tsc";
  * Reads the project's `package.json`, if it has one.
  * @throws ProtocolError `InvalidInput` if there is a `package.json` that cannot be read
  */
-export function readManifest(cwd: string): Manifest | undefined {
+export function readPackageJson(cwd: string): PackageJson | undefined {
   if (!existsSync(join(cwd, "package.json"))) return undefined;
   const text = requireText("package.json", cwd);
   try {
@@ -33,12 +33,13 @@ export function readManifest(cwd: string): Manifest | undefined {
 }
 
 /**
- * Adds missing configuration. Existing settings are never changed.
+ * Adds missing configuration: a tsconfig.json, a `build` script, and a package.json that marks the
+ * new folder as ES modules if the compiler options need that. Existing settings are never changed.
  * @returns lines that tell the user what to do next
  */
 export function setUpProject(
   folder: string,
-  manifest: Manifest | undefined,
+  manifest: PackageJson | undefined,
   host: CommandHost,
 ): readonly string[] {
   const write = (file: string, value: object, note = ""): void => {

@@ -38,7 +38,7 @@ export class Keyboard {
     const line = await this.line().finally(() =>
       terminal?.setRawMode(false).off("data", interrupt),
     );
-    if (line !== undefined) return terminal === undefined ? line : edited(line);
+    if (line !== undefined) return terminal === undefined ? line : applyLineEditing(line);
     throw new ProtocolError({
       code: "InvalidInput",
       what: "the input ended before a passphrase was entered",
@@ -55,7 +55,7 @@ export class Keyboard {
   }
 }
 
-function edited(typed: string): string {
+function applyLineEditing(typed: string): string {
   const characters: string[] = [];
   for (const character of typed) {
     if (character === CTRL_U) characters.length = 0;

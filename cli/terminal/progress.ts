@@ -9,7 +9,7 @@ import { wallClock } from "../../runtime/time/wall-clock.ts";
 
 const FIRST_UPDATE_MS = 1000;
 const UPDATE_MS = 100;
-const BAR = 20;
+const BAR_WIDTH = 20;
 const ERASE_LINE = "\r\u001B[K";
 
 /**
@@ -19,7 +19,7 @@ const ERASE_LINE = "\r\u001B[K";
 export class ProgressLine {
   readonly #stream: StatusStream | undefined;
   readonly #time: TimeSource;
-  #due: number;
+  #nextDrawAt: number;
   #isDrawn = false;
 
   /** @param time a clock whose epochs are milliseconds */
@@ -27,19 +27,19 @@ export class ProgressLine {
     this.#stream = stream;
     this.#time = time;
     const isTerminal = stream?.isTTY === true && process.env["TERM"] !== "dumb";
-    this.#due = isTerminal ? time.epoch() + FIRST_UPDATE_MS : Infinity;
+    this.#nextDrawAt = isTerminal ? time.epoch() + FIRST_UPDATE_MS : Infinity;
   }
 
   /** Shows a progress bar with a count, such as "3 of 100 runs". */
   count(done: number, all: number, things: string): void {
-    const full = Math.floor((BAR * done) / all);
-    this.show(`${"█".repeat(full)}${"░".repeat(BAR - full)} ${done} of ${all} ${things}`);
+    const full = Math.floor((BAR_WIDTH * done) / all);
+    this.show(`${"█".repeat(full)}${"░".repeat(BAR_WIDTH - full)} ${done} of ${all} ${things}`);
   }
 
   show(text: string): void {
     const now = this.#time.epoch();
-    if (now < this.#due) return;
-    this.#due = now + UPDATE_MS;
+    if (now < this.#nextDrawAt) return;
+    this.#nextDrawAt = now + UPDATE_MS;
     this.#isDrawn = true;
     // Truncate to the terminal's width, because a wrapped line cannot be erased.
     const columns = this.#stream?.columns ?? 0;

@@ -16,24 +16,24 @@ export async function followSources(
   act: () => void | Promise<void>,
   names = /\.(?:[cm]?[jt]sx?|(?:nu)?scr)$/i,
 ): Promise<void> {
-  let before = stateOf(folder, names);
+  let before = snapshotFiles(folder, names);
   let fail: (error: unknown) => void = () => undefined;
   const failed = new Promise<never>((_, reject) => (fail = reject));
-  const inTurn = oneByOne();
-  const look = (): void => {
-    inTurn(async () => {
-      const now = stateOf(folder, names);
+  const enqueue = oneByOne();
+  const actIfChanged = (): void => {
+    enqueue(async () => {
+      const now = snapshotFiles(folder, names);
       // Skip duplicate notifications, since an editor touches a file several times per save.
       if (now === before) return;
       before = now;
       await act();
     }).catch(fail);
   };
-  const watcher = watch(folder, { recursive: true }, look).on("error", fail);
+  const watcher = watch(folder, { recursive: true }, actIfChanged).on("error", fail);
   // A recursive watcher takes a moment to cover all subfolders. Check again after two seconds to
   // catch changes made meanwhile.
   const seconds = wallClock({ epochMs: 1000 });
-  const cancel = seconds.at(seconds.epoch() + 2, look);
+  const cancel = seconds.at(seconds.epoch() + 2, actIfChanged);
   try {
     await Promise.race([untilInterrupted(), failed]);
   } finally {
@@ -43,7 +43,7 @@ export async function followSources(
 }
 
 /** Returns a snapshot of the matching files' names, modification times and sizes. */
-function stateOf(folder: string, names: RegExp): string {
+function snapshotFiles(folder: string, names: RegExp): string {
   return readdirSync(folder, { recursive: true, encoding: "utf8" })
     .filter((name) => names.test(name) && !skipped.test(name))
     .map((name) => {

@@ -22,8 +22,8 @@ import type { SourceCode } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
 
 /**
- * The context fields that a shared function may read besides step values. A step with `unblinds`
- * may also read `perDeviceFields`.
+ * The context fields that any shared function may read, besides the values of *agreed* steps, which
+ * are the same on every device.
  */
 const commonFields = [
   "params",
@@ -34,6 +34,10 @@ const commonFields = [
   "last",
   "idempotencyKey",
 ];
+/**
+ * The context fields that differ between devices. A shared function may read them only with
+ * `unblinds`, by which its author declares that a private blinding cancels out of the result.
+ */
 const perDeviceFields = ["self", "device", "entropy", "signal", "account", "epoch"];
 
 const todo = "Let one role compute it, and broadcast it";
@@ -66,23 +70,23 @@ export function checkActions(
         given: isDated(step) && code === step.until ? fieldsForDate(given) : given,
         todo,
       })),
-      ...amountsIn(step).map((code) => ({ code, given: amountFields, todo: amountAdvice })),
+      ...amountFunctions(step).map((code) => ({ code, given: amountFields, todo: amountAdvice })),
     ];
-    return all.flatMap(({ code, given: known, todo: usual }): readonly SourceProblem[] => {
+    return all.flatMap(({ code, given: known, todo: defaultAdvice }): readonly SourceProblem[] => {
       const fault = findDivergence(code, known, file, exportName);
       if (fault === undefined) return [];
       const place = placeOfNode(fault.node);
-      const ofStep = places.get(step);
-      const isElsewhere = ofStep !== undefined && ofStep.file !== place.file;
+      const stepPlace = places.get(step);
+      const isInOtherFile = stepPlace !== undefined && stepPlace.file !== place.file;
       const what = `this function must give the same result on every device, but ${fault.what}`;
       const remedy =
         (known === given ? failoverAdvice(fault.read, global.steps) : undefined) ??
-        (localTimeAt(fault.node.parent) === undefined ? usual : timeZoneAdvice);
+        (localTimeAt(fault.node.parent) === undefined ? defaultAdvice : timeZoneAdvice);
       return [
         {
           ...({ code: "AURA1807", protocol: global.name, step: step.label, what } as const),
-          todo: isElsewhere && fault.isExemptible === true ? `${remedy}; ${exemption}` : remedy,
-          places: [place, ...(isElsewhere ? [ofStep] : [])],
+          todo: isInOtherFile && fault.isExemptible === true ? `${remedy}; ${exemption}` : remedy,
+          places: [place, ...(isInOtherFile ? [stepPlace] : [])],
         },
       ];
     });
@@ -90,8 +94,9 @@ export function checkActions(
 }
 
 /**
- * Suggests `failover` if the label `read` is an optional broadcast by one family member, which that
- * option would make agreed.
+ * Suggests `failover` if the step labelled `read` is an optional broadcast by one selected member.
+ * Devices can disagree on whether such a message was in time. With `failover` a majority decides
+ * that, so shared functions may read it.
  */
 function failoverAdvice(read: string | undefined, steps: Steps<SourceCode>): string | undefined {
   const step = allSteps(steps).find(({ label }) => label === read);
@@ -104,7 +109,7 @@ function failoverAdvice(read: string | undefined, steps: Steps<SourceCode>): str
  * Returns a step's timeout and count functions. They must give the same result on every device, or
  * honest devices would blame each other.
  */
-function amountsIn(step: GlobalStep<SourceCode>): readonly SourceCode[] {
+function amountFunctions(step: GlobalStep<SourceCode>): readonly SourceCode[] {
   return Object.entries<unknown>({ ...step }).flatMap(([name, value]) =>
     amountOptions.has(name) && isCode(value) ? value : [],
   );
@@ -116,8 +121,9 @@ export function commonCode(step: GlobalStep<SourceCode>): readonly SourceCode[] 
 }
 
 /**
- * Removes the context fields that an `until` function does not get. A date is not tied to one
- * action call, and a monitor computes it too.
+ * Removes the context fields that an `until` function, which computes a deadline's date, does not
+ * get. The date belongs to no single action call, and a monitor that plays no role must compute it
+ * too.
  */
 function fieldsForDate(given: ReadonlySet<string>): ReadonlySet<string> {
   return new Set(
@@ -144,7 +150,11 @@ function sharedFunctions(step: GlobalStep<SourceCode>): readonly SourceCode[] {
   }
 }
 
-/** Returns the names that the shared functions of `step` may read from their context. */
+/**
+ * Returns the names that the shared functions of `step` may read: the common fields, the agreed
+ * step values, and any collect that the step `combines`, which declares that every quorum gives the
+ * same result.
+ */
 function readableNames(
   step: GlobalStep<SourceCode>,
   known: KnownFacts,
@@ -179,8 +189,8 @@ function findDivergence(
   const unknown = [...readsOf(code).names].find(([name]) => !given.has(name));
   if (unknown !== undefined) {
     const [name, node] = unknown;
-    const isOwn = perDeviceFields.includes(name);
-    const why = isOwn ? "differs between devices" : "is not an Agreed value here";
+    const isPerDevice = perDeviceFields.includes(name);
+    const why = isPerDevice ? "differs between devices" : "is not an Agreed value here";
     return { node, read: name, what: `'${name}' ${why}` };
   }
   const found = findNondeterminism(expression.compilerNode, graphOf(file));

@@ -1,7 +1,7 @@
 /**
- * Checks that a shared computation does not read a value from a branch inside a loop whose
- * iterations some role cannot tell apart (AURA1808). That role may hold the value of an earlier
- * iteration, or none.
+ * Checks that a function which every device runs does not read a possibly stale value from a branch
+ * in a loop (AURA1808). A role that gets no message in some iterations cannot tell them apart, so
+ * it may hold the branch's value from an earlier iteration, or none.
  */
 import { allSteps } from "../../dsl/model/global.ts";
 import { agreedBy, knowledgeIn } from "../../dsl/model/knowledge.ts";
@@ -30,10 +30,14 @@ export function checkBranchValues(
   const { before } = knowledgeIn(global);
   return allSteps(global.steps).flatMap((step) =>
     commonCode(step).flatMap((code): readonly SourceProblem[] => {
-      const who = "callee" in step ? Object.values(step.roles) : Object.keys(global.roles);
-      for (const { name, place } of branchValuesReadBy(code, who, before.get(step) ?? new Map())) {
+      const roles = "callee" in step ? Object.values(step.roles) : Object.keys(global.roles);
+      for (const { name, place } of branchValuesReadBy(
+        code,
+        roles,
+        before.get(step) ?? new Map(),
+      )) {
         const found = unobserved.find(
-          ({ role, steps }) => who.includes(role) && steps.includes(name),
+          ({ role, steps }) => roles.includes(role) && steps.includes(name),
         );
         if (found === undefined) continue;
         const { role, label } = found;
@@ -51,10 +55,13 @@ export function checkBranchValues(
   );
 }
 
-/** Returns the agreed values that `code` may read and that were defined in a branch. */
-function branchValuesReadBy(code: SourceCode, who: readonly string[], known: KnownFacts) {
+/**
+ * Returns the values from inside a branch that `code` may read, among those on which the `roles`
+ * agree. If the context escapes the analysis (`whole`), all of them count as read.
+ */
+function branchValuesReadBy(code: SourceCode, roles: readonly string[], known: KnownFacts) {
   const { names, whole } = readsOf(code);
-  return agreedBy(who, known).flatMap((name) => {
+  return agreedBy(roles, known).flatMap((name) => {
     const read = names.get(name);
     if (known.get(name)?.inBranch !== true || (read === undefined && !whole)) return [];
     return [{ name, place: read === undefined ? code.place : placeOfNode(read) }];

@@ -91,10 +91,10 @@ export function stepsBeforeAgain(
   return steps.reduceRight<Steps<unknown>>((later, step, at) => {
     const repeats = goesOn(step) && (at === steps.length - 1 ? repeatsAfter : later.length > 0);
     if (!repeats && !allSteps([step]).some(isAgain)) return [];
-    const open = step.verb === "rec" ? [...loops, step.label] : loops;
+    const enclosingLoops = step.verb === "rec" ? [...loops, step.label] : loops;
     return [
       step,
-      ...partsOf(step).flatMap((part) => stepsBeforeAgain(part.steps, open, repeats)),
+      ...partsOf(step).flatMap((part) => stepsBeforeAgain(part.steps, enclosingLoops, repeats)),
       ...later,
     ];
   }, []);
@@ -113,9 +113,9 @@ function rolesReachingCommit(steps: readonly RoleStep[]): ReadonlySet<string> {
 }
 
 /**
- * Returns whether the role that performs `effect` sends a commit point, or a message to one of the
- * roles in `reaching`, from which messages lead to a commit point. A message of one selected member
- * does not count for a step of its whole family.
+ * Returns whether a commit point can follow `effect`: its role sends one, or sends a message to a
+ * role in `reaching`. If every member of a role performs the effect, a message from one selected
+ * member (`only`) does not count, because it follows only that member's effect.
  */
 function reachesCommitPoint(
   effect: RoleStep,
@@ -145,7 +145,8 @@ function stepsWithRoles(
       return stepsWithRoles(allSteps(step.callee.steps), Object.keys(step.roles), (role) =>
         outerName(step.roles[role] ?? role),
       );
-    // The arbiter's record is a message to the race's roles.
+    // A race's arbiter (`first`) records which block won. That record counts as a message to the
+    // race's roles.
     if (isRace(step))
       return { step, role: outerName(step.first), receivers: rolesIn(step, roles).map(outerName) };
     const owner = ownerOf(step);

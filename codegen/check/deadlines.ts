@@ -11,6 +11,10 @@ import type { GlobalType } from "../../dsl/model/global.ts";
 import type { SourceCode } from "../read/source.ts";
 import type { Risk } from "./risks.ts";
 
+/**
+ * Returns at most one warning per step: for an earlier date that its author may wait for, or else
+ * for its receiver with the largest lag. A risk inside a callee is reported at the call.
+ */
 export function deadlineRisks(global: GlobalType<SourceCode>): readonly Risk[] {
   const lags = lagsIn(global);
   return allSteps(global.steps).flatMap((step): Risk | [] => {
@@ -35,8 +39,9 @@ function hasOwnWithin({ step }: StepLag): boolean {
 }
 
 /**
- * Reports a fixed `within` whose author may still be waiting for a date, which no fixed length is
- * sure to outlast. A callee's own dates are reported in the callee.
+ * Reports an explicit `within` whose author may still be waiting for a date (`until`), which no
+ * fixed length is sure to outlast. If both the step and the date are inside one callee, it is
+ * skipped here, since checking that callee reports it.
  */
 function risksFromEarlierDates(lag: StepLag): readonly Pick<Risk, "what" | "todo">[] {
   const { path, author, dates } = lag;
@@ -72,24 +77,31 @@ function shortWaits(lag: StepLag, all: readonly StepLag[]): readonly ShortWait[]
 }
 
 /**
- * Returns the longest earlier step that `role` does not see, as the cause of its lag. Steps with
- * the same deadline as this one are ignored: a uniform deadline bounds network delay, and no step
- * is expected to use it up. Steps of the same callee are reported there.
+ * Returns the step to name as the cause of the lag: the earlier step with the longest deadline that
+ * `role` neither sends nor receives. In a loop, later steps count too, since they ran in the
+ * previous iteration. Without a cause there is no warning.
+ * Steps with the same deadline as the lagging step are ignored: a uniform deadline only bounds
+ * network delay, and no step is expected to use it up. Steps inside the same call are left to the
+ * check of the callee.
  */
 function causeOfLag(lag: StepLag, role: string, all: readonly StepLag[]): StepLag | undefined {
   const at = all.indexOf(lag);
   const lastIteration = all.slice(at + 1).filter(({ isInLoop }) => isInLoop && lag.isInLoop);
   const earlier = [...lastIteration, ...all.slice(0, at)];
-  const heard = earlier.findLastIndex(({ behind }) => behind.has(role));
-  // A step that is longer than the lag was over when the role last received a message.
+  const lastReceivedAt = earlier.findLastIndex(({ behind }) => behind.has(role));
+  // A step before the role's last received message can be the cause only if its deadline fits
+  // within the lag. A longer one must have ended by that message.
   return earlier
-    .filter((each, index) => index > heard || withinOf(each) <= (lag.behind.get(role) ?? 0))
+    .filter(
+      (each, index) => index > lastReceivedAt || withinOf(each) <= (lag.behind.get(role) ?? 0),
+    )
     .filter(({ author, behind }) => author !== role && !behind.has(role))
     .filter((each) => each.path[0] !== lag.path[0] && ![0, withinOf(lag)].includes(withinOf(each)))
     .toSorted((a, b) => withinOf(a) - withinOf(b))
     .at(-1);
 }
 
+/** Returns the step's deadline in epochs, or 0 if it is not a constant. */
 function withinOf({ step }: StepLag): number {
   return numberOf(step.within) ?? 0;
 }

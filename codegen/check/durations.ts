@@ -15,16 +15,17 @@ import type { SourceChoreography } from "../read/choreography.ts";
 import { expressionOf, nodeAt, placeOfNode } from "../read/source.ts";
 import type { SourceCode } from "../read/source.ts";
 
+/** Matches a comment with the `epochs` tag, by which an author marks a large number as intended. */
 const EPOCHS_MARK = /\/\*[^]*?@epochs\b/;
 
 /**
  * Returns a warning for each `within` or `epochs` that looks like milliseconds and is not marked as
  * intended.
- * @param named shortens a file's path
+ * @param shortPath shortens a file's path
  */
 export function durationWarnings(
   { global, places, file, sessionPlace }: SourceChoreography,
-  named: (path: string) => string,
+  shortPath: (path: string) => string,
 ): readonly string[] {
   const source = expressionOf(global.abort)?.getSourceFile();
   if (source === undefined || isBuiltIn(file)) return [];
@@ -40,7 +41,7 @@ export function durationWarnings(
     if (!looksLikeMilliseconds(epochs) || countsSeconds(literals)) return [];
     const { file: path, line, column } = placeOfNode(value);
     return (
-      `${named(path)}:${line}:${column}: ${name} is ${epochs} epochs, which is ${inWords(epochs)} at one second each. ` +
+      `${shortPath(path)}:${line}:${column}: ${name} is ${epochs} epochs, which is ${inWords(epochs)} at one second each. ` +
       `If you meant milliseconds, write ${name}: "${Math.ceil(epochs / 1000)}s". ` +
       `To keep this wait and the digest, write /** @epochs */ before ${name}. (AURA1606)`
     );
@@ -48,8 +49,9 @@ export function durationWarnings(
 }
 
 /**
- * Returns whether `count` is a round number of at least 1000 that is not better explained as whole
- * hours in seconds, as 36,000 and 2,592,000 are.
+ * Returns whether `count` looks like milliseconds: a multiple of 500, from 1000 up. Whole hours in
+ * seconds, such as 36,000 or 2,592,000, are exempt, unless they are also round as milliseconds,
+ * such as 90,000 or 180,000.
  */
 function looksLikeMilliseconds(count: number): boolean {
   const isHours = count % 3600 === 0 && count % 10_000 !== 0 && count % 45_000 !== 0;
@@ -107,13 +109,13 @@ export function constantOf(code: SourceCode, node: ts.Node | undefined): number 
 function evaluateNumber(
   code: ts.Node,
   graph: ModuleGraph,
-  open: readonly ts.Node[],
+  ancestors: readonly ts.Node[],
   literals: number[],
 ): number {
   const node = unwrapped(code);
-  if (open.includes(node)) return Number.NaN;
+  if (ancestors.includes(node)) return Number.NaN;
   const inner = (each: ts.Node | undefined): number =>
-    each === undefined ? Number.NaN : evaluateNumber(each, graph, [...open, node], literals);
+    each === undefined ? Number.NaN : evaluateNumber(each, graph, [...ancestors, node], literals);
   if (ts.isNumericLiteral(node)) {
     literals.push(Number(node.text));
     return Number(node.text);

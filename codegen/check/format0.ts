@@ -1,8 +1,9 @@
 /**
- * Guards an upgrade from format 0, the oldest format of generated scripts. There a step's value
- * stayed readable in the next iteration of a loop, which takes `last` in later formats. An action
- * that relies on this still compiles if it types the value as optional, so regenerating its script
- * would silently change its result.
+ * Guards an upgrade from format 0, the oldest format of generated scripts. In format 0, an action
+ * in a loop could read a step's value from the previous iteration under the step's label. Later
+ * formats offer such values only through `last`.
+ * An action that relies on the old rule still compiles if it types the value as optional, so
+ * regenerating its script would silently change its result.
  */
 import { posix } from "node:path";
 import { ts } from "ts-morph";
@@ -42,6 +43,10 @@ export function checkFormat0Loops(choreography: SourceChoreography): readonly So
   );
 }
 
+/**
+ * Returns whether a script on disk has a loop but lacks the `recursions` field, which format 0 did
+ * not have.
+ */
 function hasFormat0Loop({ file, global }: SourceChoreography): boolean {
   return Object.keys(global.roles).some((role) => {
     const path = posix.join(posix.dirname(file), generatedFolder, `${global.name}.${role}.ts`);

@@ -16,8 +16,12 @@ import type { ProjectedRole } from "../read/source.ts";
 import { isCode } from "../read/option-text.ts";
 
 /**
- * Reports a role's functions that read `turn` or `last` although the role cannot count iterations,
- * or that read a `last` with values which it never receives.
+ * Reports the functions in one role's script that misuse `turn` or `last`:
+ * - the role does not observe every iteration, which its projected loop shows by having no
+ *   `atMost`;
+ * - `last` lists a step that the role never receives;
+ * - a function that every device runs reads a `last` that lists a *view*, a value that can differ
+ *   between devices.
  */
 export function checkIterationReads({
   choreography: { global },
@@ -26,9 +30,9 @@ export function checkIterationReads({
 }: ProjectedRole<SourceChoreography>): readonly SourceProblem[] {
   const recursions = recursionsOf(global, body);
   const dates = datesOf(global);
-  const told = labelsKnownTo(role, global);
+  const knownLabels = labelsKnownTo(role, global);
   // Shared functions are in every role's script, so report them only for the first role.
-  const isFirst = role === Object.keys(global.roles)[0];
+  const isFirstRole = role === Object.keys(global.roles)[0];
   return allNodes(body).flatMap((node) => {
     const { label: step = "" } = node;
     const innermost = recursions.findLast(({ steps }) => steps.includes(step));
@@ -48,14 +52,15 @@ export function checkIterationReads({
           );
         }
         if (name !== "last") return [];
-        const unknown = last.find((each) => !told.has(each));
+        const unknown = last.find((each) => !knownLabels.has(each));
         if (unknown !== undefined) {
           return problem(
             `'${role}' reads 'last', which lists '${unknown}', but does not receive that step`,
             `Send it to '${role}' too, or do not read 'last'`,
           );
         }
-        const view = isCommon && isFirst ? last.find((each) => !agreed.includes(each)) : undefined;
+        const view =
+          isCommon && isFirstRole ? last.find((each) => !agreed.includes(each)) : undefined;
         if (view === undefined) return [];
         return problem(
           `this shared computation reads 'last', which lists '${view}', a View that can differ between devices`,
@@ -81,8 +86,8 @@ interface IterationRead {
 }
 
 /**
- * The options whose function every device runs, if the instruction has the field `given`. Without
- * that field, one role runs it.
+ * The options whose function may be shared by all devices. A shared one is recognized by the
+ * instruction's `given` field, which lists the values that it may read.
  */
 const commonOptions: ReadonlySet<string> = new Set(["action", "decide", "params"]);
 

@@ -1,6 +1,7 @@
 /**
- * Warns of imports through which the generated protocol of a single role still loads another role's
- * code.
+ * Warns if one role's generated protocol module still loads another role's code. Such a module
+ * exists so that, for example, a browser bundle contains no server code. A *leak* is an import that
+ * defeats this.
  */
 import { dirname, resolve } from "node:path";
 import { ts } from "ts-morph";
@@ -24,6 +25,7 @@ interface Leak {
   /** The import declaration, in a generated module, at which the import chain starts. */
   readonly first: ts.Node;
   readonly file: string;
+  /** The other roles whose code is in `file`. */
   readonly owners: readonly string[];
   /**
    * True if the file holds the other roles' inline actions, or loads further modules for those
@@ -33,9 +35,9 @@ interface Leak {
 }
 
 /**
- * Returns a warning for each leak that matters. A module with functions of several roles is common,
- * and harmless if every device has all roles. So it is reported only if it loads more for the other
- * roles, or if the project imports the role's protocol.
+ * Returns a warning for each leak that is serious (see `Leak.isSerious`), or whose role's protocol
+ * module the project actually imports. Other leaks are common and harmless: one file holds
+ * functions of several roles, and every device loads all roles anyway.
  * @param generated the text of generated files, by path
  * @param named shortens a file's path
  */
@@ -51,8 +53,8 @@ export function leakWarnings(
       .flatMap((role) => leaksOf(role, roles, imports))
       .filter(({ isSerious, role }) => isSerious || imports.isImported(roleProtocolPath(role)));
     // Warn once per import, however many roles it affects.
-    const once = new Map(leaks.toReversed().map((leak) => [specifierOf(leak.first), leak]));
-    return [...once.values()].toReversed().map((leak) => warningOf(leak, named));
+    const leakByImport = new Map(leaks.toReversed().map((leak) => [specifierOf(leak.first), leak]));
+    return [...leakByImport.values()].toReversed().map((leak) => warningOf(leak, named));
   });
 }
 
@@ -79,33 +81,33 @@ function leaksOf(role: Role, roles: readonly Role[], imports: ImportGraph): read
   const others = roles
     .filter((each) => each !== role)
     .map((other) => ({ other, nodes: actionsOnlyOf([other], [role]).map(({ node }) => node) }));
-  const foreign = new Set(others.flatMap(({ nodes }) => nodes));
-  const own = reachableFrom(
-    codeOf(roles).filter((node) => !foreign.has(node)),
+  const otherRolesActions = new Set(others.flatMap(({ nodes }) => nodes));
+  const neededByRole = reachableFrom(
+    codeOf(roles).filter((node) => !otherRolesActions.has(node)),
     graph,
   );
   const loaded = imports.loadedBy(roleProtocolPath(role));
   const found = others.flatMap(({ other, nodes }) =>
     [...reachableFrom(nodes, graph)].flatMap((part) =>
-      typeof part === "string" || own.has(part)
+      typeof part === "string" || neededByRole.has(part)
         ? []
         : { part, owner: other.role, file: fileOf(part) },
     ),
   );
   return [...loaded].flatMap(([file, first]) => {
-    const held = found.filter((each) => each.file === file);
-    if (first === undefined || held.length === 0) return [];
-    const parts = held.map(({ part }) => part);
+    const foreignParts = found.filter((each) => each.file === file);
+    if (first === undefined || foreignParts.length === 0) return [];
+    const parts = foreignParts.map(({ part }) => part);
     const loadsMore = [...reachableFrom(parts, graph)].some(
-      (each) => !own.has(each) && (typeof each === "string" || fileOf(each) !== file),
+      (each) => !neededByRole.has(each) && (typeof each === "string" || fileOf(each) !== file),
     );
-    const owners = [...new Set(held.map(({ owner }) => owner))];
+    const owners = [...new Set(foreignParts.map(({ owner }) => owner))];
     return {
       role,
       first,
       file,
       owners,
-      isSerious: loadsMore || parts.some((part) => foreign.has(part)),
+      isSerious: loadsMore || parts.some((part) => otherRolesActions.has(part)),
     };
   });
 }
@@ -150,8 +152,8 @@ function fileOf(node: ts.Node): string {
 class ImportGraph {
   readonly #generated: ReadonlyMap<string, string>;
   readonly #resolver = new Resolver();
-  readonly #known = new Map<string, readonly (readonly [ts.Node, string])[]>();
-  readonly #sources = new Map<string, readonly (readonly [string, string])[]>();
+  readonly #importCache = new Map<string, readonly (readonly [ts.Node, string])[]>();
+  readonly #roleImportsByPackage = new Map<string, readonly (readonly [string, string])[]>();
 
   constructor(generated: ReadonlyMap<string, string>) {
     this.#generated = generated;
@@ -176,9 +178,9 @@ class ImportGraph {
   isImported(path: string): boolean {
     const folder = packageFolder(resolve(path, "../.."));
     const sources =
-      this.#sources.get(folder) ?? projectFiles(folder).sources.flatMap(roleImportsOf);
-    this.#sources.set(folder, sources);
-    return sources.some(([from, specifier]) => this.#target(specifier, from) === path);
+      this.#roleImportsByPackage.get(folder) ?? projectFiles(folder).sources.flatMap(roleImportsOf);
+    this.#roleImportsByPackage.set(folder, sources);
+    return sources.some(([from, specifier]) => this.#resolveImport(specifier, from) === path);
   }
 
   /**
@@ -186,21 +188,21 @@ class ImportGraph {
    * resolved path.
    */
   #importsOf(path: string): readonly (readonly [ts.Node, string])[] {
-    const known = this.#known.get(path);
+    const known = this.#importCache.get(path);
     if (known !== undefined) return known;
     const text = this.#generated.get(path) ?? textOf(path);
     const found = nodesIn(ts.createSourceFile(path, text, ts.ScriptTarget.Latest, true)).flatMap(
       (node) => {
         const specifier = specifierOf(node);
-        const target = specifier === undefined ? undefined : this.#target(specifier, path);
+        const target = specifier === undefined ? undefined : this.#resolveImport(specifier, path);
         return target === undefined ? [] : [[node, target] as const];
       },
     );
-    this.#known.set(path, found);
+    this.#importCache.set(path, found);
     return found;
   }
 
-  #target(specifier: string, from: string): string | undefined {
+  #resolveImport(specifier: string, from: string): string | undefined {
     // A generated module may not be written yet.
     const path = resolve(from, "..", `${specifier.replace(/\.[jt]s$/, "")}.ts`);
     if (this.#generated.has(path)) return path;
@@ -209,6 +211,7 @@ class ImportGraph {
   }
 }
 
+/** Finds a source file's imports of single-role protocol modules, by a text search. */
 function roleImportsOf(path: string): readonly (readonly [from: string, specifier: string])[] {
   const specifiers = textOf(path).matchAll(/["']([^"'\n]*\.[\w-]+\.protocol(?:\.[jt]s)?)["']/g);
   return [...specifiers].map(([, specifier = ""]) => [path, specifier]);

@@ -1,6 +1,9 @@
 /**
  * Warns of locks that pass the rules but exclude nobody, block their own session, or expire while
  * they are held (AURA1530 to AURA1533).
+ * An `acquire` or `release` step names a lock for the static checks, and calls a choreography that
+ * does the work. At run time the real lock is identified by the `operation` in that call's params,
+ * and expires after its `lease`.
  */
 import { sameCode } from "../../dsl/model/code.ts";
 import { allSteps, calleesIn, partsOf } from "../../dsl/model/global.ts";
@@ -70,8 +73,9 @@ function aliasedLocks({ steps }: Callee): readonly Risk[] {
       .flatMap((earlier) =>
         takenIn(earlier).flatMap((first) =>
           takenIn(step).flatMap((second): readonly Risk[] => {
-            const isOwn = first === earlier && second === step;
-            if (first.lock === second.lock || !isSameLock(first, second, isOwn)) return [];
+            const inSameChoreography = first === earlier && second === step;
+            if (first.lock === second.lock || !isSameLock(first, second, inSameChoreography))
+              return [];
             const what = `'${second.lock}' and '${first.lock}' name the same lock, so the rules against deadlock miss that it is taken twice`;
             return [
               {
@@ -89,27 +93,37 @@ function aliasedLocks({ steps }: Callee): readonly Risk[] {
 }
 
 /**
- * Returns whether two `acquire` steps take the same underlying lock.
- * @param isOwn whether both are steps of one choreography, so that equal names have the same
- * meaning
+ * Returns whether two `acquire` steps certainly take the same real lock: they call the same
+ * choreography for the same operation, and with the same roles unless it is the built-in account
+ * lock.
+ * @param inSameChoreography whether both are steps of one choreography, so that equal role names
+ * and equal code mean the same
  */
-function isSameLock(first: AcquireStep, second: AcquireStep, isOwn: boolean): boolean {
+function isSameLock(first: AcquireStep, second: AcquireStep, inSameChoreography: boolean): boolean {
   if (first.callee.name !== second.callee.name) return false;
   const hasSameRoles =
-    isOwn && Object.entries(first.roles).every(([name, role]) => second.roles[name] === role);
+    inSameChoreography &&
+    Object.entries(first.roles).every(([name, role]) => second.roles[name] === role);
   if (first.callee.name !== TAKE_LOCK && !hasSameRoles) return false;
   const [one, other] = [first, second].map(({ params }) => operationIn(params));
-  return one === undefined ? isOwn && sameCode(first.params, second.params) : one === other;
+  return one === undefined
+    ? inSameChoreography && sameCode(first.params, second.params)
+    : one === other;
 }
 
 /**
- * Finds a plain `call` that takes a lock. It is allowed if the choreography returns the grant,
- * since it then serves as the callee of an `acquire`.
+ * Finds a `call` that takes a lock without `acquire`, so that no rule checks its release. A call
+ * whose value the choreography returns is exempt: that choreography is a wrapper, to be used in an
+ * `acquire`.
  */
 function plainCallsThatLock({ steps, result }: Callee): readonly Risk[] {
-  const takers = new Set([TAKE_LOCK, ...acquiresIn(steps).map(({ callee }) => callee.name)]);
+  const acquiringProtocols = new Set([
+    TAKE_LOCK,
+    ...acquiresIn(steps).map(({ callee }) => callee.name),
+  ]);
   return allSteps(steps).flatMap((step) => {
-    if (step.verb !== "call" || !takers.has(step.callee.name) || step.label === result) return [];
+    if (step.verb !== "call" || !acquiringProtocols.has(step.callee.name) || step.label === result)
+      return [];
     return {
       code: "AURA1532",
       step,
@@ -124,25 +138,26 @@ function plainCallsThatLock({ steps, result }: Callee): readonly Risk[] {
  * releases that lock.
  */
 function releasedEarly({ steps }: Callee): readonly Risk[] {
-  return acquiresIn(steps).flatMap((taking) => {
-    const { lock } = taking;
-    const givers = new Set(
+  return acquiresIn(steps).flatMap((acquire) => {
+    const { lock } = acquire;
+    const releasingProtocols = new Set(
       allSteps(steps).flatMap((step) =>
         step.verb === "release" && step.lock === lock ? step.callee.name : [],
       ),
     );
-    if (taking.callee.name === TAKE_LOCK) givers.add(GIVE_LOCK);
+    if (acquire.callee.name === TAKE_LOCK) releasingProtocols.add(GIVE_LOCK);
     // `plainCallsThatLock` already warns of a call to the choreography that takes the lock.
-    givers.delete(taking.callee.name);
-    const held = operationIn(taking.params);
-    const gives = (step: Step): boolean => {
+    releasingProtocols.delete(acquire.callee.name);
+    const held = operationIn(acquire.params);
+    const mayRelease = (step: Step): boolean => {
       if (step.verb !== "call") return false;
-      if (!givers.has(step.callee.name)) return allSteps(step.callee.steps).some(gives);
+      if (!releasingProtocols.has(step.callee.name))
+        return allSteps(step.callee.steps).some(mayRelease);
       const given = operationIn(step.params);
       return held === undefined || given === undefined || given === held;
     };
-    return stepsWhileHeld(stepsAfter(taking, steps) ?? [], lock)
-      .filter(gives)
+    return stepsWhileHeld(stepsAfter(acquire, steps) ?? [], lock)
+      .filter(mayRelease)
       .map((step): Risk => ({
         code: "AURA1532",
         step,
@@ -220,8 +235,8 @@ function stepsAfter(target: Step, steps: Steps<unknown>): Steps<unknown> | undef
 }
 
 /**
- * Returns `steps` with constant amounts replaced by numbers, and with each path cut off where it
- * releases `lock`.
+ * Returns a copy of `steps` whose worst-case duration is the time for which `lock` is held. Each
+ * release becomes an abort, which ends its path, and constant timeouts and counts become numbers.
  */
 function untilRelease(steps: Steps<unknown>, lock: string): Steps<unknown> {
   const cut = <Part extends { readonly steps: Steps<unknown> }>(part: Part): Part => ({

@@ -1,4 +1,8 @@
-/** Finds a loop with side effects that sleeps until the same date in every iteration, and so only in the first. */
+/**
+ * Warns of a loop with side effects that sleeps until the same date in every iteration (AURA1633).
+ * Only the first iteration really sleeps. After that the date has passed, and the side effects
+ * repeat without a pause.
+ */
 import { allSteps } from "../../dsl/model/global.ts";
 import type { GlobalType } from "../../dsl/model/global.ts";
 import { stepsBeforeAgain } from "./commits.ts";

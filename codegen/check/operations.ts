@@ -1,6 +1,7 @@
 /**
- * Checks that a `release` names the same operation as its `acquire` (AURA1516), if both are
- * literals or constants. The runtime checks computed ones.
+ * Checks that a `release` names the same `operation` as its `acquire` (AURA1516). That string in
+ * the steps' params identifies the lock at run time. Only literals and constants are compared here,
+ * and the runtime checks computed ones.
  */
 import { ts } from "ts-morph";
 import { allSteps } from "../../dsl/model/global.ts";

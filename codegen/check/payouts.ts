@@ -19,7 +19,10 @@ import type { Risk } from "./risks.ts";
 
 type Step = GlobalStep<unknown>;
 
-/** The context of a sequence of steps, for one role that sends commit points. */
+/**
+ * The commit point and the side effect that surround a sequence of steps, for one role. A timeout
+ * between the two is the risk.
+ */
 interface Around {
   readonly role: string;
   /** A commit point of the role that can precede the sequence. */
@@ -30,6 +33,10 @@ interface Around {
   readonly firsts: ReadonlySet<Step>;
 }
 
+/**
+ * Returns one warning for each step that can time out between a role's commit point and a later
+ * side effect of that role.
+ */
 export function payoutRisks({ roles, steps }: GlobalType<unknown>): readonly Risk[] {
   const firsts = new Set(
     allSteps(steps).flatMap((step) =>
@@ -45,30 +52,32 @@ function risksIn(steps: Steps<unknown>, outer: Around): readonly Risk[] {
   return steps.flatMap((step, at) => {
     const before = steps.slice(0, at);
     const after = steps.slice(at + 1);
-    const commit = stepsOf(role, before).findLast(isCommitPoint) ?? outer.commit;
+    const commit = stepsPerformedBy(role, before).findLast(isCommitPoint) ?? outer.commit;
     const continues = allSteps(after).some(({ verb }) => verb === "again") || after.every(goesOn);
-    const effect = stepsOf(role, after).find(hasEffect) ?? (continues ? outer.effect : undefined);
+    const effect =
+      stepsPerformedBy(role, after).find(hasEffect) ?? (continues ? outer.effect : undefined);
     return risksAt(step, { ...outer, commit, effect });
   });
 }
 
-function risksAt(step: Step, around: Around): readonly Risk[] {
-  const { role, commit, effect } = around;
+function risksAt(step: Step, context: Around): readonly Risk[] {
+  const { role, commit, effect } = context;
   if (step.verb === "rec") {
-    // A commit point inside the loop carries over to later iterations only if a side effect follows
-    // the loop. Otherwise each iteration settles itself.
-    const repeated = effect && stepsOf(role, step.steps).find(isCommitPoint);
-    return risksIn(step.steps, { ...around, commit: commit ?? repeated });
+    // A loop's commit point precedes the steps of later iterations. Count it only if a side effect
+    // follows the loop: otherwise a timeout in a later iteration skips nothing that the earlier one
+    // owes.
+    const commitInLoop = effect && stepsPerformedBy(role, step.steps).find(isCommitPoint);
+    return risksIn(step.steps, { ...context, commit: commit ?? commitInLoop });
   }
   if (partsOf(step).length > 0)
     return isRace(step) && !canTimeOut(step, role)
       ? []
-      : partsOf(step).flatMap((part) => risksIn(part.steps, around));
-  const missed = effect ?? stepsOf(role, [step]).find(hasEffect);
-  if (commit === undefined || missed === undefined || !canTimeOut(step, role)) return [];
-  const skipped = missed === step ? "its side effect" : `'${missed.label}'`;
+      : partsOf(step).flatMap((part) => risksIn(part.steps, context));
+  const skippedEffect = effect ?? stepsPerformedBy(role, [step]).find(hasEffect);
+  if (commit === undefined || skippedEffect === undefined || !canTimeOut(step, role)) return [];
+  const skipped = skippedEffect === step ? "its side effect" : `'${skippedEffect.label}'`;
   const what = `its timeout ends the session without ${skipped}, and undoes nothing before the commit point '${commit.label}'`;
-  return [{ code: "AURA1432", step, what, todo: adviceFor(step, around) }];
+  return [{ code: "AURA1432", step, what, todo: adviceFor(step, context) }];
 }
 
 function adviceFor(step: Step, { role, firsts }: Around): string {
@@ -85,21 +94,23 @@ function adviceFor(step: Step, { role, firsts }: Around): string {
  * sent whenever the role reaches it, so it can time out only if it has a date.
  */
 function canTimeOut(step: Step, role: string | undefined): boolean {
-  const isIn = (steps: Steps<unknown>, player = role): boolean =>
+  const anyCanTimeOut = (steps: Steps<unknown>, player = role): boolean =>
     steps.some((each) => canTimeOut(each, player));
   if (canBeMissing(step) || "interrupts" in step) return false;
-  if ("callee" in step) return isIn(step.callee.steps, calleeRoleOf(step.roles, role) ?? "");
+  if ("callee" in step)
+    return anyCanTimeOut(step.callee.steps, calleeRoleOf(step.roles, role) ?? "");
   if (isEventStep(step)) return step.by !== role || isDated(step);
   return isRace(step)
-    ? step.blocks.every((block) => isInterrupting(block) || isIn(block.steps))
-    : partsOf(step).some((part) => isIn(part.steps));
+    ? step.blocks.every((block) => isInterrupting(block) || anyCanTimeOut(block.steps))
+    : partsOf(step).some((part) => anyCanTimeOut(part.steps));
 }
 
 /** Returns the steps that `role` performs, including nested steps and those in callees. */
-function stepsOf(role: string | undefined, steps: Steps<unknown>): Steps<unknown> {
+function stepsPerformedBy(role: string | undefined, steps: Steps<unknown>): Steps<unknown> {
   if (role === undefined) return [];
   return allSteps(steps).flatMap((step) => {
-    if ("callee" in step) return stepsOf(calleeRoleOf(step.roles, role), step.callee.steps);
+    if ("callee" in step)
+      return stepsPerformedBy(calleeRoleOf(step.roles, role), step.callee.steps);
     return ownerOf(step) === role ? [step] : [];
   });
 }
@@ -111,6 +122,7 @@ function calleeRoleOf(
   return Object.keys(roles).find((name) => roles[name] === role);
 }
 
+/** Returns whether the step declares a side effect, with `once` or `undo`. */
 function hasEffect(step: Step): boolean {
   return "once" in step || "undo" in step;
 }

@@ -1,8 +1,9 @@
 /**
  * Warns of race blocks that time out, stay open or win when the programmer would not expect it
  * (AURA1324, AURA1325, AURA1328). A race runs blocks concurrently, and one role, its arbiter,
- * records which ended first. A block's "rivals" are the other blocks, except those that start with
- * an `interrupts` message.
+ * records which ended first. A block loses if a required message times out.
+ * A first message with `interrupts` has no deadline of its own, and stays open while another block
+ * can end. A block's "rivals" are the other blocks that do not start with such a message.
  */
 import { amountText, numberOf, sameCode } from "../../dsl/model/code.ts";
 import { allSteps, calleesIn, canBeMissing, isEventStep, partsOf } from "../../dsl/model/global.ts";
@@ -36,19 +37,22 @@ export function raceRisks({ steps }: GlobalType<unknown>): readonly Risk[] {
 }
 
 /**
- * Finds a block's first message that uses the header's `within` although a rival block can last
- * longer. An explicit `within` is assumed to be intended.
+ * Finds a block's first message that has only the choreography's default `within`, although a rival
+ * can last longer. For example, a `Cancel` block would lose by timeout while the work that it
+ * should cancel still runs. An explicit `within` is assumed to be intended.
  */
 function earlyTimeouts(block: Block, rivals: readonly Block[]): readonly Risk[] {
   return firstSteps(block.steps).flatMap((step): Risk | [] => {
     if (!isEventStep(step) || step.isHeadWithin !== true || canBeMissing(step)) return [];
     if (isPolled(step, block)) return [];
-    // Assume that the block with fewer steps is meant to interrupt the other. A rival with a longer
-    // sleep counts regardless of size.
+    // Warn only if this block looks like an interruption: it has one step, or fewer than the rival,
+    // or the rival sleeps beyond its deadline.
     const rival = rivals.find(
       (other) =>
         canOutlast(withoutReactions(other.steps), step.within) &&
-        (sizeOf(block) === 1 || sizeOf(block) < sizeOf(other) || hasLongerSleep(other, step)),
+        (stepCount(block) === 1 ||
+          stepCount(block) < stepCount(other) ||
+          hasLongerSleep(other, step)),
     );
     if (rival === undefined) return [];
     const own = "a within of its own";
@@ -64,8 +68,9 @@ function earlyTimeouts(block: Block, rivals: readonly Block[]): readonly Risk[] 
 }
 
 /**
- * Finds a block's first message whose long deadline keeps the race open after a rival block has
- * timed out midway.
+ * Finds a block's first message whose explicit, long deadline keeps the race open after a rival has
+ * timed out midway. For example, the session would wait a day for a `Cancel` although the order has
+ * already failed.
  */
 function lateTimeout(
   step: GlobalStep<unknown>,
@@ -76,8 +81,8 @@ function lateTimeout(
   if (!isEventStep(step) || canBeMissing(step)) return [];
   if ((step.isHeadWithin ?? step.interrupts) !== undefined) return [];
   const missed = rivals
-    .filter((other) => sizeOf(block) <= sizeOf(other))
-    .flatMap((other) => missableIn(other, race.first))
+    .filter((other) => stepCount(block) <= stepCount(other))
+    .flatMap((other) => midwayTimeoutSteps(other, race.first))
     .find((each) => mayEndBefore(each, step));
   if (missed === undefined) return [];
   return [
@@ -94,7 +99,7 @@ function lateTimeout(
  * Returns the required messages of `block` that can time out before its last step. The arbiter's
  * later messages are immediate reactions, so they are left out.
  */
-function missableIn(block: Block, arbiter: string): readonly EventStep<unknown>[] {
+function midwayTimeoutSteps(block: Block, arbiter: string): readonly EventStep<unknown>[] {
   const steps = withCalleeSteps(block.steps).filter((step) => partsOf(step).length === 0);
   const firsts = firstSteps(block.steps);
   return steps
@@ -104,6 +109,10 @@ function missableIn(block: Block, arbiter: string): readonly EventStep<unknown>[
     .filter((step) => !canBeMissing(step) && !step.interrupts && !isPolled(step, block));
 }
 
+/**
+ * Returns whether the deadline of `early` may be shorter than that of `late`. Dates and computed
+ * deadlines may be, unless their code is the same.
+ */
 function mayEndBefore(early: EventStep<unknown>, late: EventStep<unknown>): boolean {
   if (sameCode(early.until ?? early.within, late.until ?? late.within)) return false;
   const [short, long] = [early, late].map((step) =>
@@ -125,8 +134,8 @@ function withoutReactions(steps: Steps<unknown>): Steps<unknown> {
 }
 
 /**
- * Returns whether `step` is in a loop that sleeps. A program sends such a message at once, and each
- * iteration has a new deadline.
+ * Returns whether `step` is in a loop that also sleeps, as in polling. Such a message is assumed to
+ * be sent promptly, with a new deadline in each iteration, so its timeout is not a risk.
  */
 function isPolled(step: GlobalStep<unknown>, block: Block): boolean {
   return withCalleeSteps(block.steps)
@@ -140,8 +149,11 @@ function hasLongerSleep({ steps }: Block, { within }: EventStep<unknown>): boole
   return sleeps.some((sleep) => canOutlast([sleep], within));
 }
 
-/** Returns the number of messages and sleeps in a block, or `Infinity` if it loops. */
-function sizeOf(block: Block): number {
+/**
+ * Returns the number of messages and sleeps in a block, or `Infinity` if it loops. The alternative
+ * first steps of an opening choice count as one.
+ */
+function stepCount(block: Block): number {
   const all = withCalleeSteps(block.steps);
   if (all.some(({ verb }) => verb === "again")) return Infinity;
   const alternatives = Math.max(0, openingSteps(block).length - 1);
@@ -168,10 +180,10 @@ function firstSteps([first]: Steps<unknown>): Steps<unknown> {
  */
 function optionalEnd({ steps }: Block): readonly Risk[] {
   // Assume that a later choice handles a missing first message.
-  const isDecidedOn = allSteps(steps).some(({ verb }) => verb === "choice");
+  const hasChoice = allSteps(steps).some(({ verb }) => verb === "choice");
   return steps
     .filter((step) => canBeMissing(step) && !("atLeast" in step))
-    .filter((step) => step === steps.at(-1) || (step === steps[0] && !isDecidedOn))
+    .filter((step) => step === steps.at(-1) || (step === steps[0] && !hasChoice))
     .map((step) => ({
       code: "AURA1325",
       step,

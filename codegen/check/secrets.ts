@@ -1,5 +1,6 @@
 /**
- * Checks that secrets travel only in sealed steps (AURA1830), for schemas whose source visibly uses
+ * Checks that a value with a `secret` schema travels only in sealed (encrypted) steps, and is
+ * neither in the params nor the result (AURA1830). This covers schemas whose source visibly uses
  * `secret`. The compiler and the runtime check the others.
  */
 import { ts } from "ts-morph";
@@ -60,7 +61,8 @@ function holdsSecret(code: ts.Node | undefined, graph: ModuleGraph, seen: Set<ts
   const holds = (part: ts.Node | undefined): boolean => holdsSecret(part, graph, seen);
   if (ts.isArrayLiteralExpression(node)) return node.elements.some(holds);
   if (ts.isObjectLiteralExpression(node)) {
-    // A spread may replace the fields before it, and later fields may replace its own.
+    // Only the fields after the last spread are certain to survive. If there are none, inspect that
+    // spread.
     const last = node.properties.findLastIndex(ts.isSpreadAssignment);
     const fields = node.properties.slice(last + 1);
     return fields.length === 0 && last >= 0 ? holds(node.properties[last]) : fields.some(holds);

@@ -1,4 +1,7 @@
-/** Reports functions that read `last` where no enclosing loop declares it, so that it would be `undefined`. */
+/**
+ * Reports functions that read `last`, the values of a loop's previous iteration, where no enclosing
+ * loop declares it, so that it would be `undefined` (AURA1408).
+ */
 import { Node } from "ts-morph";
 import { partsOf } from "../../dsl/model/global.ts";
 import type { GlobalStep, Steps } from "../../dsl/model/global.ts";
@@ -41,8 +44,9 @@ function readsOfLast(step: GlobalStep<SourceCode>): readonly SourceProblem["plac
 }
 
 /**
- * Whether `code` is an inline TypeScript function whose context has no type annotation. Any other function may treat
- * `last` as optional, and JavaScript has lost the type that declares it.
+ * Returns whether `code` is an inline TypeScript function whose context parameter has no type
+ * annotation. Only those are checked: a function with its own type may treat `last` as optional,
+ * and in JavaScript the type that declares `last` has been erased.
  */
 function hasInferredContext(code: SourceCode, position: number): boolean {
   const inline = expressionOf(code);

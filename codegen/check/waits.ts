@@ -1,7 +1,8 @@
 /**
  * Warns of roles that can act while another role is still waiting for vetoes or for a date
- * (AURA1630, AURA1634). A `wait` delays only the roles that run it. Any other role is "unaware"
- * that it has ended until a message reaches it, and may act too early.
+ * (AURA1630, AURA1634). A `wait` step sleeps until a date (`until`), or for a period in which a
+ * role may abort the session (`vetoedBy`). It delays only the roles that run it. Any other role is
+ * "unaware" that it has ended until a message reaches it, and may act too early.
  */
 import { allSteps, isEventStep, ownerOf, receiversOf, rolesAt } from "../../dsl/model/global.ts";
 import type { Callee, GlobalStep, Steps } from "../../dsl/model/global.ts";
@@ -71,7 +72,11 @@ class WaitAnalysis {
   readonly early = new Map<Step, OpenWait & { readonly role: string }>();
   readonly #roles: readonly string[];
   readonly #option: WaitOption;
-  readonly #agains = new Map<string, Unaware>();
+  /**
+   * The roles that are unaware at a loop's `again` steps, by the loop's label. The loop is analysed
+   * again until that set stops growing.
+   */
+  readonly #unawareAtAgain = new Map<string, Unaware>();
 
   constructor(roles: readonly string[], option: WaitOption) {
     this.#roles = roles;
@@ -86,11 +91,17 @@ class WaitAnalysis {
     return steps.reduce((now, step) => this.#after(step, now), unaware);
   }
 
+  /**
+   * Returns the roles that are unaware after `step`, and records the step if an unaware role
+   * performs it.
+   * A required message informs its receivers. An optional one does so only for a date, because its
+   * deadline allows for earlier dates. After a veto, its receiver would just time out and continue.
+   */
   #after(step: Step, before: Unaware): Unaware {
     if (isEventStep(step)) {
       const sent = this.#recordIfEarly(step, before);
       const receivers = receiversOf(step, this.#roles);
-      // The deadline of an optional message allows for earlier dates, but not for a veto.
+      // An optional message signals that a date has come, but not that nobody has vetoed.
       if (step.onTimeout === undefined || this.#option === "until") return without(sent, receivers);
       return new Map(
         [...sent].map(([role, open]) => [
@@ -99,7 +110,7 @@ class WaitAnalysis {
         ]),
       );
     }
-    if ("callee" in step) return this.#call(step, before);
+    if ("callee" in step) return this.#afterCall(step, before);
     switch (step.verb) {
       case "wait": {
         if (step[this.#option] === undefined) return before;
@@ -119,11 +130,14 @@ class WaitAnalysis {
       }
       case "rec": {
         const end = this.sequence(step.steps, before);
-        const again = union([before, this.#agains.get(step.label) ?? before]);
+        const again = union([before, this.#unawareAtAgain.get(step.label) ?? before]);
         return again.size === before.size ? end : this.#after(step, again);
       }
       case "again":
-        this.#agains.set(step.label, union([before, this.#agains.get(step.label) ?? before]));
+        this.#unawareAtAgain.set(
+          step.label,
+          union([before, this.#unawareAtAgain.get(step.label) ?? before]),
+        );
         return new Map();
       case "parallel": {
         const ends = step.blocks.map(({ steps }) => this.sequence(steps, before));
@@ -131,8 +145,8 @@ class WaitAnalysis {
         // block.
         if (isRace(step)) {
           // The arbiter's record tells the race's roles that a date has come.
-          const isTold = this.#option === "until" && !union(ends).has(step.first);
-          return without(union(ends), isTold ? rolesIn(step, this.#roles) : []);
+          const arbiterKnowsDate = this.#option === "until" && !union(ends).has(step.first);
+          return without(union(ends), arbiterKnowsDate ? rolesIn(step, this.#roles) : []);
         }
         // Only vetoes are checked across blocks. A step in parallel with a date is meant to run
         // before that date.
@@ -141,8 +155,10 @@ class WaitAnalysis {
           this.#checkParallelBlock(block.steps, firstWaitLabel({ steps: others }, this.#option));
         }
         // A role knows that an earlier wait has ended if it learns so in any block.
-        const told = [...before.keys()].filter((role) => ends.some((end) => !end.has(role)));
-        return without(union(ends), told);
+        const informedInSomeBlock = [...before.keys()].filter((role) =>
+          ends.some((end) => !end.has(role)),
+        );
+        return without(union(ends), informedInSomeBlock);
       }
       case "check":
         return before;
@@ -163,8 +179,9 @@ class WaitAnalysis {
   }
 
   /**
-   * Records `step` as early if `role` is unaware, and removes the role from the result, so that it
-   * is reported once.
+   * Records `step` as early if `role` is unaware, unless the step's code mentions the optional
+   * message that would inform the role, and so presumably checks for it. Returns `unaware` without
+   * the role, so that it is reported once.
    */
   #recordIfEarly(step: Step, unaware: Unaware, role = ownerOf(step) ?? ""): Unaware {
     const open = unaware.get(role);
@@ -177,7 +194,7 @@ class WaitAnalysis {
    * Tracks waits into and out of a call. Steps that run during the callee's own waits are reported
    * where the callee is declared.
    */
-  #call(step: Extract<Step, { readonly callee: Callee }>, before: Unaware): Unaware {
+  #afterCall(step: Extract<Step, { readonly callee: Callee }>, before: Unaware): Unaware {
     const { callee, roles } = step;
     const players = Object.entries(roles);
     const entering = players.flatMap(([name, role]) => {

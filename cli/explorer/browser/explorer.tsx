@@ -1,6 +1,6 @@
 /**
  * The explorer's root component. It shows the protocol beside a run of it, both at the selected
- * moment.
+ * *moment* (one action of the run).
  */
 import { useMemo, useState } from "preact/hooks";
 import type { JSX } from "preact";
@@ -12,15 +12,20 @@ import { Runs } from "./run.tsx";
 import { StatusIndex } from "./status.ts";
 import { WhatIf } from "./what-if.tsx";
 
+/**
+ * Renders the page. The current run is the latest "what if" simulation, or else the page's second
+ * run, or else its first. A checkbox shows the first run beside it, and starts checked if the page
+ * has two.
+ */
 export function Explorer({ shown }: { readonly shown: Explored }): JSX.Element {
   const live = useLive(shown.runs);
-  const [first, given] = live.runs;
-  const { run = given ?? first, world = run?.world, busy, failed, change } = useSimulator();
-  const state = busy ? "Simulating …" : live.isLive ? "Live" : "";
-  const [isCompared, compare] = useState(given !== undefined);
+  const [first, second] = live.runs;
+  const { run = second ?? first, world = run?.world, busy, failed, change } = useSimulator();
+  const statusLabel = busy ? "Simulating …" : live.isLive ? "Live" : "";
+  const [isCompared, setCompared] = useState(second !== undefined);
   const runs = [...(isCompared && first && first !== run ? [first] : []), ...(run ? [run] : [])];
-  const last = Math.max(...runs.map(({ moments }) => moments.length), 1) - 1;
-  const { now, go } = useMoment(last, live.isLive || first?.status !== undefined);
+  const lastMoment = Math.max(...runs.map(({ moments }) => moments.length), 1) - 1;
+  const { now, go } = useMoment(lastMoment, live.isLive || first?.status !== undefined);
   const statusIndex = useMemo(() => run && new StatusIndex(run), [run]);
   const moment = run?.moments[Math.min(now, run.moments.length - 1)];
   const choices = useMemo(
@@ -49,7 +54,14 @@ export function Explorer({ shown }: { readonly shown: Explored }): JSX.Element {
       />
       {run === undefined && doubts}
       {run && (
-        <Runs runs={runs} now={now} last={last} go={go} roles={shown.roles} state={state}>
+        <Runs
+          runs={runs}
+          now={now}
+          last={lastMoment}
+          go={go}
+          roles={shown.roles}
+          state={statusLabel}
+        >
           {world && globalThis.simulator !== undefined && (
             <WhatIf world={world} run={run} moment={moment} choices={choices} change={change} />
           )}
@@ -59,7 +71,7 @@ export function Explorer({ shown }: { readonly shown: Explored }): JSX.Element {
               <input
                 type="checkbox"
                 checked={isCompared}
-                onChange={(event) => compare(event.currentTarget.checked)}
+                onChange={(event) => setCompared(event.currentTarget.checked)}
               />{" "}
               beside the first run
             </label>

@@ -1,4 +1,7 @@
-/** Hooks for the explorer page's state: the selected moment, simulated runs and live runs. */
+/**
+ * Hooks for the explorer page's state: the selected *moment* (the index of one action in a run),
+ * simulated runs, and live runs, which follow a device's ledger as it grows.
+ */
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { PlayedWorld, ShownRun } from "../model.ts";
 import { Simulator } from "./simulator.ts";
@@ -39,43 +42,44 @@ export function useLive(given: readonly ShownRun[]) {
  * A selection at the end of a run follows the end as the run grows.
  */
 export function useMoment(last: number, opensAtEnd: boolean) {
-  const [wanted, want] = useState(() =>
+  const [wanted, setWanted] = useState(() =>
     /^#[1-9]\d*$/.test(location.hash) ? Number(location.hash.slice(1)) - 1 : undefined,
   );
   useLayoutEffect(() => {
-    if (opensAtEnd) want((at) => at ?? Infinity);
+    if (opensAtEnd) setWanted((at) => at ?? Infinity);
   }, [opensAtEnd]);
   const now = Math.min(wanted ?? 0, last);
-  const kept = (at: number): number => (at >= last ? Infinity : Math.max(at, 0));
+  const clampOrFollowEnd = (at: number): number => (at >= last ? Infinity : Math.max(at, 0));
   useEvent("aura:reload", () => history.replaceState(null, "", `#${now + 1}`));
   useEvent("keydown", (event) => {
     const by = { ArrowRight: 1, ArrowLeft: -1, Home: -Infinity, End: Infinity }[event.key];
-    const isTaken =
+    const isInFormControl =
       event.target instanceof Element && event.target.matches("select, input:not([type=checkbox])");
-    if (by === undefined || isTaken || event.ctrlKey || event.altKey || event.metaKey) return;
+    if (by === undefined || isInFormControl || event.ctrlKey || event.altKey || event.metaKey)
+      return;
     event.preventDefault();
     // Use the updater form, because key presses can arrive faster than the page renders.
-    want((at = 0) => kept(Math.min(at, last) + by));
+    setWanted((at = 0) => clampOrFollowEnd(Math.min(at, last) + by));
   });
-  return { now, go: (at: number) => want(kept(at)) };
+  return { now, go: (at: number) => setWanted(clampOrFollowEnd(at)) };
 }
 
 /**
- * Tracks the latest "what if" simulation. `world` changes as soon as the user edits the scenario,
- * and `run` when the worker has finished.
+ * Tracks the latest "what if" simulation. `change` starts one. The scenario (`world`) is updated at
+ * once, and `run` when the worker has finished. `failed` is the worker's error message, or "".
  */
 export function useSimulator() {
-  const [world, ask] = useState<PlayedWorld>();
+  const [world, setWorld] = useState<PlayedWorld>();
   const [run, show] = useState<ShownRun>();
   const [busy, setBusy] = useState(false);
-  const [failed, fail] = useState("");
+  const [failed, setFailed] = useState("");
   const simulator = useMemo(() => new Simulator(globalThis.simulator ?? ""), []);
   const change = (next: PlayedWorld): void => {
-    ask(next);
+    setWorld(next);
     setBusy(true);
     simulator.play(next, (played) => {
       setBusy(false);
-      fail("failed" in played ? played.failed : "");
+      setFailed("failed" in played ? played.failed : "");
       if ("run" in played) show(played.run);
     });
   };

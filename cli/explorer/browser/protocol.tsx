@@ -20,11 +20,18 @@ interface ProtocolProps {
 /** The state and callbacks that every rendered step shares. */
 interface StepContext {
   readonly roles: readonly ShownRole[];
+  /** The role whose part the user has chosen to see. Steps without it are faded. */
   readonly role: string | undefined;
+  /** The device markers to draw at each step, by label. */
   readonly here: ReadonlyMap<string, readonly DeviceMarker[]>;
+  /** The label of the step that the run's selected action belongs to. */
   readonly now: string | undefined;
+  /** The step that the user has clicked, whose details stay on screen. */
   readonly chosen: ShownStep | undefined;
   readonly choose: (step: ShownStep | undefined) => void;
+  /**
+   * Sets the step under the pointer or focus, whose details temporarily replace those of `chosen`.
+   */
   readonly point: (step: ShownStep | undefined) => void;
 }
 
@@ -40,7 +47,7 @@ interface DeviceMarker {
 
 export function Protocol({ shown, lanes, status, now }: ProtocolProps): JSX.Element {
   const { roles, steps } = shown;
-  const [role, see] = useState<string>();
+  const [role, setRole] = useState<string>();
   const [chosen, choose] = useState<ShownStep>();
   const [pointed, point] = useState<ShownStep>();
   const all = withCalledSteps(steps);
@@ -61,13 +68,17 @@ export function Protocol({ shown, lanes, status, now }: ProtocolProps): JSX.Elem
         The protocol <small>Pick a role to see its part</small>
       </h2>
       <div class="roles" role="group" aria-label="What a role sees">
-        <RoleButton name="Everything" isOn={role === undefined} onClick={() => see(undefined)} />
+        <RoleButton
+          name="Everything"
+          isOn={role === undefined}
+          onClick={() => setRole(undefined)}
+        />
         {roles.map(({ name, isFamily }, at) => (
           <RoleButton
             name={isFamily ? `each ${name}` : name}
             colour={at}
             isOn={role === name}
-            onClick={() => see(role === name ? undefined : name)}
+            onClick={() => setRole(role === name ? undefined : name)}
           />
         ))}
       </div>
@@ -120,7 +131,7 @@ function Step({
 }): JSX.Element {
   const { role, roles, here, now, chosen, choose, point } = scene;
   const isFaded = role !== undefined && !isPartOf(step, role);
-  const looks = [
+  const classNames = [
     "step",
     isFaded && "faded",
     now === step.label && "now",
@@ -131,7 +142,7 @@ function Step({
     <li>
       <button
         type="button"
-        class={looks.filter(Boolean).join(" ")}
+        class={classNames.filter(Boolean).join(" ")}
         aria-current={now === step.label ? "step" : undefined}
         aria-pressed={chosen === step}
         onClick={() => choose(chosen === step ? undefined : step)}
@@ -196,9 +207,10 @@ function sentence(text: string): string {
 
 /** Returns true if the role acts in this step or in a step nested inside it. */
 function isPartOf(step: ShownStep, role: string): boolean {
-  const isNamed = Object.keys(step.does).length === 0 && [...step.from, ...step.to].includes(role);
+  const isSenderOrReceiver =
+    Object.keys(step.does).length === 0 && [...step.from, ...step.to].includes(role);
   return (
-    isNamed ||
+    isSenderOrReceiver ||
     role in step.does ||
     flatSteps(step.parts.flatMap(({ steps }) => steps)).some((each) => role in each.does)
   );

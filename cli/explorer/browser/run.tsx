@@ -11,7 +11,7 @@ import {
   momentInWords,
   firstDifference,
   outcomeInWords,
-  whyItWaits,
+  waitInWords,
 } from "./status.ts";
 import type { Status } from "./status.ts";
 import { Legend, Timeline } from "./timeline.tsx";
@@ -19,8 +19,11 @@ import { Legend, Timeline } from "./timeline.tsx";
 interface RunsProps {
   /** One run, or two to compare side by side. */
   readonly runs: readonly ShownRun[];
+  /** The index of the selected moment. */
   readonly now: number;
+  /** The index of the last moment of the longer run. */
   readonly last: number;
+  /** Selects the moment with this index. */
   readonly go: (moment: number) => void;
   readonly roles: readonly ShownRole[];
   /** A status label, such as "Live" or "Simulating …". Empty if there is nothing to report. */
@@ -79,6 +82,9 @@ function Step({ name, sign, isOff, onClick }: StepProps): JSX.Element {
   );
 }
 
+/**
+ * Links to the first moment at which two compared runs differ. Renders nothing for a single run.
+ */
 function Difference({
   runs: [one, other],
   go,
@@ -213,10 +219,13 @@ interface LaneCardProps {
 
 function LaneCard({ lane, colour, status, isNow }: LaneCardProps): JSX.Element {
   const { last, wait } = status;
-  const does = wait === undefined ? (last?.text ?? "has done nothing yet") : whyItWaits(wait);
+  const does = wait === undefined ? (last?.text ?? "has done nothing yet") : waitInWords(wait);
   const name = nameOf(lane);
-  const isRole = [name, name.replace(/[ -]\d+$/, "")].includes(lane.role);
-  const notes = [isRole ? [] : `as ${lane.role}`, lane.isOnServer === true ? "on the server" : []];
+  const nameShowsRole = [name, name.replace(/[ -]\d+$/, "")].includes(lane.role);
+  const notes = [
+    nameShowsRole ? [] : `as ${lane.role}`,
+    lane.isOnServer === true ? "on the server" : [],
+  ];
   return (
     <li class={`role-${colour} ${isNow ? "now" : ""}`}>
       <b>{name}</b> <small>{notes.flat().join(", ")}</small>

@@ -65,8 +65,10 @@ function lastUntil<T>(
 
 /**
  * Describes a wait as a phrase that follows the device's name, such as "waits for Bid from alice".
+ * Without a known deadline it says "lacks", because the wait may only have been inferred from the
+ * sends.
  */
-export function whyItWaits({ step, missing, have, need, until, isPrompt }: ShownWait): string {
+export function waitInWords({ step, missing, have, need, until, isPrompt }: ShownWait): string {
   const deadline = until === undefined ? "" : `, until ${durationText(until)} after the start`;
   if (isPrompt === true) return `is asked for ${step}${deadline}`;
   if (step === "") return `waits for ${listed(missing, "and")} to confirm`;
@@ -117,12 +119,12 @@ function listed(names: readonly string[], last: string): string {
  * match, returns the first moment that differs in time or content.
  */
 export function firstDifference(one: ShownRun, other: ShownRun): number | undefined {
-  const deed = (run: ShownRun, at: number) =>
+  const actionText = (run: ShownRun, at: number) =>
     `${run.lanes[run.moments[at]?.lane ?? -1]?.role} ${momentInWords(run, at)}`;
   const detail = ({ moments }: ShownRun, at: number) =>
     `${moments[at]?.epoch} ${moments[at]?.more}`;
   const all = Array.from({ length: Math.max(one.moments.length, other.moments.length) });
-  return [deed, detail]
+  return [actionText, detail]
     .map((of) => all.findIndex((_, at) => of(one, at) !== of(other, at)))
     .find((at) => at >= 0);
 }

@@ -6,7 +6,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
 import { timeText } from "../model.ts";
 import type { Moment, ShownRun } from "../model.ts";
-import { whyItWaits } from "./status.ts";
+import { waitInWords } from "./status.ts";
 
 const ROW_HEIGHT = 26;
 /** The number of extra rows rendered above and below the visible ones. */
@@ -14,21 +14,24 @@ const overscan = 6;
 
 interface TimelineProps {
   readonly run: ShownRun;
+  /** The index of the selected moment. */
   readonly now: number;
+  /** Selects the moment with this index. */
   readonly go: (moment: number) => void;
+  /** The number of each lane's role colour. */
   readonly colours: readonly number[];
 }
 
 export function Timeline({ run, now, go, colours }: TimelineProps): JSX.Element {
   const frame = useRef<HTMLDivElement>(null);
-  const { first, last, width } = useWindow(frame, now, run);
+  const { first, last, width } = useVisibleRows(frame, now, run);
   const { lanes, moments } = run;
   const margin = 34;
   const x = (lane: number): number => margin + ((lane + 0.5) * (width - margin)) / lanes.length;
   const y = (moment: number): number => (moment - first) * ROW_HEIGHT + ROW_HEIGHT / 2;
-  const isSeen = (from: number, to: number): boolean => from <= last && to >= first;
-  const waits = run.waits.filter(({ from, to = Infinity }) => isSeen(from, to));
-  const arrows = run.arrows.filter(({ from, to }) => isSeen(from, from) || isSeen(to, to));
+  const isRendered = (from: number, to: number): boolean => from <= last && to >= first;
+  const waits = run.waits.filter(({ from, to = Infinity }) => isRendered(from, to));
+  const arrows = run.arrows.filter(({ from, to }) => isRendered(from, from) || isRendered(to, to));
   const seen = moments.slice(first, last + 1).map((moment, at) => ({ moment, at: first + at }));
   return (
     <div class="timeline" ref={frame} tabIndex={-1}>
@@ -65,7 +68,7 @@ export function Timeline({ run, now, go, colours }: TimelineProps): JSX.Element 
             const end = y(Math.min(to, last + 1)) - 8;
             return end <= from ? null : (
               <line class={look} x1={x(wait.lane)} x2={x(wait.lane)} y1={from} y2={end}>
-                <title>{whyItWaits(wait)}</title>
+                <title>{waitInWords(wait)}</title>
               </line>
             );
           })}
@@ -80,7 +83,12 @@ export function Timeline({ run, now, go, colours }: TimelineProps): JSX.Element 
               class={`moment ${moment.kind} role-${colours[moment.lane]} ${at > now ? "later" : ""}`}
               transform={`translate(0 ${y(at)})`}
             >
-              <Row moment={moment} time={newTime(run, at)} x={x(moment.lane)} width={width} />
+              <Row
+                moment={moment}
+                time={changedTimeLabel(run, at)}
+                x={x(moment.lane)}
+                width={width}
+              />
             </g>
           ))}
         </svg>
@@ -90,7 +98,7 @@ export function Timeline({ run, now, go, colours }: TimelineProps): JSX.Element 
 }
 
 /** Returns a moment's time label, or `undefined` if the previous moment has the same time. */
-function newTime(run: ShownRun, at: number): string | undefined {
+function changedTimeLabel(run: ShownRun, at: number): string | undefined {
   const epoch = run.moments[at]?.epoch;
   return epoch === undefined || epoch === run.moments[at - 1]?.epoch
     ? undefined
@@ -105,7 +113,7 @@ interface RowProps {
 }
 
 function Row({ moment: { kind, text }, time, x, width }: RowProps): JSX.Element {
-  const isRight = x > width * 0.6;
+  const isNearRightEdge = x > width * 0.6;
   return (
     <>
       {time !== undefined && (
@@ -117,7 +125,11 @@ function Row({ moment: { kind, text }, time, x, width }: RowProps): JSX.Element 
         </>
       )}
       <Mark kind={kind} x={x} y={0} />
-      <text x={x + (isRight ? -11 : 11)} y="4" text-anchor={isRight ? "end" : "start"}>
+      <text
+        x={x + (isNearRightEdge ? -11 : 11)}
+        y="4"
+        text-anchor={isNearRightEdge ? "end" : "start"}
+      >
         {text}
       </text>
     </>
@@ -178,7 +190,11 @@ function Mark({
 }
 
 /** Tracks the range of rows to render, and scrolls to keep moment `now` in view. */
-function useWindow(frame: { readonly current: HTMLDivElement | null }, now: number, run: ShownRun) {
+function useVisibleRows(
+  frame: { readonly current: HTMLDivElement | null },
+  now: number,
+  run: ShownRun,
+) {
   const [{ top, height, width }, measure] = useState({ top: 0, height: 600, width: 600 });
   useLayoutEffect(() => {
     const element = frame.current;

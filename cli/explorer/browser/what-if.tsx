@@ -14,10 +14,13 @@ import type { Moment, ShownRun, ShownStep, PlayedWorld } from "../model.ts";
 const MAX_LATENCY = 600;
 
 interface WhatIfProps {
+  /** The scenario being edited, with the branch to force at each choice. */
   readonly world: PlayedWorld;
   readonly run: ShownRun;
+  /** The selected action of the run. New faults are offered for its device, at its time or step. */
   readonly moment: Moment | undefined;
   readonly choices: readonly ShownStep[];
+  /** Simulates the protocol with an edited scenario. */
   readonly change: (world: PlayedWorld) => void;
 }
 
@@ -90,7 +93,10 @@ export function WhatIf({ world, run, moment, choices, change }: WhatIfProps): JS
   );
 }
 
-/** Returns the faults that the user can inject into a device at this moment. */
+/**
+ * Returns the faults that the user can inject at this moment: a crash, and if the moment sends a
+ * message, also going silent from that step on, or corrupting the message.
+ */
 function faultsAt(moment: Moment | undefined, devices: readonly string[]): readonly DeviceFault[] {
   const crash = { kind: "crash", devices, at: moment?.epoch ?? 0 } as const;
   if (moment?.slot === undefined) return [crash];

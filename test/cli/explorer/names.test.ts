@@ -1,7 +1,7 @@
 /** The explorer names parties by their roles, and shows durations. */
 import { expect, it } from "vitest";
 import { durationText } from "../../../cli/output/duration.ts";
-import { momentInWords, whyItWaits } from "../../../cli/explorer/browser/status.ts";
+import { momentInWords, waitInWords } from "../../../cli/explorer/browser/status.ts";
 import { firstRun } from "../../../cli/explorer/first-run.ts";
 import { nameOf } from "../../../cli/explorer/model.ts";
 import type { ShownRun } from "../../../cli/explorer/model.ts";
@@ -38,7 +38,7 @@ it("shows a contract as a conversation between its roles", async () => {
     "finance receives Approve from manager",
     "finance sends Payout",
   ]);
-  expect(run.waits.map(whyItWaits)).toContain(
+  expect(run.waits.map(waitInWords)).toContain(
     "waits for Approve from manager, until 7d after the start",
   );
 });

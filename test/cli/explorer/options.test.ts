@@ -1,6 +1,6 @@
 /** Simulated runs of streams, compensation, calls with `each` and failover, as the explorer shows them. */
 import { describe, expect, it } from "vitest";
-import { outcomeInWords, whyItWaits } from "../../../cli/explorer/browser/status.ts";
+import { outcomeInWords, waitInWords } from "../../../cli/explorer/browser/status.ts";
 import type { ShownRun } from "../../../cli/explorer/model.ts";
 import { faultFreeWorld, play } from "../../../cli/explorer/play.ts";
 import type { DeviceFault, Trial } from "../../../runtime/simulator/index.ts";
@@ -110,7 +110,7 @@ it("shows the wait for a leader, and then that for the votes", async () => {
   const of = (device: string) =>
     waits
       .filter(({ at, lane }) => at === "Chosen" && lanes[lane]?.device === device)
-      .map((wait) => whyItWaits(wait).replace(/, until.*/, ""));
+      .map((wait) => waitInWords(wait).replace(/, until.*/, ""));
   expect(of("tablet")).toEqual(["waits for Chosen from phone"]);
   expect(of("phone")).toEqual(["waits for 1 more vote on Chosen from laptop or tablet"]);
 });
